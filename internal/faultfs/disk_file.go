@@ -302,7 +302,16 @@ func (f *diskFile) Allocate(off, n int64) error {
 
 func (f *diskFile) Datasync() error { return f.Sync() }
 
-func (f *diskFile) DatasyncInParts() error { return f.Sync() }
+func (f *diskFile) DatasyncInParts(pause func(time.Duration)) error {
+	if pause == nil {
+		return f.Sync()
+	}
+	pause(0)
+	defer pause(0) // what is written then is not durable
+	return f.Sync()
+}
+
+func (f *diskFile) Evict(off, n int64) {}
 
 func (f *diskFile) Sync() error {
 	f.d.mu.Lock()

@@ -404,7 +404,17 @@ func (f *Files) Datasync(off int64) error {
 
 // DatasyncInParts is like Datasync, but delays other syncs on the same disk less.
 func (f *Files) DatasyncInParts(off int64) error {
-	return f.with(off, func(h *handle, _ int64) error { return h.file.DatasyncInParts() })
+	return f.with(off, func(h *handle, _ int64) error { return h.file.DatasyncInParts(nil) })
+}
+
+// Evict asks the operating system to remove [from, to) from the page cache. It skips files that cannot be opened.
+func (f *Files) Evict(from, to int64) {
+	for ; from < to; from = f.Start(from) + f.size {
+		_ = f.with(from, func(h *handle, at int64) error {
+			h.file.Evict(at, min(to-from, f.size-at))
+			return nil
+		})
+	}
 }
 
 // ModTime returns the modification time of the file that contains off, in ms since 1970.

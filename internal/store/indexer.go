@@ -19,7 +19,7 @@ import (
 )
 
 // indexer adds the keys of new records to the index, in the background. It reads them from the log: from its tail in
-// memory, or from the files if it falls behind.
+// memory, or from the files if it falls behind. A second goroutine makes the index durable from time to time.
 type indexer struct {
 	config func() *Config
 	logger *slog.Logger
@@ -31,6 +31,10 @@ type indexer struct {
 
 	fault faultlog.Fault // the index cannot be written
 	start atomic.Int64   // end of the log when building the index began. Appenders do not wait for records below to be indexed
+
+	syncWakeup wakeup
+	syncFault  faultlog.Fault // the index cannot be synced
+	syncing    sync.Mutex     // held during a checkpoint and while files are removed for a rebuild; taken before adding
 
 	adding       sync.Mutex // held while records are added; guards what follows
 	scanner      *commitlog.Scanner
@@ -47,7 +51,8 @@ const (
 	indexBatch        = 256 << 10 // bytes of log that are added at a time
 	indexSyncBytes    = 512 << 20 // bytes of log after which the index is made durable
 	indexSyncInterval = 30 * time.Second
-	maxQueryWait      = 64 << 20 // bytes of log that a query waits for
+	indexSyncPoll     = 250 * time.Millisecond // how often the two limits above are checked
+	maxQueryWait      = 64 << 20               // bytes of log that a query waits for
 )
 
 func openIndexer(s *Store, cfg keyindex.Config) (*indexer, error) {
@@ -55,7 +60,7 @@ func openIndexer(s *Store, cfg keyindex.Config) (*indexer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &indexer{config: s.config, logger: s.logger, log: s.log, x: x, wakeup: newWakeup()}, nil
+	return &indexer{config: s.config, logger: s.logger, log: s.log, x: x, wakeup: newWakeup(), syncWakeup: newWakeup()}, nil
 }
 
 // begin sets the position of the index: all records below pos are durable in it.
@@ -89,29 +94,23 @@ func (i *indexer) dispatched(end, bytes int64) {
 }
 
 func (i *indexer) run(ctx context.Context) {
+	var syncer sync.WaitGroup
+	defer syncer.Wait()
+	syncer.Go(func() { i.syncWakeup.run(ctx, func() time.Duration { return i.syncIfDue(ctx) }) })
 	i.wakeup.run(ctx, func() time.Duration { return i.work(ctx) })
 }
 
-// work adds new records, and makes the index durable if that is due.
-func (i *indexer) work(ctx context.Context) time.Duration {
+// work adds new records.
+func (i *indexer) work(ctx context.Context) (wait time.Duration) {
 	for ctx.Err() == nil && i.pos.Load() < i.log.Confirmed() {
 		if err := i.add(indexBatch); err != nil {
 			i.failed(err)
 			return time.Second
 		}
-		if err := i.checkpoint(false); err != nil {
-			i.failed(err)
-		}
-	}
-	if err := i.checkpoint(false); err != nil {
-		i.failed(err)
-		return time.Second
+		wait = indexInterval
 	}
 	i.fault.Resolved(i.logger, "key index can be written again")
-	if _, pos := i.durable(); pos == i.pos.Load() && !i.x.NeedsCheckpoint() {
-		return 0
-	}
-	return indexInterval
+	return wait
 }
 
 func (i *indexer) failed(err error) {
@@ -126,6 +125,7 @@ func (i *indexer) add(limit int64) error {
 }
 
 func (i *indexer) addLocked(limit int64) error {
+	defer i.syncWakeup.notify()
 	log := i.log
 	pos := max(i.pos.Load(), log.Min())
 	confirmed := log.Confirmed()
@@ -171,6 +171,8 @@ func (i *indexer) addLocked(limit int64) error {
 // restored is called with the physical offsets of damaged records that were replaced. The index skips damaged records. If it lacks the keys of one
 // of these, it is built again from the file on to which they belong, because entries are in the order of the log.
 func (i *indexer) restored(replaced []int64) error {
+	i.syncing.Lock()
+	defer i.syncing.Unlock()
 	i.adding.Lock()
 	defer i.adding.Unlock()
 	for _, at := range replaced {
@@ -192,7 +194,7 @@ func (i *indexer) restored(replaced []int64) error {
 
 // rebuildLocked builds the index again from the file on to which the record at a physical offset belongs.
 func (i *indexer) rebuildLocked(missing int64) error {
-	if err := i.log.SyncTo(i.pos.Load()); err != nil { // see checkpoint
+	if err := i.log.SyncTo(i.pos.Load()); err != nil { // see write
 		return err
 	}
 	at, err := i.x.RemoveFrom(missing)
@@ -239,25 +241,58 @@ func (i *indexer) durable() (at keyindex.Position, pos int64) {
 	return i.durableAt, i.durablePos
 }
 
-// checkpoint syncs the index if that is due, or if now is true.
-func (i *indexer) checkpoint(now bool) error {
-	at, pos := i.durable()
-	behind := i.pos.Load() - pos
-	if behind == 0 && !i.x.NeedsCheckpoint() || !now && behind < indexSyncBytes && time.Since(i.durableSet) < indexSyncInterval {
-		return nil
+// unsynced reports whether a checkpoint would change the files, and whether it is time for one.
+func (i *indexer) unsynced() (changed, due bool) {
+	changed = i.x.NeedsCheckpoint()
+	i.durableMu.Lock()
+	defer i.durableMu.Unlock()
+	behind := i.pos.Load() - i.durablePos
+	return changed || behind != 0, behind >= indexSyncBytes || time.Since(i.durableSet) >= indexSyncInterval
+}
+
+// syncIfDue makes a checkpoint if one is due. It returns the time until the next call, or 0 if the index is durable.
+func (i *indexer) syncIfDue(ctx context.Context) time.Duration {
+	switch changed, due := i.unsynced(); {
+	case !changed:
+		return 0
+	case !due:
+		return indexSyncPoll
 	}
-	// The log must be durable before the index. Otherwise, after a power cut, the index would point to records that
-	// were lost, and later to others in their place. The first sync covers most records. The second one, during which
-	// appenders may have to wait, covers the few that were added meanwhile.
-	err := i.log.SyncTo(i.pos.Load())
-	i.adding.Lock()
-	defer i.adding.Unlock()
-	pos = i.pos.Load()
-	if err == nil {
-		err = i.log.SyncTo(pos)
+	if err := i.checkpoint(throttle(ctx)); err != nil {
+		i.syncFault.Failed(i.logger, slog.LevelWarn, "cannot sync the key index; messages are safe in the commit log", "err", err)
+		return time.Second
 	}
+	i.syncFault.Resolved(i.logger, "key index can be synced again")
+	return indexSyncPoll
+}
+
+const (
+	throttleFactor = 10                    // a pause is so many times as long as the write before it,
+	maxThrottle    = 15 * time.Millisecond // but not longer than this
+)
+
+// throttle returns a function that pauses between the parts of a sync, so that the disk is free for the log most of the time. It no longer
+// pauses after ctx has ended.
+func throttle(ctx context.Context) func(took time.Duration) {
+	return func(took time.Duration) {
+		if pause := throttleFactor * took; pause >= time.Millisecond && ctx.Err() == nil { // most parts have nothing to write
+			time.Sleep(min(pause, maxThrottle))
+		}
+	}
+}
+
+// checkpoint makes the index durable. Most of the time records can be added meanwhile; otherwise appenders would soon have to wait. For pause,
+// see vfs.File.DatasyncInParts.
+func (i *indexer) checkpoint(pause func(time.Duration)) error {
+	i.syncing.Lock()
+	defer i.syncing.Unlock()
+	// Afterwards, write has to sync only the few entries and records that were added meanwhile.
+	if err := errors.Join(i.x.Sync(pause), i.log.SyncTo(i.pos.Load())); err != nil {
+		return err
+	}
+	at, pos, err := i.write()
 	if err == nil {
-		at, err = i.x.Checkpoint()
+		err = i.x.Sync(pause)
 	}
 	if err != nil {
 		return err
@@ -266,6 +301,20 @@ func (i *indexer) checkpoint(now bool) error {
 	defer i.durableMu.Unlock()
 	i.durableAt, i.durablePos, i.durableSet = at, pos, time.Now()
 	return nil
+}
+
+// write writes the index to its files. It contains the records below pos.
+func (i *indexer) write() (at keyindex.Position, pos int64, err error) {
+	i.adding.Lock()
+	defer i.adding.Unlock()
+	pos = i.pos.Load()
+	// The log must be durable before the index. Otherwise, after a power cut, the index would point to records that were lost, and later to
+	// others in their place.
+	if err := i.log.SyncTo(pos); err != nil {
+		return at, pos, err
+	}
+	at, err = i.x.Write()
+	return at, pos, err
 }
 
 // close adds the remaining records and makes the index durable. run has returned.
@@ -285,5 +334,8 @@ func (i *indexer) close() error {
 	if i.scanner != nil {
 		i.scanner.Close()
 	}
-	return i.checkpoint(true)
+	if changed, _ := i.unsynced(); !changed {
+		return nil
+	}
+	return i.checkpoint(nil)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"syscall"
+	"time"
 )
 
 // FS is a file system. Names are paths of the operating system. Errors are *fs.PathError or wrap a syscall.Errno, so that
@@ -56,8 +57,10 @@ type File interface {
 	Datasync() error
 	Sync() error
 	// DatasyncInParts is like Datasync, but writes a small part at a time, so that a sync of another file on the same disk does not have to
-	// wait for all of it. It takes longer.
-	DatasyncInParts() error
+	// wait for all of it. It takes longer. pause, if not nil, is called after each part with the time that it took.
+	DatasyncInParts(pause func(took time.Duration)) error
+	// Evict asks the operating system to remove [off, off+n) from the page cache. It does not change the content.
+	Evict(off, n int64)
 }
 
 // Usage is the space of a file system in bytes.

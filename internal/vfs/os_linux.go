@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -101,20 +102,28 @@ func (f *osFile) Datasync() error {
 // syncPart is the size of the parts in which DatasyncInParts writes a file.
 const syncPart = 256 << 10
 
-func (f *osFile) DatasyncInParts() error {
+func (f *osFile) DatasyncInParts(pause func(time.Duration)) error {
 	size, err := f.Size()
 	if err != nil {
 		return err
 	}
 	for off := int64(0); off < size; off += syncPart {
+		began := time.Now()
 		err := retry(func() error {
 			return unix.SyncFileRange(f.fd, off, syncPart, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
 		})
 		if err != nil {
 			return f.failed("sync_file_range", err)
 		}
+		if pause != nil {
+			pause(time.Since(began))
+		}
 	}
 	return f.Datasync()
+}
+
+func (f *osFile) Evict(off, n int64) {
+	_ = unix.Fadvise(f.fd, off, n, unix.FADV_DONTNEED) // otherwise the pages stay until the memory is needed
 }
 
 func (f *osFile) Allocate(off, n int64) error {

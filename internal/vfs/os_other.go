@@ -5,7 +5,10 @@
 
 package vfs
 
-import "os"
+import (
+	"os"
+	"time"
+)
 
 // Other systems are supported for development and for clients. Blocks are not reserved, and more is synced than necessary.
 
@@ -27,10 +30,11 @@ func (f *osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-func (f *osFile) DataEnd() (int64, error)     { return f.Size() }
-func (f *osFile) Datasync() error             { return f.Sync() }
-func (f *osFile) DatasyncInParts() error      { return f.Sync() }
-func (f *osFile) Allocate(off, n int64) error { return nil }
+func (f *osFile) DataEnd() (int64, error)                   { return f.Size() }
+func (f *osFile) Datasync() error                           { return f.Sync() }
+func (f *osFile) DatasyncInParts(func(time.Duration)) error { return f.Sync() }
+func (f *osFile) Evict(off, n int64)                        {}
+func (f *osFile) Allocate(off, n int64) error               { return nil }
 
 func (f *osFile) Zero(off, n int64) error {
 	if n <= 0 {

@@ -259,7 +259,7 @@ func (f *file) writeHeader(h Header) error {
 }
 
 func (f *file) sync() error {
-	if err := f.f.DatasyncInParts(); err != nil {
+	if err := f.f.DatasyncInParts(nil); err != nil {
 		return fmt.Errorf("sync index %s: %w", f.path, err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -194,7 +195,7 @@ func (x *Index) truncate(good func(*file) bool, p *Position, crashed bool) error
 	return nil
 }
 
-// NeedsCheckpoint reports whether the files still contain entries that Restore removed. The next Checkpoint removes them
+// NeedsCheckpoint reports whether the files may still contain entries that Restore removed. The next Checkpoint removes them
 // from disk.
 func (x *Index) NeedsCheckpoint() bool {
 	x.mu.RLock()
@@ -397,13 +398,23 @@ func (x *Index) nextName(last *file) string {
 	return name
 }
 
-// Checkpoint syncs all entries. It must run on the goroutine that adds records.
+// Checkpoint syncs all entries. No records may be added meanwhile.
 func (x *Index) Checkpoint() (Position, error) {
+	p, err := x.Write()
+	if err != nil {
+		return Position{}, err
+	}
+	return p, x.Sync(nil)
+}
+
+// Write is the first step of Checkpoint: it writes and syncs the entries, and then writes the slots that refer to them. The position is durable
+// after the next Sync. No records may be added meanwhile.
+func (x *Index) Write() (Position, error) {
 	x.mu.Lock()
 	if len(x.files) == 0 {
 		x.needsCheckpoint = false
 		x.mu.Unlock()
-		return Position{}, x.syncNames()
+		return Position{}, nil
 	}
 	f := x.files[len(x.files)-1]
 	err := f.writeEntries()
@@ -414,9 +425,6 @@ func (x *Index) Checkpoint() (Position, error) {
 	if err == nil {
 		err = x.writeTables(f)
 	}
-	if err == nil {
-		err = x.syncNames()
-	}
 	if err != nil {
 		return Position{}, err
 	}
@@ -426,7 +434,7 @@ func (x *Index) Checkpoint() (Position, error) {
 	return Position{File: number(f.name), Header: f.head}, nil
 }
 
-// writeTables writes and syncs slots and header. The entries must already be durable.
+// writeTables writes slots and header. The entries must already be durable.
 func (x *Index) writeTables(f *file) error {
 	for {
 		x.mu.Lock() // queries read pages of the slot table into memory
@@ -443,10 +451,35 @@ func (x *Index) writeTables(f *file) error {
 			return err
 		}
 	}
-	if err := f.writeHeader(f.head); err != nil {
-		return err
+	return f.writeHeader(f.head)
+}
+
+// Sync syncs what was written to the files. Records may be added meanwhile. For pause, see vfs.File.DatasyncInParts.
+func (x *Index) Sync(pause func(took time.Duration)) error {
+	f, err := x.openCurrent() // the others were synced when they became full
+	if f != nil {
+		err = errors.Join(f.DatasyncInParts(pause), f.Close())
 	}
-	return f.sync()
+	if err == nil {
+		err = x.syncNames()
+	}
+	if err != nil {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.needsCheckpoint = true
+		return fmt.Errorf("sync the key index: %w", err)
+	}
+	return nil
+}
+
+// openCurrent opens the current file once more, so that it stays open if it becomes full and expires. It returns nil if there is none.
+func (x *Index) openCurrent() (vfs.File, error) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	if len(x.files) == 0 {
+		return nil, nil
+	}
+	return x.cfg.FS.Open(x.files[len(x.files)-1].path, os.O_RDWR)
 }
 
 // syncNames syncs the names of created and removed files.
@@ -462,7 +495,7 @@ func (x *Index) syncNames() error {
 		x.mu.Lock()
 		x.newNames = true
 		x.mu.Unlock()
-		return fmt.Errorf("sync the directory of the key index: %w", err)
+		return err
 	}
 	return nil
 }

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/faultfs"
+	"github.com/goddard-mq/goddard/internal/message"
+)
+
+// While the index is synced, messages are stored and can be queried, also if index files become full. After a power cut at any step, each is found.
+func TestAppendDuringIndexCheckpoint(t *testing.T) {
+	for seed := range uint64(20) {
+		cfg, disk := small("/store"), faultfs.NewDisk()
+		cfg.Files.TailBytes = 0 // appenders wait for the index at once
+		s := open(t, cfg, on(disk))
+		find := func(i int) {
+			t.Helper()
+			if res, err := s.Query(t.Context(), "T", fmt.Sprint("k", i), 32, 0, 1<<62); err != nil || res.Count != 1 {
+				t.Fatalf("seed %d: message %d is found %d times: %v", seed, i, res.Count, err)
+			}
+		}
+		sent, each := 0, 1+45*int(seed/5)
+		last := each * (2 + int(seed%5)) // the power is cut after so many: in one of four pauses, or after the checkpoint
+		var after *faultfs.Disk
+		send := func(time.Duration) {
+			if after != nil {
+				return
+			}
+			for range each {
+				put(t, s, msg("T", 0, strings.Repeat("b", 100), message.PropKeys, fmt.Sprint("k", sent)))
+				find(sent)
+				sent++
+			}
+			if err := s.checkpoints.checkpoint(false); err != nil {
+				t.Fatal(err)
+			}
+			if sent == last {
+				after = disk.AfterPowerCut(seed)
+			}
+		}
+		send(0)
+		if err := s.index.checkpoint(send); err != nil && after == nil {
+			t.Fatal(err)
+		}
+		send(0)
+		if sent != last {
+			t.Fatalf("seed %d: %d of %d messages were sent", seed, sent, last)
+		}
+		s = open(t, cfg, on(after))
+		for i := range sent {
+			find(i)
+		}
+	}
+}
+
+// The index becomes durable by itself, also after a time without messages.
+func TestIndexIsSynced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, small("/store"), on(faultfs.NewDisk()))
+		for range 3 {
+			put(t, s, msg("T", 0, "body", message.PropKeys, "k"))
+			time.Sleep(indexSyncInterval + time.Second)
+			if _, pos := s.index.durable(); pos != s.LogEnd() {
+				t.Fatalf("the index is durable up to %d, the log ends at %d", pos, s.LogEnd())
+			}
+		}
+	})
+}
