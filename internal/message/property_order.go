@@ -32,7 +32,7 @@ type PropertyMap struct{ placed []placedProperty }
 // encoded. m keeps references to the slices.
 func (m *PropertyMap) Put(name, value []byte) {
 	if len(name) > 0 && len(value) > 0 {
-		m.placed = place(m.placed, placedProperty{name, value, propertyBucket(name)})
+		m.placed = place(m.placed, name, value)
 	}
 }
 
@@ -71,21 +71,22 @@ type placedProperty struct {
 	bucket      uint8
 }
 
-// place inserts p as the last of its bucket, or replaces the value of the property with the same name.
-func place(placed []placedProperty, p placedProperty) []placedProperty {
-	at := len(placed)
-	for at > 0 && placed[at-1].bucket > p.bucket {
+// place inserts a property as the last of its bucket, or replaces the value of the property with the same name.
+func place(placed []placedProperty, name, value []byte) []placedProperty {
+	at, bucket := len(placed), propertyBucket(name)
+	for at > 0 && placed[at-1].bucket > bucket {
 		at--
 	}
-	for i := at - 1; i >= 0 && placed[i].bucket == p.bucket; i-- {
-		if bytes.Equal(placed[i].name, p.name) {
-			placed[i].value = p.value
+	for i := at - 1; i >= 0 && placed[i].bucket == bucket; i-- {
+		if bytes.Equal(placed[i].name, name) {
+			placed[i].value = value
 			return placed
 		}
 	}
 	placed = append(placed, placedProperty{})
 	copy(placed[at+1:], placed[at:])
-	placed[at] = p
+	p := &placed[at]
+	p.name, p.value, p.bucket = name, value, bucket
 	return placed
 }
 

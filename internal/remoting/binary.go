@@ -63,7 +63,9 @@ func decodeBinary(c *Command, b []byte) error {
 		if len(c.Fields) == maxFields {
 			return badFrame("too many fields")
 		}
-		c.Fields = append(c.Fields, header.Field{Key: key, Value: value})
+		c.Fields = append(c.Fields, header.Field{})
+		f := &c.Fields[len(c.Fields)-1] // faster than copying a new Field
+		f.Key, f.Value = key, value
 	}
 	return nil
 }
