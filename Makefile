@@ -14,8 +14,8 @@ PACKAGES ?= ./...
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
 
-build: ## build bin/goddard
-	$(GO) build -o bin/goddard ./cmd/goddard
+build: ## build bin/goddard, a static binary like that of the packages
+	CGO_ENABLED=0 $(GO) build -o bin/goddard ./cmd/goddard
 
 packages: ## build binaries, Debian packages, the container image and SBOMs into dist, see docs/install.md
 	cd tools/package && $(GO) run . -root ../.. -out ../../dist $(if $(VERSION),-version $(VERSION))

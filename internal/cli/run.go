@@ -76,6 +76,9 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 	if limit := node.TuneMemory(); limit > 0 {
 		logger.Debug("memory limit taken from the container", "bytes", limit)
 	}
+	if err := node.TuneTimerSlack(); err != nil {
+		logger.Debug("cannot set the timer slack, which saves CPU time; this needs a binary built with CGO_ENABLED=0", "err", err)
+	}
 	b := thisBuild()
 	s.node.Logger, s.node.Version, s.node.Revision = logger, b.version, b.revision
 	if c := s.node.Broker; c != nil {

@@ -43,7 +43,9 @@ var binaryPath = sync.OnceValues(func() (string, error) {
 	}
 	buildDir = dir
 	path := filepath.Join(dir, "goddard")
-	if out, err := exec.Command("go", "build", "-o", path, "../../cmd/goddard").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-o", path, "../../cmd/goddard")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
+	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build goddard: %w\n%s", err, out)
 	}
 	return path, nil
