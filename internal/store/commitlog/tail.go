@@ -11,7 +11,7 @@ import (
 const maxChunk = 1 << 20
 
 // chunk is a part of the tail: bytes of the log from base on. A record is in one chunk, and a chunk belongs to one file.
-// Bytes below readable do not change until the chunk is reused for another part of the log.
+// Bytes below readable do not change until the chunk is reused for another part of the log, or the log is cut.
 type chunk struct {
 	base     atomic.Int64 // physical offset of the first byte
 	readable atomic.Int64 // bytes that readers may read
@@ -121,6 +121,7 @@ func (t *tail) rewind(pos int64) *chunk {
 	}
 	last := t.list[n-1]
 	last.c.used = int(min(int64(last.c.used), pos-last.base))
+	last.c.readable.Store(min(last.c.readable.Load(), int64(last.c.used))) // the next record may go to another chunk
 	if last.base+int64(last.c.used) != pos {
 		return nil // there is a blank record in between
 	}
@@ -135,7 +136,7 @@ func (t *tail) view(off int64, need int, use func([]byte)) bool {
 		return false
 	}
 	defer c.release()
-	b := c.mem[at:c.readable.Load()]
+	b := c.mem[at:max(at, c.readable.Load())] // rewind may have lowered it
 	if len(b) < need {
 		return false
 	}
