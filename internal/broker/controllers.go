@@ -338,9 +338,9 @@ func (f *failover) stay() {
 	}
 }
 
-// copied reports whether all members of the in-sync set have the whole log.
-func (f *failover) copied() bool {
-	end := f.b.store.LogEnd()
+// copied reports whether all members of the in-sync set have the whole log, and at least the part below accepted.
+func (f *failover) copied(accepted int64) bool {
+	end := max(f.b.store.LogEnd(), accepted)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.b.store.Readable() >= end && f.replica.Confirmed() >= end
@@ -353,13 +353,14 @@ func (f *failover) resign(wait time.Duration, planned bool) {
 		return
 	}
 	f.close(errResigned)
+	accepted := f.b.store.Accepted()
 	if f.weak && wait > 0 {
 		wait = weakResignWait
 	}
-	for end := time.Now().Add(wait); time.Now().Before(end) && !f.copied(); {
+	for end := time.Now().Add(wait); time.Now().Before(end) && !f.copied(accepted); {
 		time.Sleep(time.Millisecond)
 	}
-	if planned && !f.copied() {
+	if planned && !f.copied(accepted) {
 		f.log.Info("this broker remains the master for now: the others do not have all messages")
 		f.stay()
 		return

@@ -66,12 +66,12 @@ func appendIDs(dst []byte, host netip.AddrPort, a *store.Appended) []byte {
 }
 
 // count adds an appended message to the statistics.
-func (h *sender) count(m *store.Message, t stats.MessageType, a *store.Appended) {
+func (h *sender) count(topic string, queueID int32, t stats.MessageType, a *store.Appended) {
 	if a.Status.Stored() {
 		n := max(a.Count, 1)
-		h.stats.Put(m.Topic, t, n, int(a.Bytes))
-		if m.Topic == protocol.TopicSchedule {
-			h.stats.Delay(m.Topic, m.QueueID, n, int(a.Bytes))
+		h.stats.Put(topic, t, n, int(a.Bytes))
+		if topic == protocol.TopicSchedule {
+			h.stats.Delay(topic, queueID, n, int(a.Bytes))
 		}
 	}
 }

@@ -35,7 +35,7 @@ type replyHandler struct {
 // serve checks a reply, then pushes and stores it. The answer follows when the client has answered the push. Until then only
 // the header of the answer is kept: a client that never answers must not fill the memory with replies.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
-	s := newSending(h.sender, x, false)
+	s := newSending(h.sender)
 	defer s.done()
 	if err := s.decode(&x.Request); err != nil {
 		return nil, err
@@ -151,7 +151,7 @@ func (r *reply) finish() {
 // Appended adds the ids to the answer, if the reply was stored (store.Waiter).
 func (r *reply) Appended(a *store.Appended) {
 	r.handler.inFlight.Add(-1)
-	r.handler.count(&r.message, stats.Normal, a)
+	r.handler.count(r.message.Topic, r.message.QueueID, stats.Normal, a)
 	if a.Status.Stored() {
 		r.header.MessageID, r.header.QueueOffset = appendIDs(nil, r.message.StoreHost, a), a.QueueOffset
 	}

@@ -65,7 +65,7 @@ func (h *sendHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, erro
 }
 
 func (h *sendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
-	s := newSending(h.sender, x, inline)
+	s := newSending(h.sender)
 	defer s.done()
 	if err := s.decode(&x.Request); err != nil {
 		return nil, err
@@ -80,7 +80,11 @@ func (h *sendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if err := h.prepare(s, x); err != nil {
 		return s.refuse(err), nil
 	}
-	h.append(s)
+	h.inFlight.Add(1)
+	h.store.Append(&s.message, newSendWaiter(s, x))
+	if !inline { // otherwise the connection commits after its last request
+		h.store.Commit()
+	}
 	return nil, nil
 }
 
@@ -218,16 +222,6 @@ func (h *sendHandler) create(req *protocol.SendRequest, addr string) (*topic.Con
 		return nil, topicMissing(name)
 	}
 	return t, nil
-}
-
-// append appends the message to the store, which calls s when it is stored.
-func (h *sender) append(s *sending) {
-	h.inFlight.Add(1)
-	s.hold() // until Flush
-	h.store.Append(&s.message, s)
-	if !s.inline {
-		h.store.Commit()
-	}
 }
 
 func topicMissing(name string) *protocol.Error {

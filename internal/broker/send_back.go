@@ -114,7 +114,7 @@ func (h *sendBackHandler) copyExists(to redelivery.Target) time.Duration {
 // every attempt.
 func (h *sendBackHandler) answer(m *store.Message, a *store.Appended) *remoting.Command {
 	h.inFlight.Add(-1)
-	h.count(m, stats.Delay, a)
+	h.count(m.Topic, m.QueueID, stats.Delay, a)
 	if a.Status == store.OK || a.Status == store.SlaveNotAvailable {
 		return &remoting.Command{Code: protocol.Success}
 	}

@@ -4,11 +4,8 @@
 package broker
 
 import (
-	"errors"
 	"strconv"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
@@ -18,24 +15,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// manyAnswers is the number of messages stored together from which on the event loops write the answers. Fewer answers are written
-// at once by the goroutine that stored the messages, which is faster.
-const manyAnswers = 24
-
-// sending is the state of one message or batch from the request to the answer. It is the store.Waiter of the append, so that no
-// goroutine waits, and it is reused, so that a usual send allocates nothing.
-//
-// It is used by the handler until that returns, and by the store from Append to Flush. The last user returns it to the pool.
+// sending is the state of one message or batch while its handler runs. It is reused, so that a usual send allocates nothing.
 type sending struct {
 	sender *sender
 	cfg    *Config
-	reply  remoting.ReplyTo
-	inline bool // served on the reading goroutine, which flushes the connection afterwards
-	many   bool // stored together with at least manyAnswers messages
-	users  atomic.Int32
-	began  time.Time
 
-	req     protocol.SendRequest // aliases the request: invalid after the handler returns
+	req     protocol.SendRequest // aliases the request
 	sent    sentProperties       // likewise
 	level   int                  // delay level, 0: none
 	half    bool                 // half message of a transaction
@@ -48,40 +33,24 @@ type sending struct {
 	properties []byte              // all, encoded
 	uniqueID   []byte              // UNIQ_KEY, sent back as the transaction id
 	handle     []byte              // to recall a timed message
-	ids        []byte
-	header     protocol.SendResponse
-	answer     remoting.Command
 }
 
 var sendings = sync.Pool{New: func() any { return new(sending) }}
 
-func newSending(h *sender, x *remoting.Exchange, inline bool) *sending {
+func newSending(h *sender) *sending {
 	s := sendings.Get().(*sending)
-	s.sender, s.reply, s.inline, s.began = h, x.ReplyTo(), inline, x.Arrived
+	s.sender = h
 	s.level, s.dead, s.half, s.due, s.handle = 0, false, false, 0, s.handle[:0]
-	s.users.Store(1)
 	return s
 }
 
-// hold adds a user.
-func (s *sending) hold() { s.users.Add(1) }
-
-// done removes a user. The last one returns s to the pool.
+// done returns s to the pool.
 func (s *sending) done() {
-	if s.users.Add(-1) != 0 {
-		return
-	}
-	s.req, s.message, s.reply, s.answer = protocol.SendRequest{}, store.Message{}, remoting.ReplyTo{}, remoting.Command{}
+	s.req, s.message = protocol.SendRequest{}, store.Message{}
 	s.all.Reset()
 	s.sent = sentProperties{} // releases the memory of large requests
-	if cap(s.ids) > maxKeptIDs {
-		s.ids = nil // from a large batch
-	}
 	sendings.Put(s)
 }
-
-// maxKeptIDs is the size of the largest buffer for ids that is reused, bytes.
-const maxKeptIDs = 4 << 10
 
 // decode decodes the header of a request.
 func (s *sending) decode(cmd *remoting.Command) error {
@@ -156,39 +125,4 @@ func (s *sending) refuse(err error) *remoting.Command {
 	return &remoting.Command{Code: e.Code, Remark: e.Remark, Header: &protocol.SendResponse{
 		Region: s.cfg.Identity.RegionID, TraceOn: s.cfg.Identity.TraceOn, Refused: true,
 	}}
-}
-
-var _ store.Waiter = (*sending)(nil)
-
-// Appended queues the answer (store.Waiter).
-func (s *sending) Appended(a *store.Appended) {
-	s.sender.inFlight.Add(-1)
-	s.many = a.GroupSize >= manyAnswers
-	s.sender.count(&s.message, s.messageType(), a)
-	if a.Status.Stored() {
-		s.sender.stats.PutTook(s.message.Topic, s.queueID, time.Since(s.began))
-	}
-	code, remark := s.sender.outcome(a)
-	s.answer = remoting.Command{Code: code, Remark: remark, Header: &s.header}
-	if s.reply.Oneway() {
-		s.reply.Queue(&s.answer) // sends nothing
-		return
-	}
-	s.header = protocol.SendResponse{Region: s.cfg.Identity.RegionID, TraceOn: s.cfg.Identity.TraceOn, Refused: !a.Status.Stored(),
-		MaybeStored: a.Unconfirmed() || errors.Is(a.Err, errDeposed)}
-	if a.Status.Stored() {
-		s.ids = appendIDs(s.ids[:0], s.message.StoreHost, a)
-		s.header.MessageID, s.header.TransactionID, s.header.RecallHandle = s.ids, s.uniqueID, s.handle
-		s.header.QueueID, s.header.QueueOffset = s.queueID, a.QueueOffset
-		if s.message.InnerBatch {
-			s.header.BatchUniqueID = s.uniqueID
-		}
-	}
-	s.reply.Queue(&s.answer)
-}
-
-// Flush writes the connection (store.Waiter).
-func (s *sending) Flush() {
-	flush(s.reply, s.many)
-	s.done()
 }

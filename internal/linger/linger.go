@@ -10,37 +10,46 @@ import (
 	"time"
 )
 
-// The longest pauses between the beginnings of two groups. See docs/performance.md for measurements.
-const (
-	Sync = time.Millisecond       // of groups that are synced
-	Send = 750 * time.Microsecond // of groups that are sent to a slave
-)
-
+// Limits of the time between the beginnings of two groups. See docs/performance.md for measurements.
 const (
 	// freeRequests is how many requests for each processor may wait without causing a pause.
 	freeRequests = 2
-	// perRequest is the pause for each further one, divided by the number of processors.
+	// perRequest is the time for each further one, divided by the number of processors.
 	perRequest = 240 * time.Microsecond
+	// However many wait, it is at most syncFactor times as long as a sync takes, so that a fast disk is not slowed down. This limit is between
+	// minLimit and maxLimit.
+	syncFactor = 3
+	minLimit   = 850 * time.Microsecond
+	maxLimit   = 2500 * time.Microsecond
 )
 
-// Groups delays groups that follow each other quickly. The zero value is ready for use, by one goroutine at a time.
+// Groups delays groups that follow each other quickly. The zero value is ready for use, by one goroutine at a time. It must be closed.
 type Groups struct {
-	next time.Time // when the next group may begin
+	next     time.Time     // when the next group may begin
+	syncTime time.Duration // moving average
+	timer    timer
 }
 
 // Wait returns when the next group may begin.
 func (g *Groups) Wait() {
-	if left := time.Until(g.next); left > 0 {
-		sleep(left)
+	if time.Now().Before(g.next) {
+		g.timer.sleepUntil(g.next)
 	}
 }
 
-// Done is called after a group that has begun at a time. waiting is the number of requests whose senders wait.
-func (g *Groups) Done(began time.Time, waiting int, longest time.Duration) {
-	g.next = began.Add(pause(waiting, runtime.GOMAXPROCS(0), longest))
+// Done is called after a group that has begun at a time. took is how long it took to write and sync it, or 0 if groups are not synced. waiting
+// is the number of requests whose senders wait.
+func (g *Groups) Done(began time.Time, took time.Duration, waiting int) {
+	g.syncTime += (min(took, maxLimit) - g.syncTime) / 16
+	g.next = began.Add(interval(waiting, runtime.GOMAXPROCS(0), g.syncTime))
 }
 
-func pause(waiting, processors int, longest time.Duration) time.Duration {
+// Close releases the timer.
+func (g *Groups) Close() { g.timer.close() }
+
+// interval returns the shortest time between the beginnings of two groups.
+func interval(waiting, processors int, syncTime time.Duration) time.Duration {
 	more := max(waiting-freeRequests*processors, 0)
-	return min(time.Duration(more)*perRequest/time.Duration(processors), longest)
+	limit := min(max(syncFactor*syncTime, minLimit), maxLimit)
+	return min(time.Duration(more)*perRequest/time.Duration(processors), limit)
 }

@@ -8,37 +8,58 @@ import (
 	"time"
 )
 
-func TestPause(t *testing.T) {
-	const longest = time.Millisecond
+func TestInterval(t *testing.T) {
+	const us = time.Microsecond
 	for _, c := range []struct {
 		waiting, processors int
-		want                time.Duration
+		syncTime, want      time.Duration
 	}{
-		{0, 2, 0},
-		{4, 2, 0},
-		{5, 2, 120 * time.Microsecond},
-		{20, 2, longest},
-		{1 << 30, 1, longest},
-		{20, 16, 0},
-		{48, 16, 240 * time.Microsecond},
+		{0, 2, 0, 0},
+		{4, 2, time.Second, 0},
+		{5, 2, 0, 120 * us},
+		{20, 2, 0, 850 * us},
+		{20, 2, 500 * us, 1500 * us},
+		{20, 2, time.Second, 1920 * us},
+		{1 << 30, 1, 50 * us, 850 * us},
+		{1 << 30, 1, time.Second, 2500 * us},
+		{20, 16, 500 * us, 0},
+		{48, 16, 500 * us, 240 * us},
 	} {
-		if got := pause(c.waiting, c.processors, longest); got != c.want {
-			t.Errorf("%d messages wait, %d processors: pause of %v, want %v", c.waiting, c.processors, got, c.want)
+		if got := interval(c.waiting, c.processors, c.syncTime); got != c.want {
+			t.Errorf("%d requests wait, %d processors, syncs take %v: %v, want %v", c.waiting, c.processors, c.syncTime, got, c.want)
 		}
 	}
 }
 
-// Groups that follow each other are at least a pause apart, except if few messages wait.
-func TestGroups(t *testing.T) {
+// One sync that hangs does not make the pauses longer. Many slow ones do.
+func TestSlowSyncs(t *testing.T) {
 	var g Groups
 	began := time.Now()
-	for range 11 {
+	g.Done(began, time.Minute, 1<<20)
+	if got := g.next.Sub(began); got != minLimit {
+		t.Errorf("after one slow sync: %v, want %v", got, minLimit)
+	}
+	for range 20 {
+		g.Done(began, time.Minute, 1<<20)
+	}
+	if got := g.next.Sub(began); got != maxLimit {
+		t.Errorf("after many: %v, want %v", got, maxLimit)
+	}
+}
+
+// Groups are at least a pause apart, also if the timer fails.
+func TestGroups(t *testing.T) {
+	var g Groups
+	defer g.Close()
+	for i := range 20 {
+		if i == 10 {
+			g.timer.close()
+		}
+		began := time.Now()
+		g.Done(began, 0, 1<<20)
 		g.Wait()
-		g.Done(time.Now(), 1<<20, 5*time.Millisecond)
+		if took := time.Since(began); took < minLimit {
+			t.Errorf("group %d began after %v, want at least %v", i, took, minLimit)
+		}
 	}
-	if took := time.Since(began); took < 50*time.Millisecond {
-		t.Errorf("11 groups began within %v, want at least 10 pauses of 5 ms", took)
-	}
-	g.Done(time.Now(), 0, time.Hour)
-	g.Wait()
 }

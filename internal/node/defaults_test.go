@@ -15,6 +15,7 @@ import (
 var ownKeys = map[string]string{
 	"autoCreateTopicLimit":             "one client could create topics without end",
 	"autoCreateSubscriptionGroupLimit": "one client could create groups without end",
+	"slavePageCacheBytes":              "the log of a slave in the page cache",
 	"tailCacheBytes":                   "the log's end in memory",
 	"pendingAppendBytes":               "bound of what waits for the disk",
 	"preallocateBytes":                 "disk reserved ahead",

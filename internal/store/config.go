@@ -50,10 +50,11 @@ type Config struct {
 
 // FilesConfig limits memory and open files. The keys are Goddard's own.
 type FilesConfig struct {
-	TailBytes    int64 `rmq:"tailCacheBytes,min=0,restart"`         // of the end of the log that are kept in memory for readers
-	PendingBytes int64 `rmq:"pendingAppendBytes,min=65536,restart"` // of messages that may wait for the disk, or for slaves; above it, sends are refused as busy
-	AheadBytes   int64 `rmq:"preallocateBytes,min=4096,restart"`    // of disk space allocated beyond the end of the log
-	OpenFiles    int32 `rmq:"maxOpenFiles,min=8,restart"`           // that are kept open while they are not in use
+	TailBytes       int64 `rmq:"tailCacheBytes,min=0,restart"`         // of the end of the log that are kept in memory for readers
+	SlaveCacheBytes int64 `rmq:"slavePageCacheBytes,min=0,restart"`    // of the end of the log that a slave leaves in the page cache; 0: no limit
+	PendingBytes    int64 `rmq:"pendingAppendBytes,min=65536,restart"` // of messages that may wait for the disk, or for slaves; above it, sends are refused as busy
+	AheadBytes      int64 `rmq:"preallocateBytes,min=4096,restart"`    // of disk space allocated beyond the end of the log
+	OpenFiles       int32 `rmq:"maxOpenFiles,min=8,restart"`           // that are kept open while they are not in use
 }
 
 // FlushingConfig determines when written data is made durable.
@@ -118,7 +119,7 @@ func DefaultConfig() Config {
 		BatchFileBytes:  300_000 * 46,
 		Flush:           SyncFlush,
 		MaxMessageBytes: 4 << 20,
-		Files:           FilesConfig{TailBytes: 32 << 20, PendingBytes: 16 << 20, AheadBytes: 32 << 20, OpenFiles: 512},
+		Files:           FilesConfig{TailBytes: 32 << 20, SlaveCacheBytes: 256 << 20, PendingBytes: 16 << 20, AheadBytes: 32 << 20, OpenFiles: 512},
 		Flushing: FlushingConfig{
 			SyncTimeout: 5 * time.Second, Interval: 500 * time.Millisecond, LeastPages: 4, Thorough: 10 * time.Second,
 			QueueThorough: time.Minute, CheckpointBytes: 256 << 20,

@@ -38,6 +38,9 @@ func (s *Store) AppendTimes() (bounds []int64, counts []int64) {
 	return commitlog.PutBounds, counts
 }
 
+// Accepted is like LogEnd, but includes the messages that wait to be written.
+func (s *Store) Accepted() int64 { return s.log.Accepted() }
+
 // LogEnd returns the end of the log, a physical offset.
 func (s *Store) LogEnd() int64 { return s.log.Max() }
 

@@ -75,7 +75,7 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 		return 0, 0, err
 	}
 	if r.crashed {
-		s.logger.Warn("the last broker did not stop properly, recovering", "checkpoint", r.mark.Dispatched, "scan_from", r.mark.ScanFrom, "has_checkpoint", r.mark.Number > 0)
+		s.logger.Warn("the previous run of this broker did not stop properly, recovering", "checkpoint", r.mark.Dispatched, "scan_from", r.mark.ScanFrom, "has_checkpoint", r.mark.Number > 0)
 	}
 	if err := r.loadQueues(); err != nil {
 		return 0, 0, err

@@ -110,9 +110,6 @@ func (s *Store) ReadLog(dst []byte, offset int64, limit int) ([]byte, error) {
 	return s.log.ReadWritten(dst, offset, limit)
 }
 
-// Waiting returns the number of requests whose messages wait to be written to the log, or for followers.
-func (s *Store) Waiting() int { return s.log.Waiting() }
-
 // AppendReplicated appends the complete records in data, which start at a physical offset of the master's log, and returns
 // their size. The caller passes the rest again, together with what follows. offset must be LogEnd. Only an empty log can begin
 // later, at the start of a file: the master may have removed its first files. AppendReplicated returns when the records are

@@ -186,7 +186,8 @@ func (s *Store) logConfig() commitlog.Config {
 		Sync: cfg.Flush == SyncFlush, SyncTimeout: cfg.Flushing.SyncTimeout,
 		FlushInterval: cfg.Flushing.Interval, FlushLeast: int64(cfg.Flushing.LeastPages) * 4096, FlushThorough: cfg.Flushing.Thorough,
 		TailBytes: cfg.Files.TailBytes, PendingBytes: cfg.Files.PendingBytes, PreallocateBytes: cfg.Files.AheadBytes,
-		Written: s.deps.Written, Dispatch: s.dispatch,
+		CopyCacheBytes: cfg.Files.SlaveCacheBytes,
+		Written:        s.deps.Written, Dispatch: s.dispatch,
 	}
 }
 

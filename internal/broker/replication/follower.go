@@ -211,8 +211,8 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 }
 
 const (
-	receiveBytes = 256 << 10 // buffer of the connection
-	appendBytes  = 4 << 20   // received records are appended at the latest when they have this size
+	receiveBytes = 1 << 20 // buffer of the connection; the frames in it are written and synced together
+	appendBytes  = 4 << 20 // received records are appended at the latest when they have this size
 )
 
 // receiver receives the log from one connection.

@@ -26,8 +26,6 @@ type Source interface {
 	LogRange() (begin, end int64)
 	// ReadLog appends up to limit written bytes of the log from a physical offset on to dst. They come from one file.
 	ReadLog(dst []byte, offset int64, limit int) ([]byte, error)
-	// Waiting returns the number of requests whose messages wait to be written, or for followers.
-	Waiting() int
 }
 
 // MasterOptions configures a Master.

@@ -35,8 +35,6 @@ type memoryLog struct {
 	appended func()
 }
 
-func (l *memoryLog) Waiting() int { return 0 }
-
 func (l *memoryLog) LogRange() (begin, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

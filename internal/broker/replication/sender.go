@@ -10,8 +10,6 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
-
-	"github.com/goddard-mq/goddard/internal/linger"
 )
 
 // follower is the connection of a follower at its master. One goroutine sends the log, another one receives reports.
@@ -147,12 +145,7 @@ func (f *follower) send(ctx context.Context) error {
 	frame := make([]byte, f.m.format.header)
 	heartbeat := time.NewTimer(f.m.o.Timing().Heartbeat)
 	defer heartbeat.Stop()
-	var groups linger.Groups
 	for {
-		if _, end := f.m.log.LogRange(); f.sent.Load() < end {
-			groups.Wait()
-		}
-		began := time.Now()
 		for {
 			more, err := f.sendPart(&frame)
 			if err != nil {
@@ -163,7 +156,6 @@ func (f *follower) send(ctx context.Context) error {
 			}
 			heartbeat.Reset(f.nextHeartbeat())
 		}
-		groups.Done(began, f.m.log.Waiting(), linger.Send)
 		select {
 		case <-ctx.Done():
 			return nil

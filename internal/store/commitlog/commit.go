@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"runtime"
 	"syscall"
 	"time"
 )
@@ -17,12 +16,13 @@ import (
 const commitRounds = 8
 
 // Commit writes the records appended so far. If another goroutine is writing, that goroutine will write them, too, and
-// Commit returns at once. With sync flush, it only wakes the goroutine that writes.
+// Commit returns at once. With sync flush, and if messages wait for followers, it only wakes the goroutine that writes.
 func (l *Log) Commit() {
-	if l.cfg.Sync {
-		if l.waiting.Load() > 0 {
-			wake(l.wakeSyncer)
-		}
+	if l.waiting.Load() == 0 {
+		return
+	}
+	if l.cfg.Sync || l.releaser.waits() {
+		wake(l.wakeWriter)
 		return
 	}
 	// If the lock is taken, its holder will write these records: it checks for pending records again after it releases the
@@ -34,11 +34,6 @@ func (l *Log) Commit() {
 		}
 		if !l.writing.TryLock() {
 			return
-		}
-		if !l.releaser.direct.Load() {
-			// Let connections that are ready to run append their records first. The senders wait for followers anyway, and each group costs
-			// these a write and a report.
-			runtime.Gosched()
 		}
 		if g := l.takePending(); g != nil {
 			_ = l.writeAndSettle(g) // the waiters are notified
@@ -288,6 +283,11 @@ func (l *Log) Drain() {
 		l.awaitDeliveries()
 		return
 	}
+	l.writePending()
+}
+
+// writePending writes the records appended so far (async flush).
+func (l *Log) writePending() {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if g := l.takePending(); g != nil {

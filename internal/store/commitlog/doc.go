@@ -10,6 +10,8 @@
 //     writes the next group, too.
 //   - With sync flush, one goroutine writes and syncs group after group. Records that are appended during a sync form the
 //     next group.
+//   - While messages wait for followers, that goroutine also writes with async flush. It pauses between groups if many
+//     senders wait: see package linger.
 //
 // A group that is done is released: it is passed to Dispatch, and then its waiters are notified. With sync flush, a second
 // goroutine does this while the next group is synced.

@@ -45,6 +45,7 @@ type Config struct {
 	FlushThorough time.Duration
 
 	TailBytes        int64 // size of the end of the log that stays in memory
+	CopyCacheBytes   int64 // size of the end of a copied log that stays in the page cache; 0: no limit
 	PendingBytes     int64 // limit of the records that wait to be written, or for followers
 	PreallocateBytes int64 // space to reserve on disk beyond the end of the log
 
@@ -78,6 +79,7 @@ type Log struct {
 
 	writing   sync.Mutex
 	zeroed    int64 // writeZeros writes nothing below; writing is held
+	evicted   int64 // evictCopies continues here; writing is held
 	kept      int64 // see Keep; writing is held
 	rest      int64 // a failed write may have left data behind the end of the log, up to here; writing is held
 	reserving sync.Mutex
@@ -102,7 +104,7 @@ type Log struct {
 	ticking       atomic.Bool           // the ticker knows that there is something to commit
 	flushing      atomic.Bool           // the flusher knows that there is something to flush
 	syncing       sync.Mutex            // one fdatasync round at a time
-	wakeSyncer    chan struct{}         // to the syncer
+	wakeWriter    chan struct{}         // to writeLoop
 	commitNow     chan struct{}         // to the ticker: commit at once
 	wakeTicker    chan struct{}         // to the ticker
 	wakeFlusher   chan struct{}         // to the flusher
@@ -124,7 +126,7 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l := &Log{
 		cfg: cfg, files: files, epoch: time.Now(), tail: newTail(cfg.TailBytes, cfg.FileSize),
-		wakeSyncer: make(chan struct{}, 1), commitNow: make(chan struct{}, 1), wakeTicker: make(chan struct{}, 1), wakeFlusher: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
+		wakeWriter: make(chan struct{}, 1), commitNow: make(chan struct{}, 1), wakeTicker: make(chan struct{}, 1), wakeFlusher: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
 		done: make(chan struct{}), deliveries: make(chan delivery, 2),
 	}
 	l.releaser.direct.Store(true)
@@ -149,9 +151,8 @@ func (l *Log) Start(end int64) {
 	for _, p := range []*atomic.Int64{&l.reserved, &l.written, &l.flushed, &l.confirmed, &l.delivered} {
 		p.Store(end)
 	}
-	loops := []func(){l.tickLoop, l.allocateLoop}
+	loops := []func(){l.writeLoop, l.tickLoop, l.allocateLoop}
 	if l.cfg.Sync {
-		loops = append(loops, l.syncLoop)
 		l.delivering.Go(l.deliverLoop)
 	} else {
 		loops = append(loops, l.flushLoop)
@@ -265,6 +266,13 @@ func (l *Log) RemoveFirst() error {
 		return fmt.Errorf("remove log file %s: %w", l.files.Path(starts[0]), err)
 	}
 	return nil
+}
+
+// Accepted returns the end of the appended records, which may not be written yet.
+func (l *Log) Accepted() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pos
 }
 
 // Max returns the end of the written part of the log.

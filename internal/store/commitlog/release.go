@@ -109,9 +109,9 @@ func (l *Log) ConfirmWith(current func() int64) {
 	l.release()
 }
 
-// Waiting returns the number of requests whose messages wait to be written, or for followers. Those that are being written or synced do not
+// waitingRequests returns the number of requests whose messages wait to be written, or for followers. Those that are being written or synced do not
 // count.
-func (l *Log) Waiting() int { return int(l.requests.Load() + l.releaser.requests.Load()) }
+func (l *Log) waitingRequests() int { return int(l.requests.Load() + l.releaser.requests.Load()) }
 
 // waits reports whether messages wait for followers.
 func (r *releaser) waits() bool {
@@ -322,7 +322,7 @@ func (l *Log) Cut(off int64) error {
 		return fmt.Errorf("%w: a log that ends at %d, and is released up to %d, cannot be cut at %d", ErrPosition, l.pos, l.confirmed.Load(), off)
 	}
 	end := l.pos
-	l.kept = min(l.kept, off)
+	l.kept, l.evicted = min(l.kept, off), min(l.evicted, off)
 	r.cut(off)
 	l.pos, l.chunk = off, l.tail.rewind(off)
 	l.written.Store(off)

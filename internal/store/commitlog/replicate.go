@@ -29,10 +29,16 @@ func (l *Log) ReadWritten(dst []byte, off int64, limit int) ([]byte, error) {
 	if size <= 0 {
 		return dst, nil
 	}
-	if l.tail.view(off, 1, func(b []byte) { dst = append(dst, b[:min(len(b), size)]...) }) {
+	// Continue in the next chunk: a follower that gets a group in two parts syncs twice.
+	n := len(dst)
+	for got := 0; got < size; got = len(dst) - n {
+		if !l.tail.view(off+int64(got), 1, func(b []byte) { dst = append(dst, b[:min(len(b), size-got)]...) }) {
+			break
+		}
+	}
+	if len(dst) > n {
 		return dst, nil
 	}
-	n := len(dst)
 	dst = slices.Grow(dst, size)[:n+size]
 	if _, err := l.files.ReadAt(dst[n:], off); errors.Is(err, segment.ErrGone) {
 		return dst[:n], fmt.Errorf("%w: %d was removed", ErrPosition, off)
@@ -70,6 +76,7 @@ func (l *Log) AppendDamaged(offset int64, data []byte, entries []Entry) error {
 
 // storeCopies writes a group of copied records. Log.writing is held.
 func (l *Log) storeCopies(g *group) error {
+	l.evictCopies()
 	if !l.cfg.Sync {
 		return l.writeAndSettle(g)
 	}
@@ -78,6 +85,22 @@ func (l *Log) storeCopies(g *group) error {
 	}
 	l.passOn(g)
 	return nil
+}
+
+const (
+	evictStep = 2 << 20 // Linux does not remove a part of a large page
+	maxEvict  = 8 << 20 // bytes at a time, so that the next group does not wait for long
+)
+
+// evictCopies removes the synced log from the page cache, except for its last CopyCacheBytes. Usually nobody reads the log of a follower, and it
+// would replace the logs of masters on the same machine there. Log.writing is held.
+func (l *Log) evictCopies() {
+	from := max(l.evicted, l.first.Load()) / evictStep * evictStep
+	to := min(l.flushed.Load()-l.cfg.CopyCacheBytes, from+maxEvict) / evictStep * evictStep
+	if l.cfg.CopyCacheBytes > 0 && to > from {
+		l.files.Evict(from, to)
+		l.evicted = to
+	}
 }
 
 // Skip sets the start of an empty log to off, the start of a file. It removes the files that were created in advance.

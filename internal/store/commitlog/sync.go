@@ -12,15 +12,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/linger"
 )
 
-// syncLoop writes and syncs group after group. The records that are appended during a sync are the next group.
-func (l *Log) syncLoop() {
+// writeLoop writes group after group, and syncs each with sync flush. The records that are appended meanwhile are the next group. With async flush
+// it is used only while messages wait for followers.
+func (l *Log) writeLoop() {
 	late := time.AfterFunc(time.Hour, l.expire)
 	late.Stop()
 	defer late.Stop()
 	var groups linger.Groups
+	defer groups.Close()
 	for {
 		select {
-		case <-l.wakeSyncer:
+		case <-l.wakeWriter:
 		case <-l.done:
 			return
 		}
@@ -32,31 +34,39 @@ func (l *Log) syncLoop() {
 			if l.waiting.Load() == 0 {
 				break
 			}
-			began := time.Now()
-			late.Reset(l.cfg.SyncTimeout)
-			l.syncPending()
-			late.Stop()
+			began, waiting := time.Now(), l.waitingRequests()
+			var took time.Duration
+			if l.cfg.Sync {
+				late.Reset(l.cfg.SyncTimeout)
+				took = l.syncPending()
+				late.Stop()
+			} else {
+				l.writePending()
+			}
 			if l.releaser.waits() { // without followers, a pause gains nothing
-				groups.Done(began, l.Waiting(), linger.Sync)
+				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
 		}
 	}
 }
 
-// syncPending writes and syncs the records appended so far.
-func (l *Log) syncPending() {
+// syncPending writes and syncs the records appended so far. It returns how long this took, without their delivery.
+func (l *Log) syncPending() time.Duration {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	g := l.takePending()
 	if g == nil {
-		return
+		return 0
 	}
 	l.inFlight.Store(g)
+	began := time.Now()
 	err := l.syncGroup(g)
+	took := time.Since(began)
 	l.inFlight.Store(nil)
 	if err == nil {
 		l.passOn(g)
 	}
+	return took
 }
 
 // syncGroup writes and syncs a group. After an error its waiters have been notified. Log.writing is held.

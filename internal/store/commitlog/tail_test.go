@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package commitlog
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/faultfs"
+)
+
+// Followers get the bytes of the files, in one piece although they are in several chunks. This is also so after the log was cut, if the next record
+// does not fit into the rest of the chunk, which then still contains the removed records.
+func TestTailAfterCut(t *testing.T) {
+	l := newLog(t, faultfs.NewDisk(), func(c *Config) { c.FileSize, c.TailBytes, c.PendingBytes = 4*maxChunk, 4*maxChunk, 4*maxChunk })
+	l.Start(0)
+	l.SetRelease(Release{Wait: true, Keep: true})
+	c := &Counter{}
+	write := func(body string) (end int64) {
+		add(t, l, c, new(answers), "m", draft(body))
+		l.Drain()
+		return l.Max()
+	}
+	cut := write(strings.Repeat("k", maxChunk-1000))
+	write("removed")
+	if err := l.Cut(cut); err != nil {
+		t.Fatal(err)
+	}
+	want := make([]byte, write(strings.Repeat("n", 2000)))
+	if _, err := l.files.ReadAt(want, 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, limit := range []int{int(cut), int(cut) + 1, len(want), 2 * len(want)} {
+		got, err := l.ReadWritten(nil, 0, limit)
+		if err != nil || !bytes.Equal(got, want[:min(limit, len(want))]) {
+			t.Errorf("limit %d: %d of %d bytes, with the removed record: %v, error: %v", limit, len(got), len(want), bytes.Contains(got, []byte("removed")), err)
+		}
+	}
+}
