@@ -53,7 +53,11 @@ func TestAppendDuringIndexCheckpoint(t *testing.T) {
 		if sent != last {
 			t.Fatalf("seed %d: %d of %d messages were sent", seed, sent, last)
 		}
+		_, durable := s.index.durable()
 		s = open(t, cfg, on(after))
+		if from := s.index.from.Load(); from < durable && seed%5 == 4 {
+			t.Errorf("seed %d: the index is built again from %d, although it was durable up to %d", seed, from, durable)
+		}
 		for i := range sent {
 			find(i)
 		}
