@@ -407,7 +407,7 @@ func (f *Files) DatasyncInParts(off int64) error {
 	return f.with(off, func(h *handle, _ int64) error { return h.file.DatasyncInParts(nil) })
 }
 
-// Evict asks the operating system to remove [from, to) from the page cache. It skips files that cannot be opened.
+// Evict removes [from, to) from the page cache, if possible. It skips files that cannot be opened.
 func (f *Files) Evict(from, to int64) {
 	for ; from < to; from = f.Start(from) + f.size {
 		_ = f.with(from, func(h *handle, at int64) error {

@@ -250,7 +250,7 @@ func (i *indexer) unsynced() (changed, due bool) {
 	return changed || behind != 0, behind >= indexSyncBytes || time.Since(i.durableSet) >= indexSyncInterval
 }
 
-// syncIfDue makes a checkpoint if one is due. It returns the time until the next call, or 0 if the index is durable.
+// syncIfDue writes a checkpoint if one is due. It returns the time until the next call, or 0 if the index is durable.
 func (i *indexer) syncIfDue(ctx context.Context) time.Duration {
 	switch changed, due := i.unsynced(); {
 	case !changed:
@@ -281,7 +281,7 @@ func throttle(ctx context.Context) func(took time.Duration) {
 	}
 }
 
-// checkpoint makes the index durable. Most of the time records can be added meanwhile; otherwise appenders would soon have to wait. For pause,
+// checkpoint writes and syncs the index. Most of the time records can be added meanwhile; otherwise appenders would soon have to wait. For pause,
 // see vfs.File.DatasyncInParts.
 func (i *indexer) checkpoint(pause func(time.Duration)) error {
 	i.syncing.Lock()

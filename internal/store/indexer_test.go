@@ -70,7 +70,7 @@ func TestIndexIsSynced(t *testing.T) {
 		s := open(t, small("/store"), on(faultfs.NewDisk()))
 		for range 3 {
 			put(t, s, msg("T", 0, "body", message.PropKeys, "k"))
-			time.Sleep(indexSyncInterval + time.Second)
+			time.Sleep(indexSyncInterval + time.Second) // on the clock of synctest
 			if _, pos := s.index.durable(); pos != s.LogEnd() {
 				t.Fatalf("the index is durable up to %d, the log ends at %d", pos, s.LogEnd())
 			}

@@ -59,7 +59,7 @@ type File interface {
 	// DatasyncInParts is like Datasync, but writes a small part at a time, so that a sync of another file on the same disk does not have to
 	// wait for all of it. It takes longer. pause, if not nil, is called after each part with the time that it took.
 	DatasyncInParts(pause func(took time.Duration)) error
-	// Evict asks the operating system to remove [off, off+n) from the page cache. It does not change the content.
+	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)
 }
 
