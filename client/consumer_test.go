@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -416,6 +417,37 @@ func TestPullOffsetMoved(t *testing.T) {
 	await(t, "the messages", func() bool { return len(box.messages()) >= 2 })
 	if got := s.commits(); !slices.Contains(got, "5") {
 		t.Errorf("offsets %v were stored, want 5, where the broker sent us", got)
+	}
+}
+
+// A pull commits the progress even if it is answered with a reset. So the consumer must store the offset of the reset, also if it is the one
+// that it stored last.
+func TestResetToTheStartOfANewGroup(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a").withMessages(0, "m0", "m1")
+	b := s.brokers["a"]
+	b.on(protocol.QueryConsumerOffset, code(protocol.QueryNotFound))
+	messages := b.answer[protocol.PullMessage]
+	atEnd := once(func(x *remoting.Exchange) {
+		b.on(protocol.QueryConsumerOffset, offset(1))
+		x.ReplyTo().Send(&remoting.Command{Code: protocol.PullOffsetMoved, Header: &protocol.PullResponse{MaxOffset: 2}})
+	}, silence)
+	var restarted atomic.Bool
+	b.on(protocol.PullMessage, func(x *remoting.Exchange) {
+		switch f := x.Request.Fields; {
+		case f.Text("topic") != "T" || f.Text("queueId") != "0":
+		case f.Text("queueOffset") == "0":
+			messages(x)
+		case f.Text("queueOffset") == "2":
+			atEnd(x)
+		default:
+			restarted.Store(true)
+		}
+	})
+	s.consumer((&inbox{}).handle, StartAt(Beginning()), CommitInterval(time.Hour))
+	await(t, "the queue is pulled again", restarted.Load)
+	if got := s.commits(); !slices.Equal(got, []string{"0", "0"}) {
+		t.Errorf("offsets %v were stored, want 0 at the start and 0 after the reset", got)
 	}
 }
 

@@ -113,11 +113,12 @@ func (q *groupQueue) abandon() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	q.committing.Unlock()
+	q.stored = -1 // pulls store progress, too, even the one that is answered with a reset
 	q.mu.Lock()
 	q.finalizeLocked()
 	q.pending, q.next = nil, offset
 	q.mu.Unlock()
+	q.committing.Unlock()
 	return q.drop()
 }
 
