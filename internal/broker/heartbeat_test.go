@@ -6,6 +6,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -42,6 +43,7 @@ func (a answer) decode(v any) {
 	if a.Code != protocol.Success {
 		a.t.Fatalf("%s: %s", protocol.ResponseName(a.Code), a.Remark)
 	}
+	reflect.ValueOf(v).Elem().SetZero() // omitted fields must not keep the values of an earlier response
 	if err := javajson.Unmarshal(a.Body, v); err != nil {
 		a.t.Fatalf("%v in %s", err, a.Body)
 	}

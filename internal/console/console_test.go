@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -106,6 +107,7 @@ func (r *rig) callAs(user, password, method, path string, in, out any) (status i
 		r.t.Fatal(err)
 	}
 	if out != nil && resp.StatusCode == http.StatusOK {
+		reflect.ValueOf(out).Elem().SetZero() // omitted fields must not keep the values of an earlier response
 		if err := json.Unmarshal(data, out); err != nil {
 			r.t.Fatalf("%s %s: %v in %s", method, path, err, data)
 		}

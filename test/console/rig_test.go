@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"sync"
@@ -113,6 +114,7 @@ func (s *server) call(method, path string, body, result any) error {
 	if result == nil {
 		return nil
 	}
+	reflect.ValueOf(result).Elem().SetZero() // omitted fields must not keep the values of an earlier response
 	return json.Unmarshal(data, result)
 }
 

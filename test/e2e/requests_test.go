@@ -5,6 +5,7 @@ package e2e
 
 import (
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -302,6 +303,7 @@ func (w *wire) topics() map[string]*protocol.TopicConfig {
 
 func (w *wire) decode(answer *remoting.Command, into any) {
 	w.t.Helper()
+	reflect.ValueOf(into).Elem().SetZero() // omitted fields must not keep the values of an earlier response
 	if err := javajson.Unmarshal(answer.Body, into); err != nil {
 		w.t.Fatalf("decode the response body: %v: %.300s", err, answer.Body)
 	}
