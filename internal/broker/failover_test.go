@@ -1021,6 +1021,35 @@ func testMasterResigns(t *testing.T, all bool) {
 	next.until("the other broker is the master", func() bool { return next.server.Broker().isMaster() })
 }
 
+// A planned switch does not leave behind a message that the master has accepted, but not written yet.
+func TestPlannedSwitchWaitsForUnwrittenMessages(t *testing.T) {
+	var slow, writing atomic.Bool
+	blocked, release := context.WithCancel(t.Context())
+	defer release()
+	g := startWithDisk(t, 0, func(op faultfs.Op) error {
+		if op.Kind == faultfs.OpWrite && strings.Contains(op.Path, "commitlog") && slow.Load() {
+			writing.Store(true)
+			<-blocked.Done()
+		}
+		return nil
+	}, syncFlush)
+	master := g.replicas[0]
+	g.accepts(master, "a")
+	b := master.server.Broker()
+	slow.Store(true)
+	sent := make(chan answer, 1)
+	go func() { sent <- g.sendTo(master, "b") }()
+	master.until("the master writes, and the slave has everything before", func() bool { return writing.Load() && b.failover.copied(0) })
+	b.failover.resign(time.Millisecond, true)
+	release()
+	<-sent
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.resignations > 0 {
+		t.Error("the master has resigned")
+	}
+}
+
 // acceptsAny sends a message to the replicas in turns until one accepts it.
 func (g *replicaGroup) acceptsAny(body string, replicas ...*replica) {
 	replicas[0].Helper()
