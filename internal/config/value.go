@@ -5,6 +5,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -99,7 +100,12 @@ func (f *Field) set(v reflect.Value, text string) error {
 	default:
 		lo, hi := f.bounds()
 		n, err := strconv.ParseInt(text, 10, 64)
-		if err != nil || n < lo || n > hi {
+		if errors.Is(err, strconv.ErrRange) || n > hi || n < lo && f.Min == nil {
+			bounded := *f // so that the error names the bounds of the type
+			bounded.Min, bounded.Max = &lo, &hi
+			return &ValueError{Key: f.Key, Value: text, Want: bounded.want()}
+		}
+		if err != nil || n < lo {
 			return fault()
 		}
 		v.SetInt(n * max(int64(f.Unit), 1))
