@@ -38,13 +38,15 @@ const wantedFiles = 65_536
 
 // checkLimits checks the limits of processes and containers.
 func (d *diagnosis) checkLimits() {
-	var files unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil {
-		if files.Max < wantedFiles {
-			d.add("file descriptors", Warning, "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)",
-				"a process may open %d files; each connection and each open store file needs one", files.Max)
-		} else {
-			d.add("file descriptors", OK, "", "a process may open %d files", files.Max)
+	var limit unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err == nil {
+		switch files := limit.Max; {
+		case files < minFiles:
+			d.add("file descriptors", Failure, raiseFileLimit, "a process may open %d files; a server needs at least %d", files, minFiles)
+		case files < wantedFiles:
+			d.add("file descriptors", Warning, raiseFileLimit, "a process may open %d files; each connection and each open store file needs one", files)
+		default:
+			d.add("file descriptors", OK, "", "a process may open %d files", files)
 		}
 	}
 	var size unix.Rlimit

@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Names of the parts of a node in errors, on /readyz and in logs.
@@ -99,9 +100,18 @@ type node struct {
 	failed chan struct{} // closed with the first of them
 }
 
+// With fewer than minFiles file descriptors, a server can lack them for the connections to the other servers.
+const (
+	minFiles       = 256
+	raiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
+)
+
 // Run starts the roles of cfg and stops them when ctx ends or one of them fails. It stores the ports that it opened in
 // cfg. It returns after everything has stopped. The error is nil if ctx ended and all state was written.
 func Run(ctx context.Context, cfg Config) (err error) {
+	if limit := vfs.OpenFileLimit(); limit < minFiles {
+		return fmt.Errorf("this process may open %d files, and needs at least %d: %s", limit, minFiles, raiseFileLimit)
+	}
 	n := newNode(cfg)
 	if cfg.Cluster != nil && cfg.Broker != nil {
 		cfg.Broker.Replication.Controller = true

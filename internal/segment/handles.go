@@ -8,14 +8,23 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
+// idleFiles is the number of unused open files in all caches. A server has one cache for each broker group, and they share the file descriptors
+// of the process.
+var idleFiles atomic.Int64
+
+// minIdle is how many unused files a cache may keep open regardless of the other caches.
+const minIdle = 8
+
 // Handles is a cache of open files. It closes the least recently used ones.
 type Handles struct {
-	fs    vfs.FS
-	limit int
+	fs          vfs.FS
+	limit       int
+	sharedLimit int64 // of idleFiles
 
 	mu     sync.Mutex
 	closed bool
@@ -39,9 +48,10 @@ type handle struct {
 	prev, next *handle
 }
 
-// NewHandles returns a cache that keeps up to limit unused files open.
+// NewHandles returns a cache that keeps up to limit unused files open. It keeps fewer if those of all caches would take more than a quarter of
+// the file descriptors.
 func NewHandles(fs vfs.FS, limit int) *Handles {
-	h := &Handles{fs: fs, limit: limit, open: make(map[handleKey]*handle)}
+	h := &Handles{fs: fs, limit: limit, sharedLimit: int64(vfs.OpenFileLimit() / 4), open: make(map[handleKey]*handle)}
 	h.idle.prev, h.idle.next = &h.idle, &h.idle
 	return h
 }
@@ -98,6 +108,7 @@ func (h *Handles) unlinkLocked(x *handle) {
 	x.prev.next, x.next.prev = x.next, x.prev
 	x.prev, x.next = nil, nil
 	h.n--
+	idleFiles.Add(-1)
 }
 
 func (h *Handles) release(x *handle) {
@@ -117,7 +128,9 @@ func (h *Handles) releaseLocked(x *handle) {
 	}
 	x.prev, x.next = &h.idle, h.idle.next
 	x.prev.next, x.next.prev = x, x
-	for h.n++; h.n > h.limit; {
+	h.n++
+	idleFiles.Add(1)
+	for h.n > h.limit || h.n > minIdle && idleFiles.Load() > h.sharedLimit {
 		oldest := h.idle.prev
 		h.unlinkLocked(oldest)
 		delete(h.open, oldest.key)

@@ -4,6 +4,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -94,4 +95,41 @@ func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 			t.Fatalf("queue %d: %v", q, err)
 		}
 	}
+}
+
+// startsWithDescriptors sets the number of file descriptors that the server gets at its start.
+func (s *server) startsWithDescriptors(n int) {
+	s.args = append([]string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}, s.args...)
+}
+
+// Files that are not in use leave descriptors for others, whatever maxOpenFiles allows.
+func TestMoreQueuesThanDescriptors(t *testing.T) {
+	t.Parallel()
+	const queues = 300
+	s := prepare(t, setup{set: []string{"flushDiskType=ASYNC_FLUSH"}})
+	s.startsWithDescriptors(256)
+	s.startReady()
+	w := dial(t, s.broker)
+	w.createTopic("orders", queues)
+	for q := range int32(queues) {
+		if _, err := w.trySend(outgoing{topic: "orders", queue: q, body: []byte("x")}); err != nil {
+			t.Fatalf("queue %d: %v", q, err)
+		}
+	}
+	s.stop() // writes all queues
+	s.startReady()
+	dial(t, s.broker).createTopic("other", 1)
+	if strings.Contains(s.log.String(), "too many open files") {
+		t.Error("the broker ran out of file descriptors")
+	}
+}
+
+func TestTooFewDescriptorsToStart(t *testing.T) {
+	t.Parallel()
+	s := prepare(t, setup{command: "server"})
+	s.startsWithDescriptors(64)
+	if err := s.start(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "an error that names the limit", func() bool { return strings.Contains(s.log.String(), "may open 64 files, and needs at least 256") })
 }
