@@ -186,7 +186,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 	}
 	c.s.sendHeartbeats(ctx)
 	c.pool.start(c.run)
+	assigned := c.pool.expect(len(c.handlers), len(c.queuesAtStart))
 	balanced := c.rebalance(ctx)
+	assigned()
 	c.work.Go(func() { c.rebalanceLoop(balanced) })
 	c.work.Go(c.commitLoop)
 	if c.locksQueues() {

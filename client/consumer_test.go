@@ -451,6 +451,33 @@ func TestResetToTheStartOfANewGroup(t *testing.T) {
 	}
 }
 
+// The first queue whose start offset is known leaves workers for the others.
+func TestWorkersAreReservedForQueuesThatStartLater(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a").withMessages(0, slices.Repeat([]string{"m"}, 8)...)
+	b := s.brokers["a"]
+	b.on(protocol.GetConsumerListByGroup, b.members("!"))
+	b.on(protocol.QueryConsumerOffset, func(x *remoting.Exchange) {
+		if f := x.Request.Fields; f.Text("topic") != "T" || f.Text("queueId") == "0" {
+			offset(0)(x)
+		}
+	})
+	release := make(chan struct{})
+	defer close(release)
+	c := s.consumer(func(context.Context, *Received) error { <-release; return nil }, Concurrency(8))
+	b.on(protocol.GetConsumerListByGroup, b.members("self"))
+	free := 0
+	await(t, "queue 0 has all workers that it can get", func() bool {
+		c.pool.mu.Lock()
+		defer c.pool.mu.Unlock()
+		free = c.pool.free
+		return free < 8 && c.pool.nextLocked() < 0
+	})
+	if free != 2 {
+		t.Errorf("%d of 8 workers are free, want 2", free)
+	}
+}
+
 func TestPullingPausesWhenCacheIsFull(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, "a").withMessages(0, strings.Split(strings.Repeat("m ", 40), " ")[:40]...)

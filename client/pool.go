@@ -36,7 +36,7 @@ type pool struct {
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
-	// Number of active queues without a worker, and of topics with active queues but no worker.
+	// Number of active queues without a worker, and of topics with active queues but no worker. Both include expected ones.
 	idleQueues, idleTopics int
 }
 
@@ -135,6 +135,20 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 	l := &taskQueue{topic: p.topics[topic]}
 	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
 	return l
+}
+
+// expect reserves workers for topics and queues that are about to be added, until done is called. Otherwise the first queue that is added could
+// get all workers.
+func (p *pool) expect(topics, queues int) (done func()) {
+	add := func(sign int) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.idleTopics += sign * topics
+		p.idleQueues += sign * queues
+		p.ready.Broadcast()
+	}
+	add(1)
+	return func() { add(-1) }
 }
 
 func (p *pool) setActiveLocked(l *taskQueue, active bool) {

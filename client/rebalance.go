@@ -248,6 +248,7 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 		locked, _ := c.lockQueuesLocked(queues)
 		queues = slices.DeleteFunc(slices.Clone(queues), func(q Queue) bool { return !locked[q] })
 	}
+	defer c.pool.expect(0, len(queues))()
 	added := make([]bool, len(queues))
 	inParallel(queues, func(i int, q Queue) { added[i] = c.addQueue(ctx, q, subscription, shared, lockedAt) })
 	var failed []Queue // the consumer is closing, or their progress is unknown
