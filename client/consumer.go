@@ -368,7 +368,9 @@ func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 		if _, skip := failed.Load(q.queue.Broker); skip {
 			return
 		}
-		errs[i] = q.commit(ctx, last)
+		if errs[i] = q.commit(ctx, last); errs[i] != nil {
+			c.s.refreshSoon(q.queue.Topic) // another broker may be the master now
+		}
 		if err := (*Error)(nil); errors.As(errs[i], &err) && err.isNetwork() {
 			failed.Store(q.queue.Broker, true)
 		}

@@ -478,6 +478,40 @@ func TestWorkersAreReservedForQueuesThatStartLater(t *testing.T) {
 	}
 }
 
+// The master changes while a consumer starts. Whichever request fails, the consumer requests the route before its next regular update.
+func TestConsumerRequestsRouteAfterFailure(t *testing.T) {
+	for _, test := range []struct {
+		request int32
+		answer  int32
+	}{
+		{protocol.GetConsumerListByGroup, protocol.ServiceNotAvailable},
+		{protocol.QueryConsumerOffset, protocol.ServiceNotAvailable},
+		{protocol.UpdateConsumerOffset, protocol.SubscriptionGroupNotExist},
+		{protocol.LockBatchMQ, protocol.ServiceNotAvailable},
+		{protocol.PullMessage, protocol.SubscriptionNotExist},
+	} {
+		t.Run(protocol.CodeName(test.request), func(t *testing.T) {
+			t.Parallel()
+			s := newScripted(t, "a")
+			s.all(protocol.QueryConsumerOffset, code(protocol.QueryNotFound))
+			s.all(test.request, code(test.answer))
+			var routes atomic.Int32
+			s.ns.on(protocol.GetRouteInfoByTopic, func(x *remoting.Exchange) {
+				if x.Request.Fields.Text("topic") == "T" {
+					routes.Add(1)
+				}
+				s.route(x)
+			})
+			options := []ConsumerOption{StartAt(Beginning()), RouteRefresh(time.Hour)}
+			if test.request == protocol.LockBatchMQ {
+				options = append(options, Orderly(time.Second))
+			}
+			s.consumer((&inbox{}).handle, options...)
+			await(t, "a second request for the route", func() bool { return routes.Load() > 1 })
+		})
+	}
+}
+
 func TestPullingPausesWhenCacheIsFull(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, "a").withMessages(0, strings.Split(strings.Repeat("m ", 40), " ")[:40]...)

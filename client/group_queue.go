@@ -276,7 +276,8 @@ func (q *groupQueue) pullFailed(err *Error) {
 	delay := pullErrorDelay
 	switch int32(err.Code) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
-		q.c.s.requestHeartbeat() // the broker has restarted and lost the subscription
+		q.c.s.requestHeartbeat()         // the broker has restarted and lost the subscription
+		q.c.s.refreshSoon(q.queue.Topic) // heartbeats go to the addresses in the newest route, which may be that of another topic
 	}
 	if err.Code == Code(protocol.FlowControl) {
 		delay = pullFlowControlDelay

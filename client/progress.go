@@ -43,7 +43,11 @@ func (p brokerProgress) load(ctx context.Context, q Queue) (int64, bool, error) 
 }
 
 func (p brokerProgress) store(ctx context.Context, q Queue, offset int64) error {
-	return p.s.commit(ctx, p.group, q, offset)
+	err := p.s.commit(ctx, p.group, q, offset)
+	if errors.Is(err, CodeGroupNotExist) {
+		p.s.requestHeartbeat() // creates the group: the last master may have failed before the others had it
+	}
+	return err
 }
 
 func (brokerProgress) flush() error { return nil }

@@ -83,6 +83,11 @@ func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, 
 		log.Debug("cannot rebalance: route unknown, keeping assigned queues", "err", err)
 		return false, false
 	}
+	defer func() {
+		if !complete && ctx.Err() == nil {
+			c.s.refreshSoon(topic) // another broker may be the master now
+		}
+	}()
 	readable := c.recent.add(r, r.Read, time.Now())
 	share, members := queuesOf(readable), []string(nil)
 	switch {
