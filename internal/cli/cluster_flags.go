@@ -6,6 +6,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +55,7 @@ func (f *clusterFlags) open() (*admin.Admin, func(), error) {
 func (c *connection) explain(err error) error {
 	var missing *admin.MissingError
 	if errors.As(err, &missing) && missing.Elsewhere == "" {
-		if names := c.similarTo(missing); len(names) > 0 {
+		if names := c.similarTo(missing); len(names) > 0 && !slices.Contains(names, missing.Name) { // it may exist by now
 			return fmt.Errorf("%w: did you mean %s?", err, strings.Join(names, " or "))
 		}
 	}
