@@ -1179,6 +1179,32 @@ func TestFullDiskOfReplacedMaster(t *testing.T) {
 	}
 }
 
+// A broker that is elected while its process has no file descriptors left keeps running, and can be the master later.
+func TestElectedWithoutFileDescriptors(t *testing.T) {
+	t.Parallel()
+	var exhausted atomic.Bool
+	g := startWithDisk(t, 1, func(op faultfs.Op) error {
+		if op.Kind == faultfs.OpCreate && exhausted.Load() {
+			return syscall.EMFILE
+		}
+		return nil
+	}, syncFlush)
+	old, next := g.replicas[0], g.replicas[1]
+	g.accepts(old, "a")
+	exhausted.Store(true)
+	g.elect(2)
+	next.until("it cannot become the master", func() bool { return strings.Contains(next.log.String(), "opening the broker again") })
+	exhausted.Store(false)
+	next.until("it has registered again", func() bool {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.registrations[next.id] > 1
+	})
+	g.elect(2)
+	g.accepts(next, "b")
+	g.has(old, "a", "b")
+}
+
 // Most controllers are lost, for example the leader of two. The log of a broker that starts names the remedy, but not before controllers that
 // start at the same time have had time to elect a leader.
 func TestStartWithoutControllers(t *testing.T) {

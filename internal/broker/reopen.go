@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // reopenError is returned by Broker.Run if the broker must be closed and opened again.
@@ -165,7 +165,7 @@ func (s *Server) Run(ctx context.Context) error {
 		s.next = nil
 		s.mu.Unlock()
 		if again == nil && !errors.As(err, &again) {
-			if s.ctx.Err() != nil || ctx.Err() != nil || !errors.Is(err, syscall.ENOSPC) {
+			if s.ctx.Err() != nil || ctx.Err() != nil || !vfs.Exhausted(err) {
 				return err
 			}
 			again = &reopenError{reason: err.Error(), pause: fullPause} // the process may have other brokers and a controller
@@ -195,7 +195,7 @@ func (s *Server) JoinGroup(nameServers, controllers []string, controllerCluster 
 const (
 	reopenDrain = 100 * time.Millisecond // how long requests may wait for another master when the broker stops or is opened again
 	reopenPause = time.Second            // at least between two times
-	fullPause   = 5 * time.Second        // if the disk is full
+	fullPause   = 5 * time.Second        // if the disk is full, or no file descriptor is free
 )
 
 // reopen closes a broker and opens it again. It returns when that has succeeded, or when the server stops.

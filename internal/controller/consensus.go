@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"syscall"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -18,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/goddard-mq/goddard/internal/faultlog"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Timing of raft. Heartbeats are sent every second tick. Without one, a voter starts an election after 0.5 to 1 s.
@@ -234,14 +234,14 @@ func (c *consensus) handleReady(ctx context.Context) error {
 	return nil
 }
 
-// stored returns the error of a change of the storage. If the disk is full, it waits until there is space and everything is stored. Until
+// stored returns the error of a change of the storage. Without disk space or file descriptors, it retries until everything is stored. Until
 // then, this controller is like one that does not respond: nobody is told what is not stored. Its process continues, because it may have
 // brokers.
 func (c *consensus) stored(ctx context.Context, err error) error {
-	for errors.Is(err, syscall.ENOSPC) {
+	for vfs.Exhausted(err) {
 		c.paused = true
 		c.machine.leads(0, false) // the others may elect another leader
-		c.full.Failed(c.log, slog.LevelError, "the disk is full: this controller takes part again when there is space", "err", err)
+		c.full.Failed(c.log, slog.LevelError, "the disk is full or no file can be opened: this controller takes part again when it can store its state", "err", err)
 		select {
 		case <-ctx.Done():
 			return err

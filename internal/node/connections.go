@@ -9,10 +9,13 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
-// maxHTTPConnections leaves open files and memory for the broker in the same process, if many clients connect to the HTTP port.
-const maxHTTPConnections = 2000
+// maxHTTPConnections leaves open files and memory for the broker in the same process, if many clients connect to the HTTP port. They fit
+// into the tenth of the file descriptors that clients of the other ports cannot use.
+func maxHTTPConnections() int { return min(2000, vfs.OpenFileLimit()/32) }
 
 // connections limits the connections of an HTTP server. At the limit, a new connection replaces the one that has been idle for the
 // longest time. If none is idle, it replaces the one with the oldest request, which may be from a client that sends or reads slowly. So health

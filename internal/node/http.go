@@ -35,7 +35,7 @@ func newHTTP(h *health, registry *prometheus.Registry, remotePprof bool, logger 
 	}
 	return &http.Server{
 		Handler:           mux,
-		ConnState:         newConnections(maxHTTPConnections).changed,
+		ConnState:         newConnections(maxHTTPConnections()).changed,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       30 * time.Second,
 		WriteTimeout:      5 * time.Minute, // profiles and responses; downloads and streams of the console extend it

@@ -102,7 +102,7 @@ type node struct {
 
 // With fewer than minFiles file descriptors, a server can lack them for the connections to the other servers.
 const (
-	minFiles       = 256
+	minFiles       = 1000
 	raiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 

@@ -97,3 +97,8 @@ func DataLost(err error) bool {
 	}
 	return no != 0 && (no == euclean || no == enodata)
 }
+
+// Exhausted reports whether err is caused by a lack of disk space or file descriptors, which can end without a restart.
+func Exhausted(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}

@@ -6,6 +6,9 @@ package e2e
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -105,9 +108,9 @@ func (s *server) startsWithDescriptors(n int) {
 // Files that are not in use leave descriptors for others, whatever maxOpenFiles allows.
 func TestMoreQueuesThanDescriptors(t *testing.T) {
 	t.Parallel()
-	const queues = 300
-	s := prepare(t, setup{set: []string{"flushDiskType=ASYNC_FLUSH"}})
-	s.startsWithDescriptors(256)
+	const queues = 1000
+	s := prepare(t, setup{set: []string{"flushDiskType=ASYNC_FLUSH", "maxOpenFiles=2000"}})
+	s.startsWithDescriptors(1000)
 	s.startReady()
 	w := dial(t, s.broker)
 	w.createTopic("orders", queues)
@@ -131,5 +134,34 @@ func TestTooFewDescriptorsToStart(t *testing.T) {
 	if err := s.start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "an error that names the limit", func() bool { return strings.Contains(s.log.String(), "may open 64 files, and needs at least 256") })
+	eventually(t, "an error that names the limit", func() bool { return strings.Contains(s.log.String(), "may open 64 files, and needs at least 1000") })
+}
+
+func TestHTTPConnectionsLeaveDescriptorsForFiles(t *testing.T) {
+	t.Parallel()
+	s := prepare(t, setup{})
+	s.startsWithDescriptors(1000)
+	s.startReady()
+	var addr []string
+	eventually(t, "the address", func() bool {
+		addr = regexp.MustCompile(`http +(\S+)\n`).FindStringSubmatch(s.log.String())
+		return addr != nil
+	})
+	const connections = 300
+	for range connections {
+		conn, err := net.Dial("tcp", addr[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = conn.Close() }()
+	}
+	resp, err := http.Get("http://" + addr[1] + "/healthz") // is accepted after the others
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+	cmd, _ := s.running()
+	if open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", cmd.Process.Pid)); err != nil || len(open) >= connections {
+		t.Errorf("%d open files, error %v", len(open), err)
+	}
 }

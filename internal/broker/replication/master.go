@@ -18,6 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/clusterkey"
 	"github.com/goddard-mq/goddard/internal/faultlog"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Source is the log that a master sends.
@@ -120,7 +121,7 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 	defer l.Close()
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots := make(chan struct{}, maxFollowers)
+	slots := make(chan struct{}, min(maxFollowers, max(vfs.OpenFileLimit()/128, 4))) // each broker group of the process has such a port
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -139,7 +140,7 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 		select {
 		case slots <- struct{}{}:
 		default:
-			m.full.Failed(m.o.Logger, slog.LevelWarn, "too many connections to the replication port, closing some", "limit", maxFollowers, "addr", conn.RemoteAddr().String())
+			m.full.Failed(m.o.Logger, slog.LevelWarn, "too many connections to the replication port, closing some", "limit", cap(slots), "addr", conn.RemoteAddr().String())
 			m.closeSilent()
 			select {
 			case slots <- struct{}{}:
