@@ -174,6 +174,11 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 	t.Parallel()
 	c := rig.StartCluster(t, []string{"brokerName=a"}, []string{"brokerName=b"})
 	const topic = "Stops"
+	registered := func() {
+		t.Helper()
+		eventually(t, 60*time.Second, func() string { return "both brokers are registered" }, func() bool { return len(c.Brokers(t)) == 2 })
+	}
+	registered()
 	rig.Goddard(t, "topic", "create", topic, "-n", c.NameServer(), "--queues", "4")
 	for _, client := range []string{javaV5, javaV4} {
 		l := newLedger()
@@ -192,7 +197,7 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 			c.Stop(t, 1)
 			more()
 			c.Start(t, 1)
-			eventually(t, 30*time.Second, func() string { return "the broker is registered" }, func() bool { return len(c.Brokers(t)) == 2 })
+			registered()
 			more()
 		}
 		p.leave()
@@ -289,7 +294,8 @@ func TestProducersWithoutOneMachine(t *testing.T) {
 	}
 	l.awaitAll(t, 90*time.Second)
 	l.check(t)
-	if got := c.Masters(t); got[0] != 0 || got[1]+got[2] != 3 {
-		t.Errorf("masters of the machines: %v, the first one is lost", got)
-	}
+	eventually(t, 60*time.Second, func() string { return fmt.Sprint("the other machines have all masters: ", c.Masters(t)) }, func() bool {
+		got := c.Masters(t)
+		return got[0] == 0 && got[1]+got[2] == 3
+	})
 }

@@ -69,8 +69,12 @@ func StartServers(t *testing.T, n, groups int, set ...string) *Cluster {
 		names = append(names, FreeAddr(t))
 	}
 	c := &Cluster{ns: strings.Join(names, ";"), controllers: names}
+	var ports []int // the fast, main and replication port of each broker of a server
+	for i := range groups {
+		ports = append(ports, 10*i-2, 10*i, 10*i+1)
+	}
 	for _, name := range names {
-		addr := FreeAddr(t, -2, 1)
+		addr := FreeAddr(t, ports...)
 		p := server(bin, t.TempDir(), names, name, addr, set)
 		p.args = append(p.args, "--groups", fmt.Sprint(groups))
 		c.add(p, addr)
@@ -139,15 +143,15 @@ func (c *Cluster) add(p *process, brokers ...string) {
 func startAll(t *testing.T, processes []*process) {
 	t.Helper()
 	for _, p := range processes {
-		if err := p.start(); err != nil {
-			t.Fatal(err)
-		}
 		t.Cleanup(func() {
 			p.kill()
 			if t.Failed() {
 				t.Logf("%s:\n%s", strings.Join(p.args, " "), Tail(p.log.Bytes(), 6000))
 			}
 		})
+	}
+	if err := start(processes...); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -224,7 +228,7 @@ func (c *Cluster) Stop(t *testing.T, brokers ...int) {
 	}
 }
 
-// Start starts brokers again with their data.
+// Start starts brokers again with their data. It does not wait until they serve, because they may need servers that are down.
 func (c *Cluster) Start(t *testing.T, brokers ...int) {
 	t.Helper()
 	for _, i := range brokers {

@@ -91,6 +91,7 @@ type process struct {
 	cmd  *exec.Cmd
 	args []string
 	log  output
+	from int // where the output of the last start begins
 }
 
 // output is what a running process has printed.
@@ -117,7 +118,35 @@ func (p *process) start() error {
 	defer p.mu.Unlock()
 	p.cmd = exec.Command(p.args[0], p.args[1:]...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
+	p.from = len(p.log.Bytes())
 	return p.cmd.Start()
+}
+
+// start starts servers and waits until each one reports that it serves. A registration does not prove that: the name server may still have
+// the one of a killed process.
+func start(servers ...*process) error {
+	for _, p := range servers { // servers of a cluster wait for each other
+		if err := p.start(); err != nil {
+			return err
+		}
+	}
+	end := time.Now().Add(60 * time.Second)
+	for _, p := range servers {
+		for !p.started() {
+			if time.Now().After(end) {
+				return fmt.Errorf("%s does not start", strings.Join(p.args, " "))
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// started reports whether the server has printed its banner since the last start.
+func (p *process) started() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return bytes.Contains(p.log.Bytes()[p.from:], []byte(" started in "))
 }
 
 func (p *process) kill() { _ = p.end(syscall.SIGKILL) }
@@ -133,6 +162,9 @@ func (p *process) signal(s syscall.Signal) {
 func (p *process) end(signal syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.cmd == nil || p.cmd.Process == nil {
+		return errors.New("the process was not started")
+	}
 	_ = p.cmd.Process.Signal(signal)
 	return p.cmd.Wait()
 }
@@ -193,7 +225,7 @@ func (g *goddard) KillBroker() { g.broker.kill() }
 func (g *goddard) StopBroker() error { return g.broker.end(syscall.SIGTERM) }
 
 func (g *goddard) StartBroker() error {
-	if err := g.broker.start(); err != nil {
+	if err := start(g.broker); err != nil {
 		return err
 	}
 	return registered(g.ns)
@@ -206,7 +238,7 @@ func (g *goddard) RestartBroker() error {
 
 func (g *goddard) RestartNameServer() error {
 	g.nameserver.kill()
-	if err := g.nameserver.start(); err != nil {
+	if err := start(g.nameserver); err != nil {
 		return err
 	}
 	return registered(g.ns)
