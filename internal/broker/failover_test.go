@@ -337,7 +337,13 @@ func (g *replicaGroup) bodies(r *replica) (all []string) {
 
 func (g *replicaGroup) has(r *replica, want ...string) {
 	r.Helper()
-	r.until(fmt.Sprintf("replica %d has %v", r.id, want), func() bool { return slices.Equal(g.bodies(r), want) })
+	var got []string
+	defer func() {
+		if !slices.Equal(got, want) {
+			r.Logf("replica %d has %v", r.id, got)
+		}
+	}()
+	r.until(fmt.Sprintf("replica %d has %v", r.id, want), func() bool { got = g.bodies(r); return slices.Equal(got, want) })
 }
 
 // A master that is cut off from the others acknowledges nothing. When it returns, it removes what the others do not have, and follows.
@@ -1200,7 +1206,6 @@ func TestElectedWithoutFileDescriptors(t *testing.T) {
 		defer g.mu.Unlock()
 		return g.registrations[next.id] > 1
 	})
-	g.elect(2)
 	g.accepts(next, "b")
 	g.has(old, "a", "b")
 }
