@@ -182,13 +182,23 @@ func freePort(t testing.TB) int {
 	}
 	for range 1000 {
 		port := firstPort + rand.IntN(portSpan/4)*4
-		if !ports.used[port] && isFree(port) && isFree(port-2) && isFree(port+1) {
+		if !ports.used[port] && claim(t, port) && isFree(port) && isFree(port-2) && isFree(port+1) {
 			ports.used[port] = true
 			return port
 		}
 	}
 	t.Fatal("no free ports")
 	return 0
+}
+
+// claim keeps other runs of these tests from choosing a port until the test ends. The UDP port with the same number is the lock.
+func claim(t testing.TB, port int) bool {
+	lock, err := net.ListenPacket("udp", address(port))
+	if err != nil {
+		return false
+	}
+	t.Cleanup(func() { _ = lock.Close() })
+	return true
 }
 
 func isFree(port int) bool {
