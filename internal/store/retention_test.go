@@ -339,6 +339,32 @@ func (d *divided) Usage(path string) (vfs.Usage, error) {
 	return d.other(), nil
 }
 
+// No messages are removed if that cannot free enough space.
+func TestDiskIsFullOfOtherData(t *testing.T) {
+	disk := &crowded{Disk: faultfs.NewDisk()}
+	s := open(t, hourly("/store", time.Hour), on(disk))
+	fillFiles(t, s, 1000)
+	disk.full.Store(true)
+	s.cleaner.MeasureDisks()
+	s.cleaner.Clean(t.Context())
+	if low, end := s.QueueRange("T", 0); low != 0 || end != 1000 {
+		t.Errorf("queue is %d..%d", low, end)
+	}
+}
+
+// crowded is a large disk that other programs can fill.
+type crowded struct {
+	*faultfs.Disk
+	full atomic.Bool
+}
+
+func (d *crowded) Usage(dir string) (vfs.Usage, error) {
+	if d.full.Load() {
+		return vfs.Usage{Total: 1 << 40}, nil
+	}
+	return d.Disk.Usage(dir)
+}
+
 // When the disk of the queues fills up, messages go as they do when that of the log does.
 func TestSeparateDiskOfQueuesIsFull(t *testing.T) {
 	cfg := hourly("/store", time.Hour)
