@@ -1307,7 +1307,6 @@ func TestRequestsWhileMasterStops(t *testing.T) {
 					acknowledged.Add(1)
 				case resp.Fields.Text("maybeStored") == "true": // the machine has stalled for seconds
 					uncertain.Add(1)
-				case resp.Remark == errResigned.Remark: // it has resigned while it handled the request; clients repeat that
 				case resp.Code != protocol.GoAway:
 					t.Errorf("code %d: %s", resp.Code, resp.Remark)
 				}

@@ -33,7 +33,6 @@ func TestDiskFullAndSpaceAgain(t *testing.T) {
 	set := []string{
 		"mappedFileSizeCommitLog=1048576", "preallocateBytes=262144", "mappedFileSizeConsumeQueue=20000",
 		"maxHashSlotNum=1000", "maxIndexNum=20000", "cleanResourceInterval=200",
-		"cleanFileForciblyEnable=false", // while the disk is being filled, there is a moment when removing old messages would free enough space
 	}
 	s := start(t, setup{data: filepath.Join(disk, "data"), set: set})
 	const queues = 3

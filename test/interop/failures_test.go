@@ -171,10 +171,8 @@ func brokerFailures(t *testing.T, role string, c *rig.Cluster) {
 // A broker is stopped and started again while Java producers send asynchronously, without waiting for responses. Each send has a result, and none has
 // to wait for its timeout: the requests that the broker did not execute are repeated at the other one.
 //
-// This does not hold if the JVM gets no CPU time at the moment of a stop: the broker takes its connection for idle and closes it. So each client has
-// three attempts.
+// It does not run in parallel with other tests: if the JVM gets no CPU time at a stop, the broker takes its connection for idle and closes it.
 func TestStopsDuringAsynchronousSends(t *testing.T) {
-	t.Parallel()
 	c := rig.StartCluster(t, []string{"brokerName=a"}, []string{"brokerName=b"})
 	const topic = "Stops"
 	registered := func() {
@@ -183,7 +181,7 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 	}
 	registered()
 	rig.Goddard(t, "topic", "create", topic, "-n", c.NameServer(), "--queues", "4")
-	attempt := func(client string) (passed bool) {
+	for _, client := range []string{javaV5, javaV4} {
 		l := newLedger()
 		p := startPeer(t, c, l, client, "async", topic, "p", 1)
 		p.awaitReady()
@@ -206,17 +204,9 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 		p.leave()
 		l.check(t)
 		for event, n := range l.events {
-			t.Logf("%s, %d times: %s", client, n, event)
+			t.Errorf("%s, %d times: %s", client, n, event)
 		}
 		t.Logf("%s: %d messages acknowledged", client, l.ackedCount())
-		return len(l.events) == 0
-	}
-	for _, client := range []string{javaV5, javaV4} {
-		for n := 1; !attempt(client); n++ {
-			if n == 3 {
-				t.Fatalf("%s: sends failed in each of %d attempts", client, n)
-			}
-		}
 	}
 }
 
