@@ -341,7 +341,7 @@ func (d *divided) Usage(path string) (vfs.Usage, error) {
 
 // No messages are removed if that cannot free enough space.
 func TestDiskIsFullOfOtherData(t *testing.T) {
-	disk := &crowded{Disk: faultfs.NewDisk()}
+	disk := &sharedDisk{Disk: faultfs.NewDisk()}
 	s := open(t, hourly("/store", time.Hour), on(disk))
 	fillFiles(t, s, 1000)
 	disk.full.Store(true)
@@ -352,13 +352,13 @@ func TestDiskIsFullOfOtherData(t *testing.T) {
 	}
 }
 
-// crowded is a large disk that other programs can fill.
-type crowded struct {
+// sharedDisk is a large disk that other programs can fill.
+type sharedDisk struct {
 	*faultfs.Disk
 	full atomic.Bool
 }
 
-func (d *crowded) Usage(dir string) (vfs.Usage, error) {
+func (d *sharedDisk) Usage(dir string) (vfs.Usage, error) {
 	if d.full.Load() {
 		return vfs.Usage{Total: 1 << 40}, nil
 	}
