@@ -328,12 +328,12 @@ func (f *failover) leave() {
 	f.resign(resignWait, false)
 }
 
-// stay reverts a failed resignation: the broker accepts messages again, unless it stops.
+// stay reverts a failed resignation: the broker accepts messages again, unless it stops or has been replaced meanwhile.
 func (f *failover) stay() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.leaving && f.closed == errResigned {
-		f.closed = nil
+	if !f.leaving && !f.changed {
+		f.closed = false
 		f.accepting.Store(true)
 	}
 }
@@ -352,7 +352,7 @@ func (f *failover) resign(wait time.Duration, planned bool) {
 	if !f.accepting.Load() {
 		return
 	}
-	f.close(errResigned)
+	f.close()
 	accepted := f.b.store.Accepted()
 	if f.weak && wait > 0 {
 		wait = weakResignWait

@@ -68,7 +68,7 @@ type failover struct {
 	led     bool                 // the broker has been master since it was opened
 	leaving bool                 // the broker is about to stop, and keeps its role until then
 	failed  error                // why run has to end
-	closed  *protocol.Error      // why the broker accepts no messages until it is opened again; nil: it may
+	closed  bool                 // it has resigned or was replaced as master, and accepts no messages
 	settled int64                // of a master: its log ended here when it was elected
 	// numbers has the registration numbers of the brokers of the group, by id, as the controllers have sent them to the master.
 	numbers map[int64]int64
@@ -78,8 +78,8 @@ type failover struct {
 const epochFileName = "epochFileCheckpoint"
 
 var (
-	errDeposed  = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: send to the new one"}
-	errResigned = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker stops, another one becomes the master of its group"}
+	errDeposed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: send to the new one"}
+	// errFollower also means that the request was not executed, so that it can be forwarded.
 	errFollower = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is not the master of its group"}
 	errIsolated = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker reaches neither the controllers nor all brokers that must have a message. If no other one has become the master, start more servers of the cluster: most of them must run"}
 )
@@ -180,7 +180,7 @@ func (f *failover) learn(d replication.Decision, masterAddr string) {
 	deposed := changed && f.led
 	f.mu.Unlock()
 	if deposed {
-		f.close(errDeposed)
+		f.close()
 		f.update()
 	}
 	if changed {
@@ -189,14 +189,12 @@ func (f *failover) learn(d replication.Decision, masterAddr string) {
 }
 
 // close makes the broker refuse all further messages.
-func (f *failover) close(reason *protocol.Error) {
+func (f *failover) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.accepting.Store(false)
-	if f.closed != errDeposed { // which is final
-		f.closed = reason
-	}
-	f.b.sender.refuse(f.closed)
+	f.closed = true
+	f.b.sender.refuse(errFollower)
 }
 
 // masterAddr returns the address of the newest master, which may be this broker, or "" if there is none.
@@ -355,8 +353,8 @@ func (f *failover) admit(isolated bool) {
 	defer f.mu.Unlock()
 	least := int(f.b.cfg.Load().Replication.MinInSync)
 	switch {
-	case f.closed != nil:
-		f.b.sender.refuse(f.closed)
+	case f.closed:
+		f.b.sender.refuse(errFollower)
 	case isolated:
 		f.b.sender.refuse(errIsolated)
 	case f.replica.Few(least):

@@ -65,8 +65,13 @@ func (b *Broker) forward(routes []router.Route) []router.Route {
 // wrap returns a handler that calls handle if the broker is the master. onLane may block.
 func (f *forwarder) wrap(handle, onLane router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
-		if f.leads() || f.failover == nil && !f.slave.forwards.Load() {
+		if f.failover == nil && !f.slave.forwards.Load() {
 			return handle(x)
+		}
+		if f.leads() {
+			if resp, err := handle(x); err != errFollower { // otherwise it has resigned just now
+				return resp, err
+			}
 		}
 		if x.Request.Remark == forwardedMark {
 			return nil, errFollower
@@ -105,8 +110,7 @@ func (f *forwarder) end(size int64) {
 
 // leads reports whether the broker is the master and serves requests, and does not know that another one is or will be the master.
 func (f *forwarder) leads() bool {
-	refusal := f.sender.refusal.Load()
-	return f.isMaster() && refusal != errDeposed && refusal != errResigned && refusal != errFollower
+	return f.isMaster() && f.sender.refusal.Load() != errFollower
 }
 
 // masterAddr returns the address of the master, or "" if there is none, or if it is this broker.

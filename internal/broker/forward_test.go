@@ -9,6 +9,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/router"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
@@ -90,4 +92,29 @@ func TestForwardedBytesAreLimited(t *testing.T) {
 	if !f.begin(size) || f.begin(1) {
 		t.Error("there is space for one more request of 4 MiB")
 	}
+}
+
+// A master resigns after it has decided to handle a request itself, but before it has stored the message. The next master gets the request.
+func TestMasterResignsDuringRequest(t *testing.T) {
+	g := startReplicas(t, 2)
+	old, next := g.replicas[0], g.replicas[1]
+	g.accepts(old, "before")
+	b := old.server.Broker()
+	send := &sendHandler{sender: b.sender}
+	server := remoting.NewServer(router.New(router.Config{}, b.forward([]router.Route{{
+		Code: protocol.SendMessageV2,
+		Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
+			b.failover.leave()
+			return send.serveOnLane(x)
+		},
+	}})), remoting.DefaultConfig())
+	l := testport.Listen(t)
+	go func() { _ = server.Serve(l) }()
+	defer server.Close()
+
+	a := old.callAt(l.Addr().String(), &remoting.Command{Code: protocol.SendMessageV2, Fields: sendExt(g.topic, nil).fields(), Body: []byte("during")})
+	if a.Code != protocol.Success {
+		t.Fatalf("%s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
+	g.has(next, "before", "during")
 }
