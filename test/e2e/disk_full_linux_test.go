@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
@@ -53,7 +55,8 @@ func TestDiskFullAndSpaceAgain(t *testing.T) {
 			wait.Go(func() { d.send(t, w, fmt.Sprintf("%d-%d", round, i), queues, stop) })
 		}
 		eventually(t, "some sends", func() bool { return d.accepted.Load() > 100 })
-		fill(t, filler)
+		// Retention must not see the disk while it is nearly full: removing a few messages would help then, so it would do that.
+		s.whileFrozen(func() { fill(t, filler) })
 		eventually(t, "sends refused", func() bool { return d.refused.Load() > 20 })
 		close(stop)
 		wait.Wait()
@@ -72,9 +75,11 @@ func TestDiskFullAndSpaceAgain(t *testing.T) {
 			s.killAndRestart() // starts on a full disk
 			l.checkAll(t, dial(t, s.broker))
 		}
-		if err := os.Remove(filler); err != nil {
-			t.Fatal(err)
-		}
+		s.whileFrozen(func() {
+			if err := os.Remove(filler); err != nil {
+				t.Fatal(err)
+			}
+		})
 		w = dial(t, s.broker)
 		began := time.Now()
 		eventually(t, "sends accepted again", func() bool {
@@ -150,6 +155,22 @@ func (d *fullDisk) send(t *testing.T, w *wire, name string, queues int32, stop <
 			return
 		}
 	}
+}
+
+// whileFrozen calls f while no thread of the process runs.
+func (p *process) whileFrozen(f func()) {
+	p.t.Helper()
+	cmd, _ := p.running()
+	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		p.t.Fatal(err)
+	}
+	defer func() { _ = cmd.Process.Signal(syscall.SIGCONT) }()
+	eventually(p.t, "the process is frozen", func() bool {
+		var info unix.Siginfo
+		err := unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WSTOPPED|unix.WNOHANG, nil)
+		return err == nil && info.Signo != 0
+	})
+	f()
 }
 
 // fill writes a file until the disk is full.
