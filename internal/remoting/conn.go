@@ -60,7 +60,6 @@ type Conn struct {
 	draining   atomic.Bool   // no more requests are read
 	refusing   bool          // requests are answered with GO_AWAY if the peer supports it; used by the reader only
 	ignoring   bool          // requests are not executed, except for oneway requests; used by the reader only
-	ignored    bool          // there was such a request; used by the reader only
 	leaving    atomic.Bool   // the server has announced that it stops
 
 	activity connActivity

@@ -77,23 +77,30 @@ func TestClientLeavesServerThatStops(t *testing.T) {
 	}
 }
 
+// invalidFrame is what outgoing.failPending sends.
+const invalidFrame = "\x00\x00\x00\x04\x00\x00\x00\x01"
+
 // Java clients cannot be told about a stop before they send a request. Each request that crosses the stop has a response: it is executed, or the
-// client is asked to repeat it elsewhere. Oneway requests are executed, because nobody would repeat them.
+// client is asked to repeat it elsewhere. Oneway requests are executed, because nobody would repeat them. A Java client that seems to have
+// stopped sending may only be paused, so it also gets the invalid frame.
 func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 	for _, c := range []struct {
-		client  string
-		version int32
-		second  int32 // response code of a request that is sent after the stop
+		client   string
+		language Language
+		version  int32
+		second   int32  // response code of a request that is sent after the stop
+		last     string // what follows the responses
 	}{
-		{"it supports GO_AWAY", goAwayVersion + 1, codeGoAway},
-		{"it does not", goAwayVersion, 2},
+		{"it supports GO_AWAY", LanguageJava, goAwayVersion + 1, codeGoAway, invalidFrame},
+		{"it does not", LanguageJava, goAwayVersion, 2, invalidFrame},
+		{"it is not a Java client", LanguageGo, goAwayVersion, 2, ""},
 	} {
 		t.Run(c.client, func(t *testing.T) {
 			h := newLater()
 			addr, s := serve(t, h, nil)
 			p := dial(t, addr)
 			send := func(number, flag int32) {
-				frame, err := AppendFrame(nil, &Command{Code: number, Opaque: number, Flag: flag, Version: c.version})
+				frame, err := AppendFrame(nil, &Command{Code: number, Opaque: number, Flag: flag, Language: c.language, Version: c.version})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -121,7 +128,7 @@ func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 			if got[1] != 1 || got[2] != c.second {
 				t.Errorf("response codes by request: %v", got)
 			}
-			if more := p.rest(); len(more) > 0 {
+			if more := p.rest(); string(more) != c.last {
 				t.Errorf("then got %q", more)
 			}
 			_ = p.Close()

@@ -171,7 +171,8 @@ func (o *outgoing) hold(held bool) {
 }
 
 // failPending makes a Java client close the connection and repeat all requests without a response at another broker, because the length of the
-// header in this frame is invalid. When the server closes the connection, clients before 5.0 wait for the timeouts of these requests instead.
+// header in this frame is invalid. When the server closes the connection, it waits for the timeouts of these requests instead: always
+// before version 5.0, and in later ones if it has received GO_AWAY.
 func (o *outgoing) failPending() {
 	frame := []byte{0, 0, 0, 4, 0, 0, 0, 1}
 	o.mu.Lock()

@@ -117,8 +117,7 @@ func (c *Conn) handle(frame []byte) error {
 	}
 	c.notePeer(cmd)
 	if c.ignoring && !cmd.IsOneway() {
-		c.ignored = true // the peer repeats it on another connection
-		return nil
+		return nil // the peer repeats it on another connection
 	}
 	if c.refusing && !cmd.IsOneway() && cmd.Version > goAwayVersion {
 		c.requests.Add(1)
@@ -160,6 +159,7 @@ const (
 	holdLimit  = 200 * time.Millisecond // for how long responses are held back, and requests executed
 	leaveLimit = 400 * time.Millisecond // for how long requests of a client that supports GO_AWAY may continue to arrive
 	lingerTime = 200 * time.Millisecond // how long a drained connection waits for the peer to close it first
+	activeTime = 5 * time.Second        // a client that has sent something within this time is expected to send more
 )
 
 // drain ends the connection of a client that does not understand the announcement of a stop. A request that crosses the end of the connection
@@ -173,8 +173,9 @@ const (
 // the peer might lose the last responses. Requests that still arrive are not executed, so they can be repeated, except for oneway requests: nobody
 // would repeat those, such as the commit of a transaction.
 //
-// A Java client that sends asynchronously does not stop. After holdLimit, its requests are no longer executed, and the last response is followed by
-// outgoing.failPending.
+// A Java client that sends asynchronously does not stop: after holdLimit, its requests are no longer executed. One that seems to have stopped may only
+// be paused, for example by its garbage collector. Therefore the last response to an active Java client is followed by outgoing.failPending. Idle ones
+// do not get that, because they would log an error.
 func (c *Conn) drain() error {
 	limit := leaveLimit
 	language, version := c.Peer()
@@ -197,7 +198,7 @@ func (c *Conn) drain() error {
 	if err := c.unreadBatch(); err != nil {
 		return err
 	}
-	if c.ignored && holds && language == LanguageJava {
+	if language == LanguageJava && time.Since(c.x.Arrived) < activeTime {
 		c.out.failPending()
 		c.out.waitAnswered()
 	}

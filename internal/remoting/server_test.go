@@ -42,7 +42,7 @@ func TestShutdownAnswersPendingRequests(t *testing.T) {
 			t.Errorf("answer to %d, want %d", got.Opaque, want)
 		}
 	}
-	if got := p.rest(); len(got) > 0 {
+	if got := p.rest(); string(got) != invalidFrame {
 		t.Errorf("then got %q", got)
 	}
 	_ = p.Close()

@@ -171,7 +171,7 @@ func brokerFailures(t *testing.T, role string, c *rig.Cluster) {
 // A broker is stopped and started again while Java producers send asynchronously, without waiting for responses. Each send has a result, and none has
 // to wait for its timeout: the requests that the broker did not execute are repeated at the other one.
 //
-// It does not run in parallel with other tests: if the JVM gets no CPU time at a stop, the broker takes its connection for idle and closes it.
+// The JVM is paused at the beginning of each stop, as in a long garbage collection, so that it seems to have stopped sending.
 func TestStopsDuringAsynchronousSends(t *testing.T) {
 	c := rig.StartCluster(t, []string{"brokerName=a"}, []string{"brokerName=b"})
 	const topic = "Stops"
@@ -183,7 +183,7 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 	rig.Goddard(t, "topic", "create", topic, "-n", c.NameServer(), "--queues", "4")
 	for _, client := range []string{javaV5, javaV4} {
 		l := newLedger()
-		p := startPeer(t, c, l, client, "async", topic, "p", 1)
+		p := startPeer(t, c, l, client, "async", topic, "p", 0)
 		p.awaitReady()
 		more := func() {
 			t.Helper()
@@ -194,7 +194,8 @@ func TestStopsDuringAsynchronousSends(t *testing.T) {
 			})
 		}
 		more()
-		for range 4 {
+		for i := range 8 {
+			p.pause(time.Duration(i) * 30 * time.Millisecond)
 			c.Stop(t, 1)
 			more()
 			c.Start(t, 1)

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -161,6 +162,18 @@ func (p *peer) kill() {
 	_ = p.cmd.Process.Kill()
 	p.mu.Unlock()
 	<-p.ended
+}
+
+// pause freezes the peer for a time. It does not block.
+func (p *peer) pause(d time.Duration) {
+	p.t.Helper()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	process := p.cmd.Process
+	if err := process.Signal(syscall.SIGSTOP); err != nil {
+		p.t.Fatalf("client %s: %v", p.client, err)
+	}
+	time.AfterFunc(d, func() { _ = process.Signal(syscall.SIGCONT) })
 }
 
 // write sends a line of input to the peer.
