@@ -26,14 +26,33 @@ const (
 // Groups delays groups that follow each other quickly. The zero value is ready for use, by one goroutine at a time. It must be closed.
 type Groups struct {
 	next     time.Time     // when the next group may begin
+	enough   int           // with this number of requests it begins earlier
 	syncTime time.Duration // moving average
-	timer    timer
+	timer    *time.Timer
+	wakeup   wakeup
 }
 
-// Wait returns when the next group may begin.
-func (g *Groups) Wait() {
-	if time.Now().Before(g.next) {
-		g.timer.sleepUntil(g.next)
+// Wait returns when the next group may begin. That is earlier if it has almost as many requests as were waiting before: most senders wait for
+// a response before they send again, so it would hardly grow. pending returns the number of its requests, and arrived receives a value when
+// that has increased.
+func (g *Groups) Wait(pending func() int, arrived <-chan struct{}) {
+	left := time.Until(g.next)
+	if left <= 0 || pending() >= g.enough {
+		return
+	}
+	if g.timer == nil {
+		g.timer = time.NewTimer(left)
+	} else {
+		g.timer.Reset(left)
+	}
+	defer g.timer.Stop()
+	g.wakeup.after(left)
+	for pending() < g.enough {
+		select {
+		case <-arrived:
+		case <-g.timer.C:
+			return
+		}
 	}
 }
 
@@ -42,12 +61,13 @@ func (g *Groups) Wait() {
 func (g *Groups) Done(began time.Time, took time.Duration, waiting int) {
 	g.syncTime += (min(took, maxLimit) - g.syncTime) / 16
 	g.next = began.Add(interval(waiting, runtime.GOMAXPROCS(0), g.syncTime))
+	g.enough = waiting - waiting/10
 }
 
-// Close releases the timer.
-func (g *Groups) Close() { g.timer.close() }
+// Close releases a file descriptor.
+func (g *Groups) Close() { g.wakeup.close() }
 
-// interval returns the shortest time between the beginnings of two groups.
+// interval returns the time between the beginnings of two groups if the second one remains small.
 func interval(waiting, processors int, syncTime time.Duration) time.Duration {
 	more := max(waiting-freeRequests*processors, 0)
 	limit := min(max(syncFactor*syncTime, minLimit), maxLimit)

@@ -4,6 +4,7 @@
 package linger
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -47,19 +48,44 @@ func TestSlowSyncs(t *testing.T) {
 	}
 }
 
-// Groups are at least a pause apart, also if the timer fails.
+// Small groups are at least a pause apart.
 func TestGroups(t *testing.T) {
 	var g Groups
 	defer g.Close()
 	for i := range 20 {
-		if i == 10 {
-			g.timer.close()
-		}
 		began := time.Now()
 		g.Done(began, 0, 1<<20)
-		g.Wait()
+		g.Wait(func() int { return 1 }, nil)
 		if took := time.Since(began); took < minLimit {
 			t.Errorf("group %d began after %v, want at least %v", i, took, minLimit)
 		}
+	}
+}
+
+// The pause ends when nearly all senders have sent their next request.
+func TestSendersAreBack(t *testing.T) {
+	var g Groups
+	defer g.Close()
+	g.Done(time.Now().Add(time.Hour), 0, 20)
+	var pending atomic.Int32
+	arrived, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		g.Wait(func() int { return int(pending.Load()) }, arrived)
+		close(ended)
+	}()
+	pending.Store(17)
+	for range 2 { // the second value is received after the number was checked
+		select {
+		case arrived <- struct{}{}:
+		case <-ended:
+			t.Fatal("the pause has ended with 17 of 20 requests")
+		}
+	}
+	pending.Store(18)
+	close(arrived)
+	select {
+	case <-ended:
+	case <-time.After(time.Minute):
+		t.Error("the pause continues with 18 of 20 requests")
 	}
 }

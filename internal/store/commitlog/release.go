@@ -111,7 +111,10 @@ func (l *Log) ConfirmWith(current func() int64) {
 
 // waitingRequests returns the number of requests whose messages wait to be written, or for followers. Those that are being written or synced do not
 // count.
-func (l *Log) waitingRequests() int { return int(l.requests.Load() + l.releaser.requests.Load()) }
+func (l *Log) waitingRequests() int { return l.pendingRequests() + int(l.releaser.requests.Load()) }
+
+// pendingRequests returns the number of requests whose messages wait to be written.
+func (l *Log) pendingRequests() int { return int(l.requests.Load()) }
 
 // waits reports whether messages wait for followers.
 func (r *releaser) waits() bool {

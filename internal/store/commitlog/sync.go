@@ -27,7 +27,7 @@ func (l *Log) writeLoop() {
 			return
 		}
 		for {
-			groups.Wait()
+			groups.Wait(l.pendingRequests, l.wakeWriter)
 			// Let connections that are ready to run append their records first. On busy cores this makes the group larger, and a
 			// sync costs as much CPU as a dozen messages. On idle cores it costs nothing.
 			runtime.Gosched()
