@@ -113,6 +113,38 @@ func add(t *testing.T, l *testLog, c *Counter, a *answers, name string, drafts .
 	}
 }
 
+// With sync flush, zeros are written behind a small group, unless large ones were written shortly before.
+func TestZerosBehindSmallGroups(t *testing.T) {
+	disk := faultfs.NewDisk()
+	var zeroWrites atomic.Int32
+	disk.FailWrites(func(op faultfs.Op) error {
+		if op.Kind == faultfs.OpWrite && op.N == zeroBytes {
+			zeroWrites.Add(1)
+		}
+		return nil
+	})
+	l := newLog(t, disk, func(c *Config) { c.Sync, c.FileSize, c.PreallocateBytes = true, 8<<20, 8<<20 })
+	l.Start(0)
+	var a answers
+	write := func(sizes ...int) {
+		for _, size := range sizes {
+			n := a.n.Load()
+			add(t, l, new(Counter), &a, "a", draft(strings.Repeat("x", size)))
+			l.Commit()
+			a.wait(t, n+1)
+		}
+	}
+	const small, large = zeroBytes / 5, 2 * zeroBytes
+	write(large, small, large, small, small)
+	if n := zeroWrites.Load(); n != 0 {
+		t.Errorf("zeros were written %d times between large groups", n)
+	}
+	write(small, small, small, small)
+	if n := zeroWrites.Load(); n != 1 {
+		t.Errorf("zeros were written %d times behind small groups, want 1", n)
+	}
+}
+
 // With async flush, the log is synced at intervals, and sooner if much was written.
 func TestFlushInterval(t *testing.T) {
 	for _, c := range []struct {

@@ -40,10 +40,13 @@ var zeros [zeroBytes]byte
 
 // writeZeros writes zeros behind a small group that will be written and synced, so that the next small groups replace blocks that are in use.
 // Syncing a block that was only reserved takes twice as long, because the file system also has to write that it is in use now. For large
-// groups this would cost more than it saves. It does nothing below the end of the last zeros, and below what Keep was called with. Log.writing is
-// held.
+// groups this would cost more than it saves, and so it would for small ones between them. It does nothing below the end of the last zeros, and
+// below what Keep was called with. Log.writing is held.
 func (l *Log) writeZeros(g *group) error {
-	if !l.cfg.Sync || g.end <= l.zeroed || g.end-g.begin > zeroBytes/4 {
+	if g.end-g.begin > zeroBytes/4 {
+		l.zeroed = max(l.zeroed, g.end+zeroBytes)
+	}
+	if !l.cfg.Sync || g.end <= l.zeroed {
 		return nil
 	}
 	end := min(g.end+zeroBytes, l.reserved.Load(), l.files.Start(g.end)+l.cfg.FileSize)
