@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -119,7 +120,7 @@ func topicArg(t *bench.Target, args []string) {
 	}
 }
 
-// printBench prints the result, even if the run failed.
+// printBench prints the result, even if the run failed. It returns an error if any message has failed.
 func printBench(cmd *cobra.Command, output *outputFormat, r *bench.Result, err error) error {
 	if r.Kind == "" {
 		return err
@@ -131,8 +132,13 @@ func printBench(cmd *cobra.Command, output *outputFormat, r *bench.Result, err e
 	if werr := write(); err == nil && werr != nil {
 		return fmt.Errorf("print the result: %w", werr)
 	}
-	if err == nil && r.Messages == 0 && r.FirstFailure != "" {
+	switch {
+	case err != nil:
+		return err
+	case r.Messages == 0 && r.FirstFailure != "":
 		return fmt.Errorf("no message succeeded: %s", r.FirstFailure)
+	case len(r.Failed) > 0 || r.Lost > 0:
+		return fmt.Errorf("not all messages succeeded: %s", cmp.Or(r.FirstFailure, "some got no response"))
 	}
-	return err
+	return nil
 }

@@ -47,6 +47,21 @@ func TestBenchAgainstAServer(t *testing.T) {
 	}
 }
 
+// Scripts see from the exit code that some messages have failed.
+func TestBenchFailsIfSomeMessagesFail(t *testing.T) {
+	for _, r := range []bench.Result{
+		{Kind: "produce", Messages: 5, Failed: map[string]int64{"TOPIC_NOT_EXIST (17)": 1}, FirstFailure: "deleted"},
+		{Kind: "produce", Messages: 5, Lost: 1},
+	} {
+		var out bytes.Buffer
+		cmd := newBenchProduce()
+		cmd.SetOut(&out)
+		if err := printBench(cmd, &outputFormat{}, &r, nil); err == nil || out.Len() == 0 {
+			t.Errorf("%+v: error %v, printed %q", r, err, out.String())
+		}
+	}
+}
+
 func TestBenchSaysWhatIsWrong(t *testing.T) {
 	for _, row := range []struct {
 		args []string
