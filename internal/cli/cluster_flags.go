@@ -4,8 +4,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +56,14 @@ func (f *clusterFlags) open() (*admin.Admin, func(), error) {
 // explain adds the remedy to errors that a user can fix.
 func (c *connection) explain(err error) error {
 	var missing *admin.MissingError
-	if errors.As(err, &missing) && missing.Elsewhere == "" {
+	errors.As(err, &missing)
+	noTopic := errors.Is(err, admin.ErrNoTopic) || client.CodeOf(err) == client.CodeNoRoute || client.CodeOf(err) == client.CodeTopicNotExist
+	if noTopic && (missing == nil || missing.Elsewhere == "") {
+		if outage := c.missingMasters(); outage != "" {
+			return fmt.Errorf("%w, as far as the name server knows. But %s: start the servers that are down", err, outage)
+		}
+	}
+	if missing != nil && missing.Elsewhere == "" {
 		if names := c.similarTo(missing); len(names) > 0 && !slices.Contains(names, missing.Name) { // it may exist by now
 			return fmt.Errorf("%w: did you mean %s?", err, strings.Join(names, " or "))
 		}
@@ -69,7 +78,7 @@ func (c *connection) explain(err error) error {
 			err, accessKeyVariable, secretKeyVariable)
 	case strings.Contains(err.Error(), "does not support consumer to filter"):
 		return fmt.Errorf("%w: set enablePropertyFilter=true on the broker", err)
-	case errors.Is(err, admin.ErrNoTopic), client.CodeOf(err) == client.CodeNoRoute, client.CodeOf(err) == client.CodeTopicNotExist:
+	case noTopic:
 		return fmt.Errorf("%w: create it with 'goddard topic create', or list the existing ones with 'goddard topic list'", err)
 	case errors.Is(err, admin.ErrNoGroup):
 		return fmt.Errorf("%w: see 'goddard group list --all'", err)
@@ -78,6 +87,31 @@ func (c *connection) explain(err error) error {
 			strings.Join(c.nameServers, ", "), cause(err))
 	}
 	return err
+}
+
+// missingMasters describes which brokers have no master now. Name servers know only the topics of masters. It returns "" if all have one, or if
+// that is not known.
+func (c *connection) missingMasters() string {
+	a, err := c.admin(similarTimeout)
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = a.Close() }()
+	ctx, cancel := context.WithTimeout(context.Background(), similarTimeout)
+	defer cancel()
+	info, err := a.Clusters(ctx)
+	if err != nil {
+		return ""
+	}
+	if len(info.BrokerAddrTable) == 0 {
+		return "no broker is registered"
+	}
+	for _, name := range slices.Sorted(maps.Keys(info.BrokerAddrTable)) {
+		if b := info.BrokerAddrTable[name]; b != nil && b.Master() == "" {
+			return name + " has no master"
+		}
+	}
+	return ""
 }
 
 // isNoNameServer reports whether no name server responded.

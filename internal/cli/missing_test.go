@@ -99,6 +99,19 @@ func TestCommandsNameWhatIsMissing(t *testing.T) {
 	}
 }
 
+// While the brokers of a topic are down, name servers do not know it. Commands must not advise to create it.
+func TestTopicIsMissingDuringOutage(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "topic", "create", "orders")
+	c.Brokers[0].Stop()
+	for _, args := range []string{"consume orders", "consume orders --group billing", "message browse orders"} {
+		got := run(t, c, "", strings.Fields(args)...)
+		if got.code != exitFailed || !strings.Contains(got.err, "no broker is registered") || strings.Contains(got.err, "topic create") {
+			t.Errorf("%s: exit %d, error %q", args, got.code, got.err)
+		}
+	}
+}
+
 // Addresses of brokers and name servers are easily confused.
 func TestCommandsNameServersOfTheWrongRole(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
