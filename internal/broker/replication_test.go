@@ -279,7 +279,9 @@ func TestOtherFileSize(t *testing.T) {
 	t.Run("slave of a master", func(t *testing.T) {
 		master := startMaster(t)
 		master.fill(master.topic(), 1, "")
-		slave := startSlave(t, master, larger)
+		slave := start(t, larger, func(c *Config) { c.Identity.Role, c.Identity.ID = Slave, 1 })
+		slave.until("another reason is logged first", func() bool { return strings.Contains(slave.log.String(), "no name server has a master") })
+		slave.follow(master)
 		refused(t, slave, slave.store)
 	})
 	t.Run("group with a controller", func(t *testing.T) {

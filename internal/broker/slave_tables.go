@@ -74,7 +74,7 @@ func (s *slave) runTables(ctx context.Context) error {
 			} else if reopen, ok := errors.AsType[*reopenError](err); ok {
 				return reopen
 			} else if ctx.Err() == nil {
-				failed.Failed(s.log, slog.LevelWarn, "cannot copy topics, groups and offsets of the master, retrying", "err", err)
+				failed.FailedBecause(s.log, slog.LevelWarn, "cannot copy topics, groups and offsets of the master, retrying", err)
 				s.wakeTables()
 			}
 		}

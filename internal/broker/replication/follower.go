@@ -134,7 +134,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		started := time.Now()
 		err := f.copyLog(ctx)
 		if err != nil && ctx.Err() == nil {
-			f.failed.Failed(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", "reason", err)
+			f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 		}
 		longest := f.o.Timing().Retry
 		if time.Since(started) > longest {
@@ -152,14 +152,14 @@ func (f *Follower) Run(ctx context.Context) error {
 				continue
 			}
 			if err != nil && ctx.Err() == nil {
-				f.failed.Failed(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", "reason", err)
+				f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 			}
 			retry = max(retry, refusedRetry)
 		}
 		if at := f.differs; at >= 0 && ctx.Err() == nil {
 			f.differs, retry = -1, max(retry, refusedRetry)
 			if err := f.o.Differs(ctx, at); err != nil && ctx.Err() == nil {
-				f.failed.Failed(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", "reason", err)
+				f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 			}
 		}
 		pause(ctx, retry)
