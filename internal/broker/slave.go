@@ -105,8 +105,10 @@ func (s *slave) wakeTables() {
 	}
 }
 
-// masterTimeout is the timeout of requests to the master.
-const masterTimeout = 5 * time.Second
+const (
+	masterTimeout = 5 * time.Second  // of requests to the master
+	tableTimeout  = 30 * time.Second // of those for a part of a table, which can have 15 MiB
+)
 
 // searchMaster registers this broker again, because name servers return the address of the master then. It blocks until they have
 // responded, or for masterTimeout.
@@ -190,8 +192,13 @@ func (s *slave) get(ctx context.Context, code int32, body any) error {
 
 // call sends a request to the master. A response with another code than SUCCESS is an error.
 func (s *slave) call(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
+	return s.callWithin(ctx, masterTimeout, req)
+}
+
+// callWithin is call with another timeout.
+func (s *slave) callWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
 	addr, _ := s.master()
-	ctx, cancel := context.WithTimeout(ctx, masterTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := s.client.Call(ctx, addr, req)
 	if err == nil && resp.Code != protocol.Success {

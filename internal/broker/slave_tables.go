@@ -163,7 +163,7 @@ func (s *slave) copyState(ctx context.Context, stale bool) (from int64, copied b
 // copyLocks adds the queue locks that were not in the first response to GET_STATE.
 func (s *slave) copyLocks(ctx context.Context, first *protocol.GetStateResponse, c *snapshot) error {
 	for after := first.Next; after != ""; {
-		resp, err := s.call(ctx, &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{After: after})})
+		resp, err := s.callWithin(ctx, tableTimeout, &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{After: after})})
 		if err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func (s *slave) getState(ctx context.Context, h protocol.GetStateHeader) (*remot
 	if s.tables.java.Load() {
 		return nil, nil
 	}
-	resp, err := s.call(ctx, &remoting.Command{Code: protocol.GetState, Header: header.Of(&h)})
+	resp, err := s.callWithin(ctx, tableTimeout, &remoting.Command{Code: protocol.GetState, Header: header.Of(&h)})
 	if refusedWith(err, protocol.RequestCodeNotSupported) {
 		s.tables.java.Store(true)
 		return nil, nil
@@ -253,7 +253,7 @@ func (s *slave) copyTables(ctx context.Context) error {
 func (s *slave) copyModes(ctx context.Context) error {
 	all := map[string]map[string]*protocol.MessageRequestMode{}
 	for after := ""; ; {
-		resp, err := s.call(ctx, &remoting.Command{Code: protocol.GetAllMessageRequestMode, Header: header.Of(&protocol.AllModesHeader{After: &after})})
+		resp, err := s.callWithin(ctx, tableTimeout, &remoting.Command{Code: protocol.GetAllMessageRequestMode, Header: header.Of(&protocol.AllModesHeader{After: &after})})
 		if err != nil {
 			return err
 		}
@@ -278,7 +278,7 @@ func (s *slave) copyModes(ctx context.Context) error {
 func (s *slave) copyOffsets(ctx context.Context) error {
 	var parts [][]byte
 	for after := ""; after != "" || parts == nil; {
-		resp, err := s.call(ctx, &remoting.Command{Code: protocol.GetAllConsumerOffset, Header: header.Of(&protocol.AllOffsetsHeader{Complete: new(true), After: after})})
+		resp, err := s.callWithin(ctx, tableTimeout, &remoting.Command{Code: protocol.GetAllConsumerOffset, Header: header.Of(&protocol.AllOffsetsHeader{Complete: new(true), After: after})})
 		if err != nil {
 			return err
 		}
@@ -416,7 +416,7 @@ type tablePage struct {
 func (s *slave) eachPage(ctx context.Context, code int32, head func(first, limit int32, version, after string) header.Encoder, use func(*remoting.Command) (tablePage, error)) error {
 	var version protocol.DataVersion
 	for first, known, after := 0, "", ""; ; {
-		resp, err := s.call(ctx, &remoting.Command{Code: code, Header: head(int32(first), tablePageSize, known, after)})
+		resp, err := s.callWithin(ctx, tableTimeout, &remoting.Command{Code: code, Header: head(int32(first), tablePageSize, known, after)})
 		if err != nil {
 			return err
 		}
