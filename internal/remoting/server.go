@@ -192,6 +192,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 		err = fmt.Errorf("wait for responses to pending requests: %w", ctx.Err())
 	}
+	for _, c := range s.watchdog.list(nil) {
+		if language, _ := c.Peer(); language == LanguageJava && c.unanswered() > 0 {
+			c.out.failPending()
+		}
+	}
 	s.closeAll()
 	<-ended
 	return err

@@ -65,7 +65,9 @@ func TestShutdownContextEnds(t *testing.T) {
 	if err := s.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v", err)
 	}
-	p.rest()
+	if got := p.rest(); string(got) != invalidFrame { // otherwise a Java client waits for its timeout
+		t.Errorf("the client got %q", got)
+	}
 }
 
 // Shutdown does not wait until the peers close their connections.
