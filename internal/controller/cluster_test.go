@@ -234,6 +234,7 @@ type broker struct {
 	epoch  int32
 
 	responses, leases atomic.Int32 // to heartbeats; those that extended the lease
+	handOvers         atomic.Int32 // those that asked it to resign
 }
 
 // ServeCommand receives notifications.
@@ -307,6 +308,9 @@ func startBroker(t *testing.T, c *client, servers []*server, l net.Listener, id 
 					}
 					if h.Lease {
 						b.leases.Add(1)
+					}
+					if h.HandOver {
+						b.handOvers.Add(1)
 					}
 					b.responses.Add(1)
 				}

@@ -83,6 +83,8 @@ type Controller struct {
 	addr   string           // of this server
 	listed map[string]int64 // ids of the servers in cfg.Join that have answered, by address
 
+	requested map[string]requestedHandover // the last one of each group
+
 	metrics    metrics
 	forwarding atomic.Int32 // requests that wait for the response of the leader
 	received   atomic.Int64 // size of the raft messages that wait for the goroutine of consensus
@@ -102,7 +104,7 @@ func New(cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Controller{cfg: cfg, log: cfg.Logger, storage: s, joined: make(chan struct{}), state: &State{}, live: NewLiveness(), listed: map[string]int64{}}
+	c := &Controller{cfg: cfg, log: cfg.Logger, storage: s, joined: make(chan struct{}), state: &State{}, live: NewLiveness(), listed: map[string]int64{}, requested: map[string]requestedHandover{}}
 	if host, _, err := net.SplitHostPort(cfg.Addr); err == nil && host != "" {
 		c.addr = cfg.Addr
 	}

@@ -233,6 +233,9 @@ func (c *Controller) extendLease(x *remoting.Exchange, group string, id int64) e
 
 // handoverLocked returns the planned switch of a group, or nil.
 func (c *Controller) handoverLocked(g *Group) *Handover {
+	if r, found := c.requested[g.Name]; found && r.Epoch == g.Epoch && time.Since(r.until) < resignTime {
+		return &r.Handover
+	}
 	if h := c.next; h != nil && h.Group == g.Name && h.Epoch == g.Epoch {
 		return h
 	}
@@ -329,10 +332,17 @@ func (c *Controller) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	c.mu.Lock()
 	now := time.Now()
 	e, err := c.electionFor(now, g, &q)
-	early := e != nil && q.ResignedEpoch == 0 && !(c.live.EndLease(now, g) && c.live.CanReplace(now, g, e.Master))
+	r := c.requested[g.Name]
+	waited := q.Designate && r.To == q.BrokerID && x.Arrived.Before(r.until) && g.Epoch == r.Epoch+1
+	// The master may still acknowledge messages that the others lack, or have done so. Or it may still resign by itself.
+	early := e != nil && q.ResignedEpoch == 0 && !(c.live.EndLease(now, g) && c.live.CanReplace(now, g, e.Master) && c.askToResignLocked(now, g, e))
 	c.mu.Unlock()
-	if early { // the master still acknowledges messages that the others may lack, or has done so
+	if early {
 		time.AfterFunc(tick, func() { c.consensus.call(func() { c.electMaster(x, done) }) })
+		return
+	}
+	if waited && isCode(err, protocol.ControllerMasterStillExist) { // the master has resigned as requested
+		done(c.elected(g), nil)
 		return
 	}
 	switch {
@@ -347,6 +357,30 @@ func (c *Controller) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	}
 	c.log.Info("electing a master", "group", g.Name, "reason", "request", "addr", x.Conn.RemoteAddr(), "resigned_epoch", q.ResignedEpoch, "designated", q.Designate, "lossy", e.Lossy)
 	c.elect(e, func(r Result) { done(c.elected(g), r.Err) })
+}
+
+// resignTime is how long a master has to resign before an administrator's request replaces it: until its next heartbeat, and until its followers
+// have all messages.
+const resignTime = 750 * time.Millisecond
+
+// requestedHandover is a switch that an administrator has requested.
+type requestedHandover struct {
+	Handover
+	until time.Time // then the election takes place without the master
+}
+
+// askToResignLocked asks a master that runs to hand over to the winner of an election. It then first answers the messages that it has accepted:
+// otherwise their senders would not know whether they are stored. It reports whether the election need not wait for that any longer.
+func (c *Controller) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
+	if master := g.Replica(g.Master); master == nil || e.Lossy || !c.live.Alive(now, g, master) {
+		return true
+	}
+	r, found := c.requested[g.Name]
+	if !found || r.Epoch != g.Epoch || now.Sub(r.until) > resignTime {
+		r = requestedHandover{Handover{Group: g.Name, Epoch: g.Epoch, To: e.Master}, now.Add(resignTime)}
+		c.requested[g.Name] = r
+	}
+	return now.After(r.until)
 }
 
 // electionFor returns the election that a request leads to, or nil if another master was elected already.
