@@ -76,6 +76,9 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}
+	if req.Kept && !isBrokerGroup(req.ConsumerGroup) { // its members may have used only the slave so far
+		h.groups.FindFor(x.Conn, req.ConsumerGroup)
+	}
 	t := h.topics.GetBytes(req.Topic)
 	switch {
 	case isBrokerGroup(req.ConsumerGroup):
