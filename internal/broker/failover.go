@@ -78,7 +78,7 @@ type failover struct {
 const epochFileName = "epochFileCheckpoint"
 
 var (
-	errDeposed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: send to the new one"}
+	errDeposed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: the new one may have executed the request"}
 	// errFollower also means that the request was not executed, so that it can be forwarded.
 	errFollower = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is not the master of its group"}
 	errIsolated = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker reaches neither the controllers nor all brokers that must have a message. If no other one has become the master, start more servers of the cluster: most of them must run"}
@@ -202,6 +202,14 @@ func (f *failover) masterAddr() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.master
+}
+
+// delaysMaster reports whether this broker has been replaced as master, but is still in the in-sync set. The new master then acknowledges no
+// message until this broker has been opened again and follows. So the response to a forwarded send would come after its client was disconnected.
+func (f *failover) delaysMaster() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.led && !f.leaving && slices.Contains(f.replica.Decision().InSync, f.identity.ID)
 }
 
 // addr returns the address of the broker's main port.

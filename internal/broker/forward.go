@@ -44,6 +44,11 @@ var forwarded = map[int32]bool{
 	protocol.InvokeBrokerToResetOffset: true, protocol.CloneGroupOffset: true, protocol.CancelTimer: true, protocol.ListTimers: true, protocol.ListTransactions: true,
 }
 
+// needsMessage are the forwarded requests that refer to a stored message.
+var needsMessage = map[int32]bool{
+	protocol.EndTransaction: true, protocol.ConsumerSendMsgBack: true, protocol.RecallMessage: true, protocol.CancelTimer: true,
+}
+
 // forward returns routes that serve a request here if the broker is the master, and else forward it.
 func (b *Broker) forward(routes []router.Route) []router.Route {
 	if b.slave == nil {
@@ -68,7 +73,7 @@ func (f *forwarder) wrap(handle, onLane router.HandlerFunc) router.HandlerFunc {
 		if f.failover == nil && !f.slave.forwards.Load() {
 			return handle(x)
 		}
-		if f.leads() {
+		if f.serves(x.Request.Code) {
 			if resp, err := handle(x); err != errFollower { // otherwise it has resigned just now
 				return resp, err
 			}
@@ -108,18 +113,19 @@ func (f *forwarder) end(size int64) {
 	f.background.running.Done()
 }
 
-// leads reports whether the broker is the master and serves requests, and does not know that another one is or will be the master.
-func (f *forwarder) leads() bool {
-	return f.isMaster() && f.sender.refusal.Load() != errFollower
+// serves reports whether the broker is the master and can serve a request now, and does not know that another one is or will be the master. A
+// new master would not find the last messages of the old one before they are readable.
+func (f *forwarder) serves(code int32) bool {
+	return f.isMaster() && f.sender.refusal.Load() != errFollower && !(f.failover != nil && needsMessage[code] && f.failover.settling())
 }
 
-// masterAddr returns the address of the master, or "" if there is none, or if it is this broker.
+// masterAddr returns the address of the master, or "" if there is none, if it is this broker, or if it waits for this broker.
 func (f *forwarder) masterAddr() string {
 	if f.failover == nil {
 		addr, _ := f.slave.master()
 		return addr
 	}
-	if addr := f.failover.masterAddr(); addr != f.failover.addr() {
+	if addr := f.failover.masterAddr(); addr != f.failover.addr() && !f.failover.delaysMaster() {
 		return addr
 	}
 	return ""
@@ -163,7 +169,7 @@ func (f *forwarder) ask(x *remoting.Exchange, handle router.HandlerFunc) *remoti
 		}
 		var resp *remoting.Command
 		var err error
-		if addr := f.masterAddr(); f.leads() {
+		if addr := f.masterAddr(); f.serves(x.Request.Code) {
 			if resp, err = handle(x); err != nil {
 				resp = refusalOf(err)
 			}

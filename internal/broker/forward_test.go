@@ -5,6 +5,8 @@ package broker
 
 import (
 	"fmt"
+	"math"
+	"sync"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/javajson"
@@ -117,4 +119,62 @@ func TestMasterResignsDuringRequest(t *testing.T) {
 		t.Fatalf("%s %s", protocol.ResponseName(a.Code), a.Remark)
 	}
 	g.has(next, "before", "during")
+}
+
+// A master is replaced, but stays in the in-sync set. The new one waits for it while it is opened again, so a forwarded send would be stored, and
+// get no response.
+func TestReplacedMasterForwardsNothing(t *testing.T) {
+	g := startReplicas(t, 2)
+	old, next := g.replicas[0], g.replicas[1]
+	g.accepts(old, "before")
+	b := old.server.Broker()
+	old.server.opening.Lock() // it is not opened again yet
+	unlock := sync.OnceFunc(old.server.opening.Unlock)
+	defer unlock()
+	g.elect(next.id, old.id)
+	old.until("it knows the new master", func() bool { return b.failover.masterAddr() == next.addr })
+	if addr := (&forwarder{Broker: b}).masterAddr(); addr != "" {
+		t.Errorf("it would forward requests to %s", addr)
+	}
+	unlock()
+	old.until("it is open again", func() bool { return old.server.Broker() != b })
+	old.until("it forwards", func() bool { return old.trySend(g.topic, "after", nil).Code == protocol.Success })
+}
+
+// The last messages of the old master are not readable at the new one yet. The end of a transaction waits for them, instead of not finding its
+// message.
+func TestCommitWaitsForNewMaster(t *testing.T) {
+	g := startReplicas(t, 1)
+	master := g.replicas[0]
+	h := master.sendHalf(g.topic, "P", "committed", "UNIQ_KEY=K")
+	f := master.server.Broker().failover
+	settleAt := func(offset int64) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.settled = offset
+	}
+	settleAt(math.MaxInt64)
+	if a := master.endTransaction(h, commit, nil); a.Code != protocol.ServiceNotAvailable {
+		t.Errorf("while messages are missing: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
+	settleAt(0)
+	if a := master.endTransaction(h, commit, nil); a.Code != protocol.Success {
+		t.Errorf("afterwards: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
+	g.has(master, "committed")
+}
+
+// A new group has used only the slave so far. The master gets its offsets all the same.
+func TestOffsetsOfGroupThatOnlySlaveKnows(t *testing.T) {
+	master, slave := startGroup(t)
+	topic, group := master.topic(), name("G")
+	master.fill(topic, 20, "")
+	slave.until("the slave accepts the offset", func() bool {
+		slave.groups.Find(group)
+		return slave.call(protocol.UpdateConsumerOffset, ext{"topic": topic, "consumerGroup": group, "queueId": 0, "commitOffset": 5}).Code == protocol.Success
+	})
+	master.until("the master has the offset", func() bool {
+		at, _ := master.offsets.Query(topic, group, 0)
+		return at == 5
+	})
 }
