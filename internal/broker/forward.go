@@ -119,13 +119,14 @@ func (f *forwarder) serves(code int32) bool {
 	return f.isMaster() && f.sender.refusal.Load() != errFollower && !(f.failover != nil && needsMessage[code] && f.failover.settling())
 }
 
-// masterAddr returns the address of the master, or "" if there is none, if it is this broker, or if it waits for this broker.
-func (f *forwarder) masterAddr() string {
+// masterAddr returns the address of the master, or "" if there is none, if it is this broker, or if it would not respond to a request in time. That
+// does not matter for oneway requests, which nobody would repeat.
+func (f *forwarder) masterAddr(oneway bool) string {
 	if f.failover == nil {
 		addr, _ := f.slave.master()
 		return addr
 	}
-	if addr := f.failover.masterAddr(); addr != f.failover.addr() && !f.failover.delaysMaster() {
+	if addr := f.failover.masterAddr(); addr != f.failover.addr() && (oneway || !f.failover.delaysMaster()) {
 		return addr
 	}
 	return ""
@@ -169,7 +170,7 @@ func (f *forwarder) ask(x *remoting.Exchange, handle router.HandlerFunc) *remoti
 		}
 		var resp *remoting.Command
 		var err error
-		if addr := f.masterAddr(); f.serves(x.Request.Code) {
+		if addr := f.masterAddr(x.Request.IsOneway()); f.serves(x.Request.Code) {
 			if resp, err = handle(x); err != nil {
 				resp = refusalOf(err)
 			}

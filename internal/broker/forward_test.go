@@ -122,8 +122,8 @@ func TestMasterResignsDuringRequest(t *testing.T) {
 }
 
 // A master is replaced, but stays in the in-sync set. The new one waits for it while it is opened again, so a forwarded send would be stored, and
-// get no response.
-func TestReplacedMasterForwardsNothing(t *testing.T) {
+// get no response. Oneway requests need none.
+func TestReplacedMasterForwardsOnlyOneway(t *testing.T) {
 	g := startReplicas(t, 2)
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "before")
@@ -133,9 +133,18 @@ func TestReplacedMasterForwardsNothing(t *testing.T) {
 	defer unlock()
 	g.elect(next.id, old.id)
 	old.until("it knows the new master", func() bool { return b.failover.masterAddr() == next.addr })
-	if addr := (&forwarder{Broker: b}).masterAddr(); addr != "" {
-		t.Errorf("it would forward requests to %s", addr)
+	old.until("it refuses sends", func() bool { return b.sender.refusal.Load() != nil })
+	if a := old.trySend(g.topic, "refused", nil); a.Remark != errFollower.Remark {
+		t.Errorf("%s %s", protocol.ResponseName(a.Code), a.Remark)
 	}
+	conn, err := old.client.Conn(t.Context(), old.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := conn.Oneway(&remoting.Command{Code: protocol.SendMessageV2, Fields: sendExt(g.topic, nil).fields(), Body: []byte("oneway")}); err != nil {
+		t.Fatal(err)
+	}
+	g.has(next, "before", "oneway") // when the old master has left the in-sync set
 	unlock()
 	old.until("it is open again", func() bool { return old.server.Broker() != b })
 	old.until("it forwards", func() bool { return old.trySend(g.topic, "after", nil).Code == protocol.Success })
