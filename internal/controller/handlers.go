@@ -369,8 +369,8 @@ type requestedHandover struct {
 	until time.Time // then the election takes place without the master
 }
 
-// askToResignLocked asks a master that runs to hand over to the winner of an election. It then first answers the messages that it has accepted:
-// otherwise their senders would not know whether they are stored. It reports whether the election need not wait for that any longer.
+// askToResignLocked requests a handover from a running master, and reports whether the election may take place without it now. A master that
+// resigns first answers the messages that it has accepted. If it were replaced at once, their senders would not know whether they are stored.
 func (c *Controller) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
 	if master := g.Replica(g.Master); master == nil || e.Lossy || !c.live.Alive(now, g, master) {
 		return true

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// wakeup makes a short timer precise. If no goroutine runs, the Go runtime waits for the network for at least 1 ms before it looks at its timers
-// again. A timerfd among its descriptors ends that wait. It need not be read.
+// wakeup is a timerfd that wakes the Go runtime when a short timer expires. Without it, an idle runtime waits for the network for at least 1 ms
+// before it checks its timers again. The descriptor need not be read.
 type wakeup struct {
 	file *os.File // nil: not created yet
 	fd   int

@@ -7,7 +7,7 @@ package linger
 
 import "time"
 
-// wakeup makes a short timer precise on Linux. Here it does nothing.
+// wakeup is a timerfd on Linux. Here it does nothing, so short pauses can take 1 ms.
 type wakeup struct{}
 
 func (*wakeup) after(time.Duration) {}
