@@ -103,6 +103,15 @@ func (f *Follower) step(ctx context.Context, st Store) (wait time.Duration) {
 	return wait
 }
 
+// PhysicalOffset returns the physical offset of a message that is in a queue. If the queue cannot be read now, it returns 0, so that no
+// part of the log counts as delivered.
+func PhysicalOffset(st Store, q store.QueueName, offset int64) int64 {
+	for _, e := range st.Entries(q.Topic, q.QueueID, offset, 1) {
+		return e.PhysicalOffset
+	}
+	return 0
+}
+
 // MoveIntoQueue moves a position that lies outside its queue to the nearest offset in it, and returns the offset and the end
 // of the queue.
 //

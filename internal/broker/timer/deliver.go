@@ -268,7 +268,7 @@ func (s *Scheduler) passLateLocked(most int) {
 		}
 		again := *e
 		again.Slot, again.Due = s.taken.slot, s.taken.due
-		if len(s.late) > most || s.index.Put(&again) != nil {
+		if len(s.late) > most || s.index.AddPostponed(&again) != nil {
 			end = min(end, e.Position-1)
 			continue
 		}
@@ -285,7 +285,7 @@ func (s *Scheduler) hasCopy(t *timed, physicalOffset int64) bool {
 	return s.copies[t.id()] > physicalOffset
 }
 
-// rolled is the tags code of an entry for restore if the message was rolled. Otherwise it is the slot, 0 for a late message.
+// rolled is the tags code of an entry for restore if the message was rolled or postponed. Otherwise it is the slot, 0 for a late message.
 const rolled = -1
 
 // restore returns the message to append for a record whose time has come (redelivery.DelivererConfig.Restore): the message itself,
@@ -315,9 +315,12 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	if t.delete && due || !t.delete && (s.isCancelled(t.id()) || s.hasCopy(&t, e.PhysicalOffset)) {
 		return store.Message{}, redelivery.ErrNothing
 	}
+	if e.TagsCode == rolled && s.index.wasDelivered(e.PhysicalOffset, t.due) { // it could not be read when it was added
+		return store.Message{}, redelivery.ErrNothing
+	}
 	if moved := e.TagsCode != SlotOf(t.due, s.cfg.Precision); due && moved && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered) {
-		// The broker was down for long, or the clock was changed, or the message was added again after a crash. Then its cancellation
-		// may be in another slot.
+		// The broker was down for long, or the clock was changed, or the message was postponed or added again after a crash. Then its
+		// cancellation may be in another slot.
 		_, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
 		switch {
 		case errors.Is(err, ErrCancelled):
@@ -337,7 +340,7 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 			s.cfg.Dropped()
 			return m, redelivery.ErrNothing
 		}
-		m.Topic, m.QueueID, m.PreparedOffset, m.Delayed = wheelQueue.Topic, wheelQueue.QueueID, r.PreparedOffset, false
+		m.Topic, m.QueueID, m.PreparedOffset, m.Delayed = wheelQueue.Topic, wheelQueue.QueueID, t.due, false
 		m.Properties = message.AppendProperty(m.Properties, message.PropTimerRollTimes, strconv.Itoa(t.rolled+1))
 	}
 	m.Properties = message.AppendInMapOrder(nil, m.Properties, nil)

@@ -22,7 +22,6 @@ const (
 // add adds the messages of a batch to the index (redelivery.FollowerConfig.Handle).
 func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait time.Duration) {
 	defer notify(s.wake)
-	now := s.cfg.Now().UnixMilli()
 	for i, q := range b.Entries {
 		if q.Filler() {
 			continue
@@ -43,8 +42,11 @@ func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait t
 			continue
 		default:
 			s.cfg.Logger.Error("cannot read a timed message", "physical_offset", q.PhysicalOffset, "retry_after", unreadableWait, "err", err)
-			e.Due, e.Roll = now+unreadableWait.Milliseconds(), true // then it is read again
-			e.Slot = SlotOf(e.Due, s.cfg.Precision)
+			if err := s.postpone(e, unreadableWait); err != nil {
+				s.failed(err)
+				return i, writeRetry
+			}
+			continue
 		}
 		if err := s.addEntry(&e, &t); err != nil {
 			s.failed(err)
@@ -86,9 +88,7 @@ func (s *Scheduler) rollLocked(e *Entry) {
 func (s *Scheduler) addEntry(e *Entry, t *timed) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !e.Roll {
-		s.rollLocked(e)
-	}
+	s.rollLocked(e)
 	if e.Delete && !e.Roll {
 		return s.addCancelLocked(e, t.id())
 	}
@@ -107,7 +107,7 @@ func (s *Scheduler) addEntry(e *Entry, t *timed) error {
 // the slot is loaded again after a crash.
 func (s *Scheduler) addCancelLocked(e *Entry, i id) error {
 	e.Slot = max(e.Slot, s.state.ReadTime)
-	if err := s.index.Put(e); err != nil {
+	if err := s.index.AddCancel(e); err != nil {
 		return err
 	}
 	if e.Slot < s.loadedTo {
@@ -156,13 +156,13 @@ func (s *Scheduler) pushLateLocked(e Entry, due int64) {
 	heap.Push(&s.late, e)
 }
 
-// postpone delivers a message that cannot be read or stored now after the given time.
+// postpone delivers a message that cannot be read or stored now after the given time. It counts as rolled: its record says when it is due.
 func (s *Scheduler) postpone(e Entry, wait time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.Due = max(s.cfg.Now().Add(wait).UnixMilli(), s.taken.due+1)
-	e.Slot = max(SlotOf(e.Due, s.cfg.Precision), s.taken.slot)
-	if err := s.index.Put(&e); err != nil {
+	e.Slot, e.Roll = max(SlotOf(e.Due, s.cfg.Precision), s.taken.slot), true
+	if err := s.index.AddPostponed(&e); err != nil {
 		return err
 	}
 	s.pushLocked(e, e.Due)

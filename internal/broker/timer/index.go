@@ -70,8 +70,7 @@ type Index struct {
 	wheel  wheel
 	check  timerfile.Checkpoint
 	last   int64           // physical offset of the last entry
-	late   int64           // physical offset of the first entry that was late and is not delivered yet, or math.MaxInt64
-	lateIn int64           // slot of the last late entry
+	late   map[int64]int64 // by slot, the lowest physical offset of its entries whose own due time may be earlier
 	began  int64           // due time of the last message whose delivery began, ms
 	counts map[int32]int64 // pending messages by topic; nil until the first call of Counts
 }
@@ -94,7 +93,7 @@ func (x *Index) Add(e *Entry) error {
 	}
 	u, saved := timerfile.Unit{Entry: *e}, &x.check.Mark.Saved
 	first := max(now, saved.ReadTime, saved.Due, x.began) // later than now if the clock was set back
-	late := u.Due < first
+	slot, late := u.Slot, u.Due < first
 	if late {
 		u.Due = first
 		u.Slot = max(u.Slot, SlotOf(first, x.cfg.Precision))
@@ -103,8 +102,8 @@ func (x *Index) Add(e *Entry) error {
 		return err
 	}
 	x.last = e.Physical
-	if late {
-		x.late, x.lateIn = min(x.late, e.Physical), e.Slot
+	if late || e.Slot > slot {
+		x.markLate(e.Slot, e.Physical)
 	}
 	return nil
 }
@@ -116,16 +115,41 @@ func (x *Index) Begin(due int64) {
 	x.began = max(x.began, due)
 }
 
-// Put adds an entry to its slot as it is. It is for messages that cancel others, and for those that were added before and cannot be
-// delivered now.
-func (x *Index) Put(e *Entry) error {
+// AddCancel adds an entry that cancels a message to its slot.
+func (x *Index) AddCancel(e *Entry) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if err := x.append(&timerfile.Unit{Entry: *e}, e); err != nil || e.Delete {
+	return x.append(&timerfile.Unit{Entry: *e}, e)
+}
+
+// AddPostponed adds an entry whose slot and due time are not those of its record, because it cannot be read or delivered now. It may have
+// been added before.
+func (x *Index) AddPostponed(e *Entry) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if err := x.append(&timerfile.Unit{Entry: *e}, e); err != nil {
 		return err
 	}
-	x.late, x.lateIn = min(x.late, e.Physical), max(x.lateIn, e.Slot) // its own due time may be past
+	x.last = max(x.last, e.Physical)
+	x.markLate(e.Slot, e.Physical)
 	return nil
+}
+
+// markLate records that a message waits until the end of a slot at most, although its own due time may be earlier.
+func (x *Index) markLate(slot, physical int64) {
+	if first, ok := x.late[slot]; !ok || physical < first {
+		x.late[slot] = physical
+	}
+	x.check.Mark.LateUntil = max(x.check.Mark.LateUntil, slot)
+}
+
+// firstLateLocked returns the physical offset of the first message whose due time does not say whether it is delivered, or math.MaxInt64.
+func (x *Index) firstLateLocked() int64 {
+	first := int64(math.MaxInt64)
+	for _, physical := range x.late {
+		first = min(first, physical)
+	}
+	return first
 }
 
 // append adds a unit to the timer log and to its slot.
@@ -242,10 +266,8 @@ func (x *Index) SetState(s State) error {
 		}
 		x.wheel.clear(slot)
 	}
-	if s.ReadTime > x.lateIn {
-		x.late = math.MaxInt64
-	}
-	m.Saved = timerfile.Point{State: s, End: x.log.end, LogEnd: x.cfg.Store.LogEnd(), Last: x.last, Decided: min(x.last, x.late-1)}
+	maps.DeleteFunc(x.late, func(slot, _ int64) bool { return slot < s.ReadTime })
+	m.Saved = timerfile.Point{State: s, End: x.log.end, LogEnd: x.cfg.Store.LogEnd(), Last: x.last, Decided: min(x.last, x.firstLateLocked()-1)}
 	return x.writeCheckpoint()
 }
 
@@ -356,7 +378,7 @@ func (x *Index) FirstPhysical() int64 {
 	if x.log.flush() == nil {
 		_, _ = x.log.scan(at, at+timerfile.UnitSize, func(u *timerfile.Unit) { first = u.Physical })
 	}
-	return first
+	return min(first, x.firstLateLocked()) // a postponed message is behind newer ones in the timer log
 }
 
 // Counts returns the number of pending messages by TopicHash, without topics that have none. The first call reads the timer log.

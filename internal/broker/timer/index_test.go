@@ -551,8 +551,23 @@ func TestCountsAreNotNegative(t *testing.T) {
 	x := openIndex(t, faultfs.NewDisk(), &fakeLog{}, &now)
 	e := newEntry(begin+500, 0)
 	e.Delete = true
-	must(t, x.Put(e))
+	must(t, x.AddCancel(e))
 	if got := x.Counts(); len(got) > 0 {
 		t.Errorf("counts: %v", got)
+	}
+}
+
+// A power failure has left the last bytes of a unit zero. It looks like a unit of a Java broker, but its due time would be wrong.
+func TestEndOfAUnitIsLost(t *testing.T) {
+	now, disk, log := int64(begin), faultfs.NewDisk(), &fakeLog{records: []record{{queued: true}}}
+	x := openIndex(t, disk, log, &now)
+	must(t, x.Add(newEntry(begin+500, 0)))
+	must(t, x.SetState(State{QueueOffset: 1, ReadTime: x.State().ReadTime, Position: noUnit}))
+	disk = disk.AfterKill()
+	f, err := disk.Open("/store/timerlog/"+segment.Name(0), 2)
+	must(t, err)
+	must(t, f.Zero(timerfile.UnitSize-8, 8))
+	if s := openIndex(t, disk, log, &now).State(); s.QueueOffset != 0 {
+		t.Errorf("the message is not added again: %+v", s)
 	}
 }

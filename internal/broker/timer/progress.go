@@ -4,9 +4,9 @@
 package timer
 
 import (
-	"math"
 	"sort"
 
+	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 
@@ -28,8 +28,8 @@ func (s *Scheduler) Progress() Progress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	undecided := min(released, s.index.firstLate())
-	for _, e := range s.store.Entries(wheelQueue.Topic, wheelQueue.QueueID, s.state.QueueOffset, 1) {
-		undecided = min(undecided, e.PhysicalOffset) // it is not in the index
+	if begin, end := s.store.QueueRange(wheelQueue.Topic, wheelQueue.QueueID); max(s.state.QueueOffset, begin) < end { // it is not in the index
+		undecided = min(undecided, redelivery.PhysicalOffset(s.store, wheelQueue, max(s.state.QueueOffset, begin)))
 	}
 	p := Progress{ReadTime: s.state.ReadTime, Due: s.state.Due, Decided: undecided - 1, First: min(first, released), LogOffset: undecided}
 	if !s.idle {
@@ -50,11 +50,18 @@ func (p *Progress) queueOffset(st Store) int64 {
 	}))
 }
 
-// firstLate returns the physical offset of the first message whose due time does not say whether it is delivered, or math.MaxInt64.
+// firstLate is like firstLateLocked.
 func (x *Index) firstLate() int64 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.late
+	return x.firstLateLocked()
+}
+
+// wasDelivered reports whether a message was delivered before the index was built again, for example by the last master.
+func (x *Index) wasDelivered(physical, due int64) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.check.Mark.Lost.Delivered(&Entry{Slot: SlotOf(due, x.cfg.Precision), Due: due, Physical: physical})
 }
 
 // resume creates an empty index for a slave that becomes the master.
@@ -62,7 +69,7 @@ func (r *recovery) resume(p *Progress) error {
 	if _, err := r.rebuildWheel(0, 0); err != nil {
 		return err
 	}
-	r.last, r.late = noUnit, math.MaxInt64
+	r.last = noUnit
 	r.check.Mark = timerfile.Mark{
 		Lost:  timerfile.Point{State: State{ReadTime: p.ReadTime, Due: p.Due}, Decided: p.Decided},
 		Saved: timerfile.Point{State: State{QueueOffset: r.cfg.QueueOffset, ReadTime: p.ReadTime - p.ReadTime%r.cfg.Precision, Position: noUnit}},

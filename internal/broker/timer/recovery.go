@@ -27,7 +27,7 @@ func OpenIndex(cfg IndexConfig) (*Index, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	x := &Index{cfg: cfg, handles: segment.NewHandles(cfg.FS, 4), last: noUnit, late: math.MaxInt64}
+	x := &Index{cfg: cfg, handles: segment.NewHandles(cfg.FS, 4), last: noUnit, late: map[int64]int64{}}
 	x.wheel.precision = cfg.Precision
 	x.log = timerLog{size: cfg.FileBytes, precision: cfg.Precision}
 	if err := x.open(); err != nil {
@@ -136,11 +136,12 @@ func (r *recovery) openLog() error {
 // continueFrom restores the index that Goddard left. lost is the reason if entries were lost.
 func (r *recovery) continueFrom(m timerfile.Mark) (lost string, err error) {
 	p := m.Saved
-	end, err := r.log.scan(m.Durable.End, p.End, func(*timerfile.Unit) {})
+	torn := false // the last sector of a unit was not written. Before the first sync, the units may be those of a Java broker
+	end, err := r.log.scan(m.Durable.End, p.End, func(u *timerfile.Unit) { torn = torn || u.NoSum && m.Durable.ReadTime > 0 })
 	if err != nil {
 		return "", err
 	}
-	if end < p.End || r.cfg.Store.LogEnd() < p.LogEnd {
+	if torn || end < p.End || r.cfg.Store.LogEnd() < p.LogEnd {
 		r.cfg.Logger.Warn("the newest progress of timed messages was lost in a power failure; messages delivered since then are delivered again",
 			"read_time", time.UnixMilli(p.ReadTime), "continue_at", time.UnixMilli(m.Durable.ReadTime))
 		p = m.Durable
@@ -155,8 +156,8 @@ func (r *recovery) continueFrom(m timerfile.Mark) (lost string, err error) {
 		return "", err
 	}
 	r.last = max(r.last, min(p.Last, r.cfg.Store.LogEnd()-1))
-	if p.Decided < p.Last { // late messages wait in the current slot at most
-		r.late, r.lateIn = p.Decided+1, r.cfg.Now().UnixMilli()
+	if p.Decided < p.Last {
+		r.markLate(cmp.Or(m.LateUntil, r.cfg.Now().UnixMilli()), p.Decided+1) // older versions did not save it
 	}
 	r.check.Mark.Saved = p
 	ok, err := r.loadWheel(m, p)
@@ -222,7 +223,8 @@ func (r *recovery) startAgain(reason string) error {
 	if _, err := r.rebuildWheel(0, 0); err != nil {
 		return err
 	}
-	r.last, r.late = noUnit, math.MaxInt64
+	r.last = noUnit
+	clear(r.late)
 	m := &r.check.Mark
 	lost := m.Lost
 	if m.Saved.Last >= lost.Decided { // all messages had been added again since it was damaged before

@@ -275,9 +275,7 @@ func (s *Scheduler) FirstUndelivered() int64 {
 	next := (*position)(s).Load()
 	first := s.index.FirstPhysical()
 	if begin, end := s.store.QueueRange(wheelQueue.Topic, wheelQueue.QueueID); max(next, begin) < end {
-		for _, e := range s.store.Entries(wheelQueue.Topic, wheelQueue.QueueID, max(next, begin), 1) {
-			first = min(first, e.PhysicalOffset)
-		}
+		first = min(first, redelivery.PhysicalOffset(s.store, wheelQueue, max(next, begin)))
 	}
 	return first
 }

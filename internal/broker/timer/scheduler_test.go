@@ -4,10 +4,12 @@
 package timer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -38,6 +40,10 @@ type bench struct {
 	flush store.FlushDiskType
 
 	noIndex bool // the store has no key index
+	faults  faults
+
+	resume     *Progress // of the last master, for the next start
+	searchFrom int64     // physical offset from which on the log has the deliveries of earlier masters
 
 	store     *store.Store
 	faulty    *faultyStore
@@ -48,7 +54,7 @@ type bench struct {
 }
 
 func newBench(t testing.TB, change ...func(*bench)) *bench {
-	b := &bench{t: t, disk: faultfs.NewDisk(), flush: store.SyncFlush}
+	b := &bench{t: t, disk: faultfs.NewDisk(), flush: store.SyncFlush, searchFrom: math.MaxInt64}
 	b.cfg = Config{
 		Root: "/store", Precision: 1000, FileBytes: 100_000, RollWindow: func() int64 { return 3600 },
 		FlushInterval: func() time.Duration { return time.Second }, Now: b.now,
@@ -85,10 +91,15 @@ func (b *bench) start() {
 	}); err != nil {
 		b.t.Fatal(err)
 	}
-	b.faulty = &faultyStore{Store: b.store}
-	if err := s.Open(b.faulty, nil, nil); err != nil {
+	b.faulty = &faultyStore{Store: b.store, faults: &b.faults}
+	before, err := redelivery.FindDelivered(b.store, min(b.searchFrom, b.store.LogEnd()), b.store.LogEnd())
+	if err != nil {
 		b.t.Fatal(err)
 	}
+	if err := s.Open(b.faulty, b.resume, func() redelivery.Delivered { return before }); err != nil {
+		b.t.Fatal(err)
+	}
+	b.resume = nil
 	var ctx context.Context
 	ctx, b.cancel = context.WithCancel(context.Background())
 	b.scheduler = s
@@ -106,6 +117,12 @@ func (b *bench) restart(disk *faultfs.Disk) {
 	b.stop()
 	b.disk = disk
 	b.start()
+}
+
+// failOver continues as a slave with the same log does, to which the master has sent a progress.
+func (b *bench) failOver(p Progress) {
+	b.resume, b.searchFrom = &p, min(b.searchFrom, p.LogOffset)
+	b.restart(b.disk)
 }
 
 func (b *bench) append(m *store.Message) store.Appended {
@@ -167,33 +184,53 @@ func (b *bench) want(bodies string) {
 	}
 }
 
+// faults are the messages that cannot be read or stored now.
+type faults struct {
+	unreadable sync.Map // by physical offset
+	refused    sync.Map // by body
+}
+
+func (f *faults) clear() {
+	f.unreadable.Clear()
+	f.refused.Clear()
+}
+
 // faultyStore is a store that cannot read or store some messages.
 type faultyStore struct {
 	*store.Store
-	unreadable atomic.Int64           // physical offset, or 0
-	refused    atomic.Pointer[string] // body
-	reads      atomic.Int64           // of properties
+	*faults
+	reads atomic.Int64 // of properties
 }
+
+var errUnreadable = errors.New("too many open files")
 
 func (s *faultyStore) ReadProperties(buffer []byte, physical int64, r *message.Record) ([]byte, error) {
 	s.reads.Add(1)
+	if _, ok := s.unreadable.Load(physical); ok {
+		return buffer, errUnreadable
+	}
 	return s.Store.ReadProperties(buffer, physical, r)
 }
 
 func (s *faultyStore) ReadRecord(dst []byte, physical int64, r *message.Record) ([]byte, error) {
-	if physical > 0 && s.unreadable.Load() == physical {
-		return nil, errors.New("too many open files")
+	if _, ok := s.unreadable.Load(physical); ok {
+		return nil, errUnreadable
 	}
 	return s.Store.ReadRecord(dst, physical, r)
 }
 
 func (s *faultyStore) Append(m *store.Message, w store.Waiter) {
-	if body := s.refused.Load(); body != nil && string(m.Body) == *body {
+	if _, ok := s.refused.Load(string(m.Body)); ok {
 		w.Appended(&store.Appended{Status: store.ServiceNotAvailable, Err: errors.New("cannot create a directory")})
 		w.Flush()
 		return
 	}
 	s.Store.Append(m, w)
+}
+
+// physical returns the physical offset of a message in rmq_sys_wheel_timer.
+func (b *bench) physical(queueOffset int64) int64 {
+	return b.store.Entries(protocol.TopicWheelTimer, 0, queueOffset, 1)[0].PhysicalOffset
 }
 
 func TestDeliveryToTheMillisecond(t *testing.T) {
@@ -289,12 +326,11 @@ func TestFaultsOfOneMessage(t *testing.T) {
 			b.send(fmt.Sprint(i), b.now().Add(time.Second))
 		}
 		synctest.Wait()
-		second := b.store.Entries(protocol.TopicWheelTimer, 0, 1, 1)[0].PhysicalOffset
-		refused := "2"
-		b.faulty.unreadable.Store(second)
-		b.faulty.refused.Store(&refused)
+		b.faults.unreadable.Store(b.physical(1), true)
+		b.faults.refused.Store("2", true)
 		time.Sleep(time.Second)
 		b.want("0 3")
+		b.faults.clear()
 		b.restart(b.disk.AfterKill())
 		time.Sleep(unreadableWait - 2*time.Millisecond)
 		b.want("0 3")
@@ -469,12 +505,13 @@ func TestClockChanges(t *testing.T) {
 type sentMessage struct {
 	due       time.Time
 	handle    protocol.RecallHandle
+	physical  int64
 	cancelled bool
 	before    int // deliveries before: after a crash and a change of the clock it can wait again
 }
 
 // Each message is delivered once, not before it is due, whatever happens. After a kill or a power failure, those of the last batch may
-// come twice. A message whose cancellation succeeded is never delivered.
+// come twice, and after a failover that follows a restart. A message whose cancellation succeeded is never delivered.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		flush := rapid.SampledFrom([]store.FlushDiskType{store.SyncFlush, store.AsyncFlush}).Draw(rt, "flush")
@@ -486,7 +523,10 @@ func TestModel(t *testing.T) {
 		}
 		steps := rapid.SliceOfN(rapid.Custom(func(rt *rapid.T) step {
 			return step{
-				rapid.SampledFrom([]string{"send", "send", "send", "sleep", "sleep", "cancel", "cancel", "restart", "kill", "power", "clock"}).Draw(rt, "kind"),
+				rapid.SampledFrom([]string{
+					"send", "send", "send", "sleep", "sleep", "sleep", "cancel", "cancel", "restart", "kill", "power", "clock",
+					"unreadable", "refused", "repaired", "progress", "failover", "failover",
+				}).Draw(rt, "kind"),
 				rapid.IntRange(0, 30).Draw(rt, "n"), rapid.Int64Range(0, 20_000).Draw(rt, "ms"),
 			}
 		}), 1, 25).Draw(rt, "steps")
@@ -495,16 +535,35 @@ func TestModel(t *testing.T) {
 			fail := func(format string, a ...any) { failed = append(failed, fmt.Sprintf(format, a...)) }
 			b := newBench(t, func(b *bench) { b.flush, b.cfg.RollWindow = flush, func() int64 { return window } })
 			defer func() { b.stop() }()
+			b.append(&store.Message{Topic: "other"}) // a delivery cannot refer to the physical offset 0, where a group has no message
 			sent := map[string]*sentMessage{}
-			crashes, latest := 0, b.now()
+			crashes, restarted, latest := 0, false, b.now()
+			var progress *Progress // that the slaves have; nil: the newest
 			for _, s := range steps {
 				switch s.kind {
 				case "send":
 					for i := range s.n {
+						synctest.Wait() // nothing else is appended before the message
 						body := fmt.Sprint(len(sent))
 						due := b.now().Add(time.Duration(s.ms+int64(i)*s.ms%997) * time.Millisecond).Truncate(time.Millisecond)
-						sent[body] = &sentMessage{due: due, handle: b.send(body, due)}
+						sent[body] = &sentMessage{due: due, physical: b.store.LogEnd(), handle: b.send(body, due)}
 					}
+				case "unreadable":
+					if m := sent[fmt.Sprint(s.n*7%max(len(sent), 1))]; m != nil {
+						b.faults.unreadable.Store(m.physical, true)
+					}
+				case "refused":
+					b.faults.refused.Store(fmt.Sprint(1+s.n*7%max(len(sent), 1)), true) // cancellations have the body 0
+				case "repaired":
+					b.faults.clear()
+				case "progress":
+					progress = new(b.scheduler.Progress())
+				case "failover":
+					if restarted { // it has forgotten where its last deliveries are in the log
+						crashes++
+					}
+					b.failOver(*cmp.Or(progress, new(b.scheduler.Progress())))
+					progress = nil
 				case "sleep":
 					time.Sleep(time.Duration(s.ms/4) * time.Millisecond)
 				case "cancel":
@@ -522,12 +581,15 @@ func TestModel(t *testing.T) {
 						}
 					}
 				case "clock":
-					synctest.Wait() // a delivery that has begun gets its store time from the old clock
+					b.faults.refused.Clear()
+					time.Sleep(time.Second) // a delivery that has begun gets its store time from the old clock
+					synctest.Wait()
 					if now := b.now(); now.After(latest) {
 						latest = now
 					}
 					b.advance(time.Duration(s.ms*int64(s.n-15)) * time.Millisecond)
 				case "restart":
+					restarted = true
 					b.stop()
 					b.start()
 				case "kill":
@@ -541,6 +603,7 @@ func TestModel(t *testing.T) {
 					b.restart(b.disk.AfterPowerCut(uint64(s.ms)))
 				}
 			}
+			b.faults.clear()
 			for _, m := range sent {
 				if m.due.After(latest) {
 					latest = m.due

@@ -61,6 +61,7 @@ const (
 type Unit struct {
 	Entry
 	Previous int64 // position of the previous unit of the slot, or NoUnit
+	NoSum    bool  // it has neither a checksum nor the exact due time: RocketMQ wrote it, or its end was lost
 }
 
 // NoUnit is the position before the first unit.
@@ -120,7 +121,7 @@ func DecodeUnit(b []byte, precision int64) (u Unit, ok, full bool) {
 		return Unit{}, false, false
 	}
 	if be.Uint64(b[44:]) == 0 { // written by RocketMQ
-		u.Due = slot + precision
+		u.Due, u.NoSum = slot+precision, true
 	} else if be.Uint16(b[44:]) != sumOf(b) {
 		return Unit{}, false, false
 	}
@@ -178,6 +179,7 @@ type Mark struct {
 	Durable   Point // durable; used after a power failure
 	Saved     Point // in the page cache; used after the process was killed
 	Lost      Point // the last state before the index was damaged, if it was; only ReadTime, Due and Decided
+	LateUntil int64 // ms: last slot in which a late message waits, see Point.Decided
 }
 
 // Point is a state and the timer log that belongs to it.
@@ -201,7 +203,7 @@ func (m *Mark) fields() []*int64 {
 	for _, p := range []*Point{&m.Durable, &m.Saved, &m.Lost} {
 		f = append(f, &p.QueueOffset, &p.ReadTime, &p.Due, &p.Position, &p.End, &p.LogEnd, &p.Last, &p.Decided)
 	}
-	return f
+	return append(f, &m.LateUntil)
 }
 
 // Encode returns the beginning of the file. The rest is zero.

@@ -31,7 +31,7 @@ func FuzzDecode(f *testing.F) {
 				t.Errorf("%+v, full=%v of %d bytes", u, full, len(b))
 			}
 			again, ok, _ := DecodeUnit(AppendUnit(nil, &u, u.Slot), second)
-			if !ok || again != u {
+			if u.NoSum = false; !ok || again != u {
 				t.Errorf("%+v becomes %+v, %t", u, again, ok)
 			}
 		}
