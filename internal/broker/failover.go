@@ -510,7 +510,8 @@ func (f *failover) settling() bool {
 const settlePause = 10 * time.Millisecond
 
 // waitSettled blocks while settling. Until then, the queues of delayed and timed messages may end before the progress of the last master, and
-// lack messages that cancel others. It returns false if ctx ends before.
+// lack messages that cancel others. The ends of transactions must not be saved yet, because the next master may not have them. It returns false
+// if ctx ends before.
 func (f *failover) waitSettled(ctx context.Context) bool {
 	for f.settling() && ctx.Err() == nil {
 		waitFor(ctx, settlePause, nil)
@@ -620,6 +621,9 @@ func (f *failover) truncate(offset int64) error {
 	if err := f.b.store.Cut(offset); !errors.Is(err, store.ErrPosition) {
 		f.b.state.applier.Cut(offset)
 		return errors.Join(err, f.lostLog.Truncate(offset))
+	}
+	if err := inOrder(func() error { return f.b.transactions.Rewind(offset) }, f.b.offsets.Flush); err != nil {
+		return err
 	}
 	err := &reopenError{reason: "its log differs from that of the master", truncate: true, end: offset}
 	f.fail(err)

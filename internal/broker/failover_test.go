@@ -387,18 +387,8 @@ func TestIsolatedMasterDeliversOnce(t *testing.T) {
 	master.send(g.topic, "delayed", props("DELAY=1"))
 	g.isolate(master.id, true)
 	other.stop()
-	b := master.server.Broker()
 	master.until("the master has given up to wait", func() bool {
-		stored := 0
-		if err := b.store.EachRecord(0, func(r *message.Record) bool {
-			if string(r.Topic) == g.topic && string(r.Body) == "delayed" {
-				stored++
-			}
-			return true
-		}); err != nil {
-			t.Fatal(err)
-		}
-		return stored > 2 || b.delay.Offset(1) > 0
+		return g.stored(master, "delayed") > 2 || strings.Contains(master.log.String(), "wait for the slaves")
 	})
 	g.isolate(master.id, false)
 	g.accepts(master, "b")

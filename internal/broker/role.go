@@ -121,7 +121,7 @@ func (b *Broker) applyRole() bool {
 
 // masterTasks returns the tasks of a master.
 func (b *Broker) masterTasks() []task {
-	return []task{b.deliverDelayed, b.deliverTimed, b.transactions.Run, b.serveSlaves, b.state.recordOffsets, b.state.recordProgress}
+	return []task{b.deliverDelayed, b.deliverTimed, b.checkTransactions, b.serveSlaves, b.state.recordOffsets, b.state.recordProgress}
 }
 
 // runRegistrar registers the broker with name servers until ctx ends, as soon as it has an id.
@@ -148,6 +148,13 @@ func (b *Broker) deliverTimed(ctx context.Context) error {
 		return nil
 	}
 	return b.timers.Run(ctx)
+}
+
+func (b *Broker) checkTransactions(ctx context.Context) error {
+	if !b.failover.waitSettled(ctx) {
+		return nil
+	}
+	return b.transactions.Run(ctx)
 }
 
 // actAsMaster serves ACT_AS_MASTER (900011), before the slave becomes the master: when it does so, clients already send to it.

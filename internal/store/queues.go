@@ -81,6 +81,18 @@ func (s *Store) Queues() []QueueName {
 	return names
 }
 
+// QueueIDs returns the ids of the queues of a topic, in no order.
+func (s *Store) QueueIDs(topic string) (ids []int32) {
+	s.queues.mu.RLock()
+	defer s.queues.mu.RUnlock()
+	for name := range s.queues.byName {
+		if name.Topic == topic {
+			ids = append(ids, name.QueueID)
+		}
+	}
+	return ids
+}
+
 // OtherTypes returns the topics that have queues of another type than Deps.BatchTopic requires. Open replaces them.
 func (s *Store) OtherTypes() map[string]bool {
 	topics := map[string]bool{}

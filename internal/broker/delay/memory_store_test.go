@@ -30,6 +30,17 @@ func newMemoryStore() *memoryStore {
 	return &memoryStore{queues: map[store.QueueName][]store.QueueEntry{}, begin: map[store.QueueName]int64{}}
 }
 
+func (s *memoryStore) QueueIDs(topic string) (ids []int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name := range s.queues {
+		if name.Topic == topic {
+			ids = append(ids, name.QueueID)
+		}
+	}
+	return ids
+}
+
 func (s *memoryStore) QueueRange(topic string, queueID int32) (int64, int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,6 +86,8 @@ func (s *memoryStore) Sync() error {
 	defer s.mu.Unlock()
 	return s.syncErr
 }
+
+func (s *memoryStore) LogEnd() int64 { return s.Released() }
 
 func (s *memoryStore) Released() int64 {
 	s.mu.Lock()

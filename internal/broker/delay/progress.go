@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/statefile"
@@ -100,20 +102,20 @@ func (p *progress) offset(level int) int64 {
 	return p.table.OffsetTable[int32(level)]
 }
 
-// levels returns the levels from 1 to highest, and the higher ones that are in the table.
-func (p *progress) levels(highest int) []int {
+// levels returns the levels that have a queue or are in the table. Another master, or this one before a restart, may have had more levels
+// than messageDelayLevel has now.
+func (p *progress) levels(st redelivery.Store) []int {
 	var list []int
-	for n := 1; n <= highest; n++ {
-		list = append(list, n)
+	for _, id := range st.QueueIDs(protocol.TopicSchedule) {
+		list = append(list, int(id)+1)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for n := range p.table.OffsetTable {
-		if int(n) > highest {
-			list = append(list, int(n))
-		}
+		list = append(list, int(n))
 	}
-	return list
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 // set sets the offset of the next message to deliver of a level. It may be lower than before.

@@ -115,7 +115,7 @@ func (s *Scheduler) Run(ctx context.Context, st redelivery.Store) error {
 		s.start(l)
 	}
 	var waiting []int // levels with messages
-	for _, n := range s.progress.levels(s.cfg.Levels().Max()) {
+	for _, n := range s.progress.levels(st) {
 		if offset, end := redelivery.MoveIntoQueue(position{s.progress, n}, st, queueOf(n), s.cfg.Logger); offset < end {
 			waiting = append(waiting, n)
 		}
@@ -220,15 +220,11 @@ func (s *Scheduler) SetDelivered(before func() redelivery.Delivered) { s.deliver
 // none.
 func (s *Scheduler) FirstUndelivered(st redelivery.Store) int64 {
 	first := int64(math.MaxInt64)
-	for _, n := range s.progress.levels(s.cfg.Levels().Max()) {
+	for _, n := range s.progress.levels(st) {
 		q := queueOf(n)
 		begin, end := st.QueueRange(q.Topic, q.QueueID)
-		next := max(s.progress.offset(n), begin)
-		if next >= end {
-			continue
-		}
-		for _, e := range st.Entries(q.Topic, q.QueueID, next, 1) {
-			first = min(first, e.PhysicalOffset)
+		if next := max(s.progress.offset(n), begin); next < end {
+			first = min(first, redelivery.PhysicalOffset(st, q, next))
 		}
 	}
 	return first

@@ -66,7 +66,7 @@ func (d *Deliverer) Deliver(ctx context.Context, from store.QueueName, entries [
 	b := batch{deliverer: d, from: from}
 	wait = b.load(entries)
 	for len(b.deliveries) > 0 {
-		b.append()
+		b.append(ctx)
 		for settled < len(b.deliveries) && b.deliveries[settled].settled {
 			settled++
 		}
@@ -88,7 +88,7 @@ func (d *Deliverer) DeliverEach(ctx context.Context, from store.QueueName, entri
 		b.deliveries = append(b.deliveries, next)
 	}
 	for {
-		stored := b.append()
+		stored := b.append(ctx)
 		later = later[:0]
 		refused := 0
 		for i := range b.deliveries {
@@ -131,6 +131,8 @@ type delivery struct {
 	message store.Message
 	settled bool // stored, skipped or dropped
 	shorter bool // the store refused the message, and it was shortened
+	// unconfirmed is set if the message is in the log, but the slaves have not confirmed it in time.
+	unconfirmed bool
 	// unreadable is set if the record cannot be read now. Then there is no message.
 	unreadable bool
 }
@@ -189,7 +191,7 @@ func (b *batch) read(e store.QueueEntry) (d delivery, readable bool) {
 
 // append appends the messages that are not settled and waits for their outcomes. Those that have to be shortened are appended again.
 // It returns how many were settled.
-func (b *batch) append() (settled int) {
+func (b *batch) append(ctx context.Context) (settled int) {
 	st := b.deliverer.cfg.Store
 	var next []*delivery
 	for i := range b.deliveries {
@@ -205,7 +207,11 @@ func (b *batch) append() (settled int) {
 		}
 		st.Commit()
 		b.pending.Wait()
+		end := st.LogEnd()
 		next = slices.DeleteFunc(next, func(d *delivery) bool {
+			if d.unconfirmed {
+				d.settled = b.waitReleased(ctx, end)
+			}
 			if d.settled {
 				settled++
 			}
@@ -213,6 +219,17 @@ func (b *batch) append() (settled int) {
 		})
 	}
 	return settled
+}
+
+// waitReleased blocks until the slaves have confirmed the log up to a physical offset. It returns false if ctx ends before. Then the next
+// master may not have that part, and this broker may remove it: its progress must not say that the message was delivered.
+func (b *batch) waitReleased(ctx context.Context, end int64) bool {
+	for b.deliverer.cfg.Store.Released() < end {
+		if !Sleep(ctx, retryAfter) {
+			return false
+		}
+	}
+	return true
 }
 
 // drop settles a message whose topic was deleted.
@@ -231,8 +248,12 @@ func (d *delivery) Appended(a *store.Appended) {
 	log := by.cfg.Logger
 	switch {
 	case a.InLog():
-		d.settled = true
-		by.refused.Resolved(log, "delayed messages are delivered again")
+		if d.unconfirmed = a.Unconfirmed(); d.unconfirmed {
+			by.refused.Failed(log, slog.LevelWarn, "delayed messages are stored, and wait for the slaves", "err", a.Err)
+		} else {
+			d.settled = true
+			by.refused.Resolved(log, "delayed messages are delivered again")
+		}
 		by.cfg.Delivered(d.batch.from, &d.message)
 	case a.Status == store.MessageIllegal || a.Status == store.PropertiesTooLong:
 		if d.shorter = a.Status == store.PropertiesTooLong && Shorten(&d.message) || DropLMQs(&d.message); d.shorter {

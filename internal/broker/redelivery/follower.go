@@ -7,6 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"sort"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/message"
@@ -15,12 +16,14 @@ import (
 
 // Store is the part of the message store that redelivery reads from and appends to.
 type Store interface {
+	QueueIDs(topic string) []int32
 	QueueRange(topic string, queueID int32) (begin, end int64)
 	Entries(topic string, queueID int32, from int64, count int) []store.QueueEntry
 	ReadRecord(dst []byte, physicalOffset int64, r *message.Record) ([]byte, error)
 	Append(m *store.Message, w store.Waiter)
 	Commit()
 	Sync() error
+	LogEnd() int64
 	Released() int64 // physical offset below which all messages are in their queues
 }
 
@@ -110,6 +113,16 @@ func PhysicalOffset(st Store, q store.QueueName, offset int64) int64 {
 		return e.PhysicalOffset
 	}
 	return 0
+}
+
+// QueueOffset returns the offset of the first message of a queue at or after a physical offset, or the end of the queue. If a part of the queue
+// cannot be read now, it may return a lower one.
+func QueueOffset(st Store, q store.QueueName, physicalOffset int64) int64 {
+	begin, end := st.QueueRange(q.Topic, q.QueueID)
+	return begin + int64(sort.Search(int(end-begin), func(i int) bool {
+		e := st.Entries(q.Topic, q.QueueID, begin+int64(i), 1)
+		return len(e) == 0 || e[0].PhysicalOffset >= physicalOffset
+	}))
 }
 
 // MoveIntoQueue moves a position that lies outside its queue to the nearest offset in it, and returns the offset and the end

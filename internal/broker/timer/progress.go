@@ -4,8 +4,6 @@
 package timer
 
 import (
-	"sort"
-
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
@@ -40,15 +38,6 @@ func (s *Scheduler) Progress() Progress {
 
 // HasAdded reports whether all messages from before the start are in the index.
 func (s *Scheduler) HasAdded() bool { return (*position)(s).Load() >= s.queueEnd }
-
-// queueOffset returns the offset of the first message of the queue to add.
-func (p *Progress) queueOffset(st Store) int64 {
-	begin, end := st.QueueRange(wheelQueue.Topic, wheelQueue.QueueID)
-	return begin + int64(sort.Search(int(end-begin), func(i int) bool {
-		e := st.Entries(wheelQueue.Topic, wheelQueue.QueueID, begin+int64(i), 1)
-		return len(e) == 0 || e[0].PhysicalOffset >= p.First
-	}))
-}
 
 // firstLate is like firstLateLocked.
 func (x *Index) firstLate() int64 {

@@ -128,7 +128,7 @@ func (s *Scheduler) Open(st Store, resume *Progress, before func() redelivery.De
 		Resume: resume,
 	}
 	if resume != nil {
-		c.QueueOffset = resume.queueOffset(st)
+		c.QueueOffset = redelivery.QueueOffset(st, wheelQueue, resume.First)
 	}
 	index, err := OpenIndex(c)
 	if err != nil {

@@ -78,7 +78,7 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 		if ctx.Err() != nil {
 			break
 		}
-		if d.checks >= s.Max || aged-d.storeTime > s.Reserved.Milliseconds() {
+		if d.checks >= s.Max || d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds() {
 			old = append(old, d)
 			continue
 		}
@@ -93,6 +93,7 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 			if d.about = m.describe(d.queueOffset, &half); d.about == nil {
 				continue // ended meanwhile
 			}
+			d.storeTime = half.Record.StoreTimestamp
 		}
 		if age := now - d.storeTime; age >= 0 && age < d.about.immunity.Milliseconds() {
 			continue

@@ -43,7 +43,7 @@ func (d Decision) String() string {
 type half struct {
 	queueOffset    int64
 	physicalOffset int64
-	storeTime      int64 // ms
+	storeTime      int64 // ms; -1 until the message can be read
 	opEnd          int64 // end of the op queue when the half message was stored: the op message that ends it comes later
 	before, after  *half // in the order of the queue
 
@@ -195,7 +195,7 @@ func (p *pending) describeLocked(h *half, m *Half) {
 		shared = &a
 		p.kinds[a] = shared
 	}
-	h.about = shared
+	h.about, h.storeTime = shared, m.Record.StoreTimestamp
 }
 
 // begin starts to end a transaction. started is true if the caller must store the decision and call finish. Otherwise, if err is nil,

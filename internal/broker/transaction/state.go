@@ -10,11 +10,15 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
+	"sync"
 
+	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/faultlog"
 	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/statefile"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
@@ -41,13 +45,20 @@ const maxSaved = 10_000
 
 // saved is what save has written last.
 type saved struct {
+	mu        sync.Mutex // held by save and Rewind
 	changes   int64
 	logOffset int64
+	rewound   bool // the pending transactions in memory belong to a longer log, and are not saved
 	failed    faultlog.Fault
 }
 
 // save writes the state if it has changed, and commits the offsets for a Java broker.
 func (m *Manager) save() {
+	m.saved.mu.Lock()
+	defer m.saved.mu.Unlock()
+	if m.saved.rewound {
+		return
+	}
 	slave := m.copied.end == math.MaxInt64
 	logOffset := m.store.LogEnd() // before the half messages are listed
 	if slave {
@@ -76,6 +87,42 @@ func (m *Manager) save() {
 	}
 	m.saved.failed.Resolved(m.cfg.Logger, "the state of transactions is saved again")
 	m.saved.changes, m.saved.logOffset = changes, logOffset
+}
+
+// Rewind is called before a slave removes messages that were readable, from a physical offset on. Transactions that have ended there are pending
+// again when the broker is opened next. The caller saves the committed offsets.
+func (m *Manager) Rewind(physicalOffset int64) error {
+	m.saved.mu.Lock()
+	defer m.saved.mu.Unlock()
+	half := min(m.committed(protocol.TopicTransHalf), m.firstFrom(protocol.TopicTransHalf, physicalOffset))
+	err := m.store.EachRecord(physicalOffset, func(r *message.Record) bool {
+		if string(r.Topic) == protocol.TopicTransOpHalf {
+			eachEnded(r.Body, func(queueOffset int64) { half = min(half, queueOffset) })
+		}
+		return true
+	})
+	if err != nil {
+		return fmt.Errorf("find the transactions that have ended in the removed part of the log: %w", err)
+	}
+	begin, _ := m.store.QueueRange(protocol.TopicTransHalf, 0)
+	half = max(half, begin)
+	for _, e := range m.store.Entries(protocol.TopicTransHalf, 0, half, 1) {
+		physicalOffset = min(physicalOffset, e.PhysicalOffset)
+	}
+	op := m.firstFrom(protocol.TopicTransOpHalf, physicalOffset)
+	m.saved.rewound = true
+	m.cfg.Offsets.Commit(protocol.TopicTransHalf, protocol.GroupSysTrans, 0, half)
+	m.cfg.Offsets.Commit(protocol.TopicTransOpHalf, protocol.GroupSysTrans, 0, op)
+	s := state{HalfOffset: half, OpOffset: op, LogOffset: physicalOffset, Pending: []pendingHalf{}}
+	if err := statefile.Write(cmp.Or(m.cfg.FS, vfs.OS), m.cfg.Path, javajson.Marshal(&s, javajson.Bare)); err != nil {
+		return fmt.Errorf("save the state of transactions: %w", err)
+	}
+	return nil
+}
+
+// firstFrom returns the queue offset of the first message of a topic at or after a physical offset, or the end of the queue.
+func (m *Manager) firstFrom(topic string, physicalOffset int64) int64 {
+	return redelivery.QueueOffset(m.store, store.QueueName{Topic: topic}, physicalOffset)
 }
 
 // state returns the state without LogOffset, the offsets from which a Java broker must read both queues to find the pending
