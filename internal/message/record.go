@@ -50,6 +50,9 @@ type Record struct {
 	Properties     []byte // raw text, see EachProperty
 }
 
+// PosQueueID is the position of the queue ID in a record.
+const PosQueueID = 12
+
 // Positions of fields that the commit log sets after encoding. The position of the store timestamp depends on the born
 // host: see StoreTimestampPos.
 const (

@@ -139,7 +139,7 @@ func TestRepairDamagedLog(t *testing.T) {
 				var s *Store
 				copies := func(offset int64) error {
 					end, err := s.DamageEnd(offset)
-					if err != nil {
+					if err != nil || end == offset {
 						return err
 					}
 					if has, err := s.Restore(offset, undamaged[offset:end]); !has {
@@ -182,7 +182,7 @@ func TestRepairDamagedLog(t *testing.T) {
 func TestOneReaderWaitsForARepair(t *testing.T) {
 	damage := logDamage{record: 30, bytes: make([]byte, 1200)} // messages of both queues
 	cfg, disk, _, _ := damagedDisk(t, &damage)
-	waiting, responds := make(chan struct{}, 2), make(chan struct{})
+	waiting, responds := make(chan struct{}, 8), make(chan struct{})
 	s := open(t, cfg, on(disk), func(d *Deps) {
 		d.Repair = func(int64) error {
 			waiting <- struct{}{}

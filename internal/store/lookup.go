@@ -101,7 +101,7 @@ func (s *Store) isQueued(physical int64) bool {
 	if _, err := s.log.ReadWithoutBody(nil, physical, &r); err != nil {
 		return false
 	}
-	entries := s.Entries(string(r.Topic), r.QueueID, r.QueueOffset, 1)
+	entries := s.entries(string(r.Topic), r.QueueID, r.QueueOffset, 1, false)
 	return len(entries) == 1 && entries[0].PhysicalOffset == physical
 }
 

@@ -22,6 +22,7 @@ type queue struct {
 	// topicStart is the physical offset at which the topic's messages start, shared by all queues of the topic. Messages
 	// below it are older than the topic's retention time and are not returned to readers.
 	topicStart *atomic.Int64
+	repair     queueRepair
 
 	// Guarded by dispatched.mu: whether the queue is in the lists of queues to save.
 	unsaved, large bool

@@ -115,8 +115,13 @@ func (s *Store) QueueRange(topic string, queueID int32) (low, end int64) {
 }
 
 // Entries returns up to count entries of a queue, starting at an offset. It returns none if the offset is outside the
-// queue.
+// queue. It repairs damaged entries, which may block, and stops before one that cannot be read or repaired at the moment.
 func (s *Store) Entries(topic string, queueID int32, from int64, count int) []QueueEntry {
+	return s.entries(topic, queueID, from, count, true)
+}
+
+// entries is like Entries. Unless repair is true, it returns damaged entries as they are.
+func (s *Store) entries(topic string, queueID int32, from int64, count int, repair bool) []QueueEntry {
 	q := s.queues.get(topic, queueID)
 	if q == nil {
 		return nil
@@ -135,7 +140,13 @@ func (s *Store) Entries(topic string, queueID int32, from int64, count int) []Qu
 			break
 		}
 		for b := block; len(b) >= layout.UnitSize(); b = b[layout.UnitSize():] {
-			entries = append(entries, s.resolveTags(q, layout.Decode(b)))
+			u := layout.Decode(b)
+			if repair {
+				if u, err = s.checkEntry(q, number+int64(len(entries)), u); err != nil {
+					return entries
+				}
+			}
+			entries = append(entries, s.resolveTags(q, u))
 		}
 	}
 	return entries

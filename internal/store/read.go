@@ -186,6 +186,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	for size := x.layout.UnitSize(); len(units) >= size; units = units[size:] {
 		u := x.layout.Decode(units)
 		if !u.Filler() && !x.plausible(u, units[size:]) {
+			if x.lostUnit == nil && x.repairUnit(u, n+int64(done)) {
+				return done, false
+			}
 			x.s.damage.unit(x.q, n+int64(done), cmp.Or(x.lostUnit, errNoUnit))
 			x.lostUnit = nil
 			res.Next = x.offsetAfter(res.Next, units[size:])
@@ -210,9 +213,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		if !may {
 			continue
 		}
-		if x.readRecord(u, n+int64(done-1), units, checkTags); x.fault != nil {
+		if again := x.readRecord(u, n+int64(done-1), units, checkTags); again || x.fault != nil {
 			res.Next = max(before, offset)
-			return done - 1, true
+			return done - 1, false
 		}
 		if x.r.FilterTime > 0 && x.filtering >= x.r.FilterTime {
 			return done, true
@@ -237,8 +240,9 @@ func (x *reading) full(u consumequeue.Unit) bool {
 	return bytes > int(x.cfg.DiskBytes) || res.Count >= int(x.cfg.DiskCount)
 }
 
-// readRecord appends the record of u to the result if it matches the filter. u has number n and is the first of units.
-func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) {
+// readRecord appends the record of u to the result if it matches the filter. u has number n and is the first of units. again: see
+// repairUnit.
+func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.s.log
 	had := len(x.dst)
 	var err error
@@ -250,6 +254,10 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	}
 	if err == nil {
 		err = checkRecord(x.dst[had:], u, !inMemory)
+	}
+	if (err != nil || !x.q.isAt(x.dst[had:], n)) && x.repairUnit(u, n) {
+		x.dst = x.dst[:had]
+		return true
 	}
 	if err != nil {
 		if err = x.s.repairForClient(u.PhysicalOffset, err); err == nil {
@@ -264,19 +272,20 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	if err != nil {
 		x.dst = x.dst[:had]
 		x.recordFailed(u, n, err)
-		return
+		return false
 	}
 	x.missed = false
 	if checkTags && !x.matchesTags(x.dst[had:]) {
 		x.dst = x.dst[:had]
-		return
+		return false
 	}
 	if !x.matchesProperties(x.dst[had:]) {
 		x.dst = x.dst[:had]
-		return
+		return false
 	}
 	x.res.Count += u.Messages()
 	x.res.Bytes += int(u.Size)
+	return false
 }
 
 // longFilter is the time for one message after which a filter yields to other goroutines.

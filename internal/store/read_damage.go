@@ -14,10 +14,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
-// A read must not return damaged messages, and consumers must not wait forever for one that is lost. So damage is
-// logged (see damageLog) and skipped: the next offset lies behind it. A temporary failure (no file descriptor, memory
-// or permission, or the store is being closed) ends the read before the message with an error, and the reader tries
-// again.
+// A read must not return damaged messages, and consumers must not wait forever for one that is lost. So damage that
+// cannot be repaired is logged (see damageLog) and skipped: the next offset lies behind it. A temporary failure (no file
+// descriptor, memory or permission, or the store is being closed) ends the read before the message with an error, and the
+// reader tries again.
 
 // plausible reports whether u can be the unit of a message. rest are the units after it.
 func (x *reading) plausible(u consumequeue.Unit, rest []byte) bool {
@@ -29,6 +29,20 @@ func (x *reading) plausible(u consumequeue.Unit, rest []byte) bool {
 	}
 	next := x.layout.Decode(rest)
 	return !x.layout.Valid(next) || next.Base >= u.Base
+}
+
+// repairUnit is called if u, which has number n, may be damaged. It reports whether the units must be read again from there: now because
+// u was replaced, or by another read because x.fault is set.
+func (x *reading) repairUnit(u consumequeue.Unit, n int64) (again bool) {
+	if !x.q.repairable(n) {
+		return false
+	}
+	x.fault = x.s.forClient(func() error {
+		repaired, _, err := x.s.repairUnit(x.q, n, u)
+		again = repaired != u
+		return err
+	})
+	return again || x.fault != nil
 }
 
 // offsetAfter returns the queue offset at which to continue after a damaged unit, which was for the given offset.

@@ -183,33 +183,28 @@ func TestBitFlipsInTheLog(t *testing.T) {
 	}
 }
 
-// Whatever bit flips in the entries of a queue, no message but those is lost.
+// Whatever bit flips in the entries of a queue, no message is lost.
 func TestBitFlipsInAQueue(t *testing.T) {
 	const victim = 13
 	c := openCold(t)
 	for at := range int64(consumequeue.UnitSize) {
 		for bit := range 8 {
-			clear(c.damage.logged)
 			c.flip(t, "consumequeue/T/0/"+segment.Name(0), victim*consumequeue.UnitSize+at, bit)
-			before := c.Info().Damaged
-			for _, filter := range []Filter{nil, allTags{}} {
-				got := fmt.Sprint(c.read(t, filter))
-				lost := at < 12 // place and size; the rest are the tags
-				if lost && got != fmt.Sprint(without(victim)) || !lost && got != fmt.Sprint(without()) {
-					t.Errorf("byte %d, bit %d: messages %s came", at, bit, got)
-				}
-				if counted := c.Info().Damaged > before; counted != lost {
-					t.Errorf("byte %d, bit %d: counted: %v", at, bit, counted)
-				}
-			}
-			// Nor does it mislead those who search the queue.
+			// It does not mislead those who search the queue.
 			for _, n := range []int{0, 5, victim + 1, coldCount - 1} {
 				if got := c.OffsetByTime("T", 0, c.placed[n].StoreTimestamp, false); got > int64(n) {
 					t.Errorf("byte %d, bit %d: the first message of the time of %d is %d", at, bit, n, got)
 				}
 			}
-			c.flip(t, "consumequeue/T/0/"+segment.Name(0), victim*consumequeue.UnitSize+at, bit)
+			for _, filter := range []Filter{nil, allTags{}} {
+				if got := fmt.Sprint(c.read(t, filter)); got != fmt.Sprint(without()) {
+					t.Errorf("byte %d, bit %d: messages %s came", at, bit, got)
+				}
+			}
 		}
+	}
+	if n := c.Info().Damaged; n != 0 {
+		t.Errorf("%d are counted as skipped", n)
 	}
 	if !strings.Contains(c.log.String(), "file=/store/consumequeue/T/0/"+segment.Name(0)+" offset=260 ") {
 		t.Errorf("the log does not name the entry: %s", c.log.String())

@@ -40,7 +40,7 @@ func (s *Store) isRepairable(at int64, err error) bool {
 // maxRepairWait is how long a request of a client waits for repairs that other requests have started.
 const maxRepairWait = 100 * time.Millisecond
 
-var errRepairing = errors.New("the commit log is damaged, and other damaged messages are being repaired")
+var errRepairing = errors.New("the store is damaged, and other damaged messages are being repaired")
 
 // repairForClient is like repair, but only one request of a client waits for a repair. The others soon get a temporary error. A repair takes
 // seconds if another broker does not respond, and several damaged messages would occupy all workers that serve consumers.
@@ -48,10 +48,15 @@ func (s *Store) repairForClient(at int64, err error) error {
 	if !s.isRepairable(at, err) {
 		return err
 	}
+	return s.forClient(func() error { return s.repair(at, err) })
+}
+
+// forClient calls repair unless the request of another client is in a repair for longer than maxRepairWait.
+func (s *Store) forClient(repair func() error) error {
 	select {
 	case s.clientRepair <- struct{}{}:
 		defer func() { <-s.clientRepair }()
-		return s.repair(at, err)
+		return repair()
 	case <-time.After(maxRepairWait):
 		return errRepairing
 	}

@@ -165,6 +165,9 @@ func (s *Store) open(ctx context.Context) error {
 	}
 	s.log.Keep(logEnd)
 	s.run(end)
+	if err := s.repairLastUnits(); err != nil {
+		return err
+	}
 	return s.appendAgain(end, logEnd)
 }
 

@@ -75,8 +75,8 @@ type Deps struct {
 	// contain their changes. nil: none are needed.
 	StateSaved func() int64
 	// Repair is called when readers find no undamaged record at a physical offset. It replaces the record by a copy from another broker: see
-	// Store.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It may block, and must not read the log with
-	// methods that call it. nil: there are no other brokers.
+	// Store.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It returns nil if the record was replaced
+	// already. It may block, and must not read the log with methods that call it. nil: there are no other brokers.
 	Repair func(offset int64) error
 	// End, if not 0, is the physical offset where Open ends the log: what follows is removed. If Open fails, or after a crash meanwhile, the
 	// next Open needs the same value.

@@ -131,8 +131,7 @@ func TestBitFlipsInOldFiles(t *testing.T) {
 			for _, n := range []int64{200, 250} { // in the queue: the position of one message, the size of the other
 				path := s.path("consumequeue", "old", "0", fmt.Sprintf("%020d", n*unit/4000*4000))
 				at := n*unit%4000 + map[int64]int64{200: 1, 250: 8}[n]
-				flipBit(t, path, at)
-				lost = append(lost, n)
+				flipBit(t, path, at) // the entry is rebuilt from the log
 			}
 			logged = append(logged, "file="+s.path("consumequeue", "old", "0", fmt.Sprintf("%020d", 4000)))
 			flipBit(t, s.lastFile("index"), 40+50*4+3)

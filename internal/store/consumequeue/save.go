@@ -82,6 +82,22 @@ func (q *Queue) write(units []byte, from, first int64) error {
 	return nil
 }
 
+// Rewrite replaces saved unit n, which is damaged. It does nothing if the unit was removed. It does not sync the file.
+func (q *Queue) Rewrite(n int64, u Unit) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.removed || n < q.first || n >= q.saved {
+		return nil
+	}
+	if err := q.files.WriteAt(q.set.layout.Append(nil, u), n*q.set.unitSize); err != nil {
+		return fmt.Errorf("write queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
+	}
+	if n == q.endLocked()-1 {
+		q.physical = u.end()
+	}
+	return nil
+}
+
 func (q *Queue) create(start int64) error {
 	q.mu.Lock()
 	if q.removed {
