@@ -35,6 +35,7 @@ type logRepair struct {
 	offset int64      // of the last attempt that failed
 	err    error
 	at     time.Time
+	wrong  map[int64]bool // offsets within valid records, from damaged queue entries
 }
 
 const (
@@ -73,7 +74,7 @@ func (f *failover) repair(offset int64) error {
 
 // copyRecords replaces damaged records from an offset on. The error is store.ErrNoMessage if no broker of the group has the first one.
 func (f *failover) copyRecords(ctx context.Context, offset int64) error {
-	if f.lostLog.Contains(offset) {
+	if f.lostLog.Contains(offset) || f.damage.wrong[offset] {
 		return store.ErrNoMessage
 	}
 	end, err := f.b.store.DamageEnd(offset)
@@ -100,6 +101,17 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 	}
 	if unknown != nil {
 		return unknown
+	}
+	damaged, err := f.b.store.IsDamaged(offset)
+	if err != nil {
+		return fmt.Errorf("%w at offset %d: %v", errUnrepaired, offset, err)
+	}
+	if !damaged {
+		if f.damage.wrong == nil {
+			f.damage.wrong = map[int64]bool{}
+		}
+		f.damage.wrong[offset] = true
+		return store.ErrNoMessage
 	}
 	begin, _ := f.b.store.LogRange()
 	if end, err = f.b.store.DamageEnd(offset); err == nil { // later records may have been replaced

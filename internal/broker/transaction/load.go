@@ -57,7 +57,11 @@ func (m *Manager) loadHalves(s *state) error {
 		if h.QueueOffset < committed || ended.has(h.QueueOffset) {
 			continue
 		}
-		for _, e := range m.store.Entries(protocol.TopicTransHalf, 0, h.QueueOffset, 1) {
+		entries := m.store.Entries(protocol.TopicTransHalf, 0, h.QueueOffset, 1)
+		if len(entries) == 0 && h.QueueOffset < end {
+			return fmt.Errorf("cannot read %s at offset %d", protocol.TopicTransHalf, h.QueueOffset)
+		}
+		for _, e := range entries {
 			p.opEnd = h.OpOffset
 			loaded := p.addLocked(h.QueueOffset, e.PhysicalOffset, m.store.TimeOf(protocol.TopicTransHalf, 0, h.QueueOffset))
 			loaded.checks, loaded.lastCheck, loaded.unknown = h.Checks, h.LastCheck, h.Unknown
