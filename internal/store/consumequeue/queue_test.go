@@ -6,6 +6,7 @@ package consumequeue
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -222,6 +223,20 @@ func TestRangeAndShorten(t *testing.T) {
 	fill(t, q, 35, 36)
 	if low, end := q.Range(9999); low != 35 || end != 36 {
 		t.Errorf("with a new message %d..%d", low, end)
+	}
+}
+
+// The last unit of a file is zero. That does not mean that its message, and those before, are no longer in the log.
+func TestDamagedUnitDoesNotExpireItsFile(t *testing.T) {
+	q := newQueue(t, newSet(t, vfs.OS, t.TempDir()))
+	fill(t, q, 0, 1000)
+	if err := errors.Join(q.Save(), q.files.WriteAt(make([]byte, UnitSize), 9*UnitSize)); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ logMin, removed int64 }{{500, 0}, {1001, 10}} {
+		if removed, err := q.RemoveExpired(tt.logMin); err != nil || removed != tt.removed {
+			t.Errorf("log from %d: %d units removed, %v, want %d", tt.logMin, removed, err, tt.removed)
+		}
 	}
 }
 

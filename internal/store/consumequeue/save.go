@@ -233,8 +233,11 @@ func (q *Queue) RemoveExpired(logMin int64) (removed int64, err error) {
 	per := q.set.UnitsPerFile()
 	for _, start := range starts[:max(len(starts)-1, 0)] {
 		next := start/q.set.unitSize + per
-		u, err := q.unit(next - 1)
-		if err != nil || !u.Filler() && u.PhysicalOffset >= logMin {
+		q.mu.Lock()
+		end := q.endLocked()
+		q.mu.Unlock()
+		n, u, err := q.firstOf(next-1, end, q.usable) // if the last one is damaged or a filler, a later one decides
+		if err != nil || n == end || u.PhysicalOffset >= logMin {
 			break
 		}
 		if u, err = q.unit(next); err != nil { // the new first unit
