@@ -104,10 +104,9 @@ func (m *Manager) Rewind(physicalOffset int64) error {
 	if err != nil {
 		return fmt.Errorf("find the transactions that have ended in the removed part of the log: %w", err)
 	}
-	begin, _ := m.store.QueueRange(protocol.TopicTransHalf, 0)
-	half = max(half, begin)
-	for _, e := range m.store.Entries(protocol.TopicTransHalf, 0, half, 1) {
-		physicalOffset = min(physicalOffset, e.PhysicalOffset)
+	begin, end := m.store.QueueRange(protocol.TopicTransHalf, 0)
+	if half = max(half, begin); half < end {
+		physicalOffset = min(physicalOffset, redelivery.PhysicalOffset(m.store, store.QueueName{Topic: protocol.TopicTransHalf}, half))
 	}
 	op := m.firstFrom(protocol.TopicTransOpHalf, physicalOffset)
 	m.saved.rewound = true
