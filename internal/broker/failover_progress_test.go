@@ -186,3 +186,47 @@ func TestUnconfirmedDeliveriesAreRemoved(t *testing.T) {
 		return slices.Contains(all, "delayed") && slices.Contains(all, "timed")
 	})
 }
+
+// With asynchronous replication, a group has consumed messages that are lost with the master. It does not skip those of the next master.
+func TestOffsetIsBeyondTheLogOfTheNextMaster(t *testing.T) {
+	for name, elect := range map[string]func(g *replicaGroup, a, b *replica) *replica{
+		"committed at the slave": func(g *replicaGroup, _, b *replica) *replica {
+			b.commit(g.topic, "G", 0, 5)
+			g.elect(b.id)
+			return b
+		},
+		"the old master has removed them": func(g *replicaGroup, a, b *replica) *replica {
+			end := b.server.Broker().store.LogEnd()
+			b.stop()
+			a = startReplica(a.TB, g.testController, a.cfg)
+			old := a.server.Broker()
+			_ = old.failover.truncate(end) // as if the other one was the master, and died
+			a.until("the broker is opened again", func() bool { return a.server.Broker() != old })
+			g.elect(a.id)
+			return a
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := startReplicas(t, 2, func(c *Config) { c.Replication.AllAck, c.Replication.Replicas = false, 1 })
+			a, b := g.replicas[0], g.replicas[1]
+			g.accepts(a, "1")
+			a.pull(g.topic, "G", 0, nil)
+			a.commit(g.topic, "G", 0, 1)
+			g.accepts(a, "2")
+			g.has(b, "1", "2")
+			g.hold(true)
+			b.stop()
+			for range 3 {
+				g.accepts(a, "lost")
+			}
+			a.commit(g.topic, "G", 0, 5)
+			a.stop()
+
+			master := elect(g, a, startReplica(t, g.testController, b.cfg))
+			g.accepts(master, "3")
+			if at, _ := master.server.Broker().offsets.Query(g.topic, "G", 0); at != 2 {
+				t.Errorf("the group continues at %d, and the first new message is at 2", at)
+			}
+		})
+	}
+}

@@ -94,7 +94,8 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case h.cfg.Load().Groups.ServerSideReset && h.offsets.PendingReset(req.Topic, req.ConsumerGroup, req.QueueID):
 		return resetPending, nil
 	}
-	if req.Kept {
+	if req.Kept { // the consumer may have read messages of the last master that this one does not have
+		req.CommitOffset = min(req.CommitOffset, h.store.NextOffset(string(req.Topic), req.QueueID))
 		if at, ok := h.offsets.QueryBytes(req.Topic, req.ConsumerGroup, req.QueueID); ok && at >= req.CommitOffset {
 			return okEmpty, nil
 		}

@@ -78,7 +78,6 @@ func (b *Broker) lead(role Role) error {
 	}); err != nil {
 		return err
 	}
-	b.limitOffsets()
 	if err := inOrder(b.state.lead, b.transactions.EndLate); err != nil {
 		return err
 	}

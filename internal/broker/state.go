@@ -113,6 +113,7 @@ func (s *groupState) lead() error {
 	s.newTypes.clear()
 	s.recorder.Start()
 	s.commitKept()
+	s.limitOffsets(true)
 	_, groups := s.groups.All()
 	for _, c := range groups {
 		ensureRetryTopic(s.topics, c)

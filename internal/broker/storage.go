@@ -186,7 +186,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		return nil
 	}
 	b.topics.LogRecovered(b.store.LogEnd())
-	b.limitOffsets()
+	b.limitOffsets(false)
 	if err := inOrder(func() error { return b.transactions.Load(b.store) }, b.state.openTimers, b.state.started); err != nil {
 		return err
 	}
@@ -245,23 +245,21 @@ func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte 
 	return b.filters.Bits(dst, topic, properties)
 }
 
-// limitOffsets sets committed offsets beyond the end of their queue to the end. They exist after a crash that removed messages.
-func (b *Broker) limitOffsets() {
+// limitOffsets sets committed offsets beyond the end of their queue to the end. They exist after a crash that removed messages, and at a
+// new master that lacks messages. That one does not know what consumers have read from the last master.
+func (b *Broker) limitOffsets(newMaster bool) {
 	offsets, last := 0, ""
 	for _, name := range b.offsets.Topics() {
 		if b.topics.Get(name) == nil {
 			continue // an administrator may restore the settings of the topic
 		}
-		n := b.offsets.TruncateTopic(name, func(queue int32) int64 {
-			_, end := b.store.QueueRange(name, queue)
-			return end
-		})
+		n := b.offsets.TruncateTopic(name, newMaster, func(queue int32) int64 { return b.store.NextOffset(name, queue) })
 		if offsets += n; n > 0 {
 			last = name
 		}
 	}
 	if offsets > 0 {
-		b.log.Warn("consumer offsets were beyond the end of their queue and are set to the end: the last messages were lost in a crash",
+		b.log.Warn("consumer offsets were beyond the end of their queue and are set to the end: the last messages were lost in a crash, or with the last master",
 			"offsets", offsets, "last_topic", last)
 	}
 }

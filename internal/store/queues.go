@@ -114,6 +114,16 @@ func (s *Store) QueueRange(topic string, queueID int32) (low, end int64) {
 	return q.Range(s.start(q))
 }
 
+// NextOffset returns the offset that the next message of a queue gets. Unlike the end in QueueRange, it is behind the messages that are
+// in the log, but not readable yet.
+func (s *Store) NextOffset(topic string, queueID int32) int64 {
+	q := s.queues.get(topic, queueID)
+	if q == nil {
+		return 0
+	}
+	return s.log.NextOffset(&q.counter)
+}
+
 // Entries returns up to count entries of a queue, starting at an offset. It returns none if the offset is outside the
 // queue. It repairs damaged entries, which may block, and stops before one that cannot be read or repaired at the moment.
 func (s *Store) Entries(topic string, queueID int32, from int64, count int) []QueueEntry {

@@ -224,12 +224,13 @@ func (b *batch) append(ctx context.Context) (settled int) {
 // waitReleased blocks until the slaves have confirmed the log up to a physical offset. It returns false if ctx ends before. Then the next
 // master may not have that part, and this broker may remove it: its progress must not say that the message was delivered.
 func (b *batch) waitReleased(ctx context.Context, end int64) bool {
-	for b.deliverer.cfg.Store.Released() < end {
+	st := b.deliverer.cfg.Store
+	for st.Released() < end {
 		if !Sleep(ctx, retryAfter) {
-			return false
+			break
 		}
 	}
-	return true
+	return st.Released() >= end
 }
 
 // drop settles a message whose topic was deleted.
