@@ -116,12 +116,12 @@ func PhysicalOffset(st Store, q store.QueueName, offset int64) int64 {
 }
 
 // QueueOffset returns the offset of the first message of a queue at or after a physical offset, or the end of the queue. If a part of the queue
-// cannot be read now, it may return a lower one.
+// cannot be read now, or has lost messages, it may return a lower one.
 func QueueOffset(st Store, q store.QueueName, physicalOffset int64) int64 {
 	begin, end := st.QueueRange(q.Topic, q.QueueID)
 	return begin + int64(sort.Search(int(end-begin), func(i int) bool {
 		e := st.Entries(q.Topic, q.QueueID, begin+int64(i), 1)
-		return len(e) == 0 || e[0].PhysicalOffset >= physicalOffset
+		return len(e) == 0 || e[0].Filler() || e[0].PhysicalOffset >= physicalOffset
 	}))
 }
 

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package redelivery
+
+import (
+	"math"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/store"
+)
+
+// oneQueue is a store of which only a queue can be read.
+type oneQueue struct {
+	Store
+	entries []store.QueueEntry
+}
+
+func (s oneQueue) QueueRange(string, int32) (begin, end int64) { return 0, int64(len(s.entries)) }
+
+func (s oneQueue) Entries(_ string, _ int32, from int64, count int) []store.QueueEntry {
+	return s.entries[from:][:count]
+}
+
+// The filler for a lost message has the physical offset 0. The search must not skip the messages before it.
+func TestQueueOffsetWithAFiller(t *testing.T) {
+	const n = 9
+	for lost := -1; lost < n; lost++ {
+		var st oneQueue
+		for i := range n {
+			st.entries = append(st.entries, store.QueueEntry{PhysicalOffset: int64(i) * 100, Size: 100})
+		}
+		if lost >= 0 {
+			st.entries[lost] = store.QueueEntry{Size: math.MaxInt32}
+		}
+		for want := range int64(n + 1) {
+			if got := QueueOffset(st, store.QueueName{}, want*100); got > want || lost < 0 && got != want {
+				t.Errorf("filler at %d: offset %d for the message at %d", lost, got, want)
+			}
+		}
+	}
+}
