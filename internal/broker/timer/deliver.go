@@ -152,8 +152,8 @@ func (s *Scheduler) take(end int64) (batch []Entry, wait time.Duration) {
 		return batch, wait
 	}
 	if batch, wait = s.takeFrom(&s.queue, now); len(batch) > 0 {
-		if s.batchFrom = end; s.idle {
-			s.dueFrom, s.idle = end, false
+		if s.batchFrom = end; s.state.LogOffset == 0 {
+			s.state.LogOffset = end
 		}
 		s.taken = keyOf(&batch[len(batch)-1])
 		s.index.Begin(s.taken.due)
@@ -192,9 +192,8 @@ func (s *Scheduler) finishSlotLocked(now time.Time) {
 		s.loading && s.loadedTo <= next {
 		return
 	}
-	s.taken = key{next, next, noUnit}
+	s.taken, s.batchFrom = key{next, next, noUnit}, 0
 	s.passLocked()
-	s.idle = true
 }
 
 // nextSlotLocked returns the slot after that of taken or, if nothing waits in memory, after all that are loaded.
@@ -215,8 +214,8 @@ func (s *Scheduler) passLocked() {
 			}
 		}
 	}
-	if s.taken.due != s.state.Due {
-		s.dueFrom = s.batchFrom
+	if s.taken.slot != s.state.ReadTime {
+		s.state.LogOffset = s.batchFrom
 	}
 	s.state.ReadTime, s.state.Due, s.state.Position = s.taken.slot, s.taken.due, s.taken.position
 	s.saveLocked()

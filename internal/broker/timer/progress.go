@@ -30,8 +30,8 @@ func (s *Scheduler) Progress() Progress {
 		undecided = min(undecided, redelivery.PhysicalOffset(s.store, wheelQueue, max(s.state.QueueOffset, begin)))
 	}
 	p := Progress{ReadTime: s.state.ReadTime, Due: s.state.Due, Decided: undecided - 1, First: min(first, released), LogOffset: undecided}
-	if !s.idle {
-		p.LogOffset = min(undecided, s.dueFrom)
+	if s.state.LogOffset > 0 { // the whole slot, because the next master begins it again
+		p.LogOffset = min(undecided, s.state.LogOffset)
 	}
 	return p
 }

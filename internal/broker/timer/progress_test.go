@@ -78,6 +78,31 @@ func TestDeliveredMessageIsUnreadableAtNextMaster(t *testing.T) {
 	})
 }
 
+// The master changes in the slot in which it was elected or restarted. The messages that were delivered in this slot before are not repeated.
+func TestFailoverInTheFirstSlot(t *testing.T) {
+	for name, begin := range map[string]func(*bench){
+		"elected":   func(b *bench) { b.failOver(b.scheduler.Progress()) },
+		"restarted": func(b *bench) { b.restart(b.disk) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBench(t)
+				defer func() { b.stop() }()
+				b.send("last", b.now().Add(900*time.Millisecond))
+				for _, body := range []string{"1", "2", "3"} {
+					b.send(body, b.now().Add(100*time.Millisecond))
+					time.Sleep(150 * time.Millisecond)
+				}
+				begin(b)
+				synctest.Wait()
+				b.failOver(b.scheduler.Progress())
+				time.Sleep(time.Minute)
+				b.want("1 2 3 last")
+			})
+		})
+	}
+}
+
 // A cancelled message cannot be read when it is due. It is still cancelled when it can.
 func TestCancelledMessageIsUnreadable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -87,8 +87,6 @@ type Scheduler struct {
 	lateEnd    int64   // highest position of a late message that was delivered
 	cancelled  map[id]*cancellation
 	batchFrom  int64        // physical offset from which on the log has the messages of the last batch
-	dueFrom    int64        // and those that were due at state.Due or later
-	idle       bool         // none of these was delivered
 	copies     map[id]int64 // physical offsets of rolled messages from before the start: earlier records of them are not delivered
 
 	fault faultlog.Fault // the index cannot be written
@@ -142,7 +140,7 @@ func (s *Scheduler) Open(st Store, resume *Progress, before func() redelivery.De
 		s.state.Due, s.state.Position = s.state.ReadTime, noUnit
 	}
 	s.taken = key{s.state.ReadTime, s.state.Due, s.state.Position}
-	s.loadedTo, s.before, s.idle = s.state.ReadTime, before, true
+	s.loadedTo, s.before = s.state.ReadTime, before
 	return nil
 }
 

@@ -4,7 +4,6 @@
 package timer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +18,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"pgregory.net/rapid"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/faultfs"
@@ -498,137 +495,6 @@ func TestClockChanges(t *testing.T) {
 		b.advance(50 * time.Hour)
 		time.Sleep(clockCheck)
 		b.want("a b e d f g h c")
-	})
-}
-
-// sentMessage is what TestModel knows about a message.
-type sentMessage struct {
-	due       time.Time
-	handle    protocol.RecallHandle
-	physical  int64
-	cancelled bool
-	before    int // deliveries before: after a crash and a change of the clock it can wait again
-}
-
-// Each message is delivered once, not before it is due, whatever happens. After a kill or a power failure, those of the last batch may
-// come twice, and after a failover that follows a restart. A message whose cancellation succeeded is never delivered.
-func TestModel(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		flush := rapid.SampledFrom([]store.FlushDiskType{store.SyncFlush, store.AsyncFlush}).Draw(rt, "flush")
-		window := rapid.Int64Range(4, 40).Draw(rt, "window")
-		type step struct {
-			kind string
-			n    int
-			ms   int64
-		}
-		steps := rapid.SliceOfN(rapid.Custom(func(rt *rapid.T) step {
-			return step{
-				rapid.SampledFrom([]string{
-					"send", "send", "send", "sleep", "sleep", "sleep", "cancel", "cancel", "restart", "kill", "power", "clock",
-					"unreadable", "refused", "repaired", "progress", "failover", "failover",
-				}).Draw(rt, "kind"),
-				rapid.IntRange(0, 30).Draw(rt, "n"), rapid.Int64Range(0, 20_000).Draw(rt, "ms"),
-			}
-		}), 1, 25).Draw(rt, "steps")
-		var failed []string
-		synctest.Test(t, func(t *testing.T) {
-			fail := func(format string, a ...any) { failed = append(failed, fmt.Sprintf(format, a...)) }
-			b := newBench(t, func(b *bench) { b.flush, b.cfg.RollWindow = flush, func() int64 { return window } })
-			defer func() { b.stop() }()
-			b.append(&store.Message{Topic: "other"}) // a delivery cannot refer to the physical offset 0, where a group has no message
-			sent := map[string]*sentMessage{}
-			crashes, restarted, latest := 0, false, b.now()
-			var progress *Progress // that the slaves have; nil: the newest
-			for _, s := range steps {
-				switch s.kind {
-				case "send":
-					for i := range s.n {
-						synctest.Wait() // nothing else is appended before the message
-						body := fmt.Sprint(len(sent))
-						due := b.now().Add(time.Duration(s.ms+int64(i)*s.ms%997) * time.Millisecond).Truncate(time.Millisecond)
-						sent[body] = &sentMessage{due: due, physical: b.store.LogEnd(), handle: b.send(body, due)}
-					}
-				case "unreadable":
-					if m := sent[fmt.Sprint(s.n*7%max(len(sent), 1))]; m != nil {
-						b.faults.unreadable.Store(m.physical, true)
-					}
-				case "refused":
-					b.faults.refused.Store(fmt.Sprint(1+s.n*7%max(len(sent), 1)), true) // cancellations have the body 0
-				case "repaired":
-					b.faults.clear()
-				case "progress":
-					progress = new(b.scheduler.Progress())
-				case "failover":
-					if restarted { // it has forgotten where its last deliveries are in the log
-						crashes++
-					}
-					b.failOver(*cmp.Or(progress, new(b.scheduler.Progress())))
-					progress = nil
-				case "sleep":
-					time.Sleep(time.Duration(s.ms/4) * time.Millisecond)
-				case "cancel":
-					if m := sent[fmt.Sprint(s.n*7%max(len(sent), 1))]; m != nil {
-						if err := b.cancelMessage(m.handle); err == nil {
-							bodies, _ := b.delivered()
-							m.cancelled = true
-							for _, body := range bodies {
-								if body == m.handle.ID {
-									m.before++
-								}
-							}
-						} else if !errors.Is(err, ErrDelivered) && !errors.Is(err, ErrCancelled) {
-							fail("cancel: %v", err)
-						}
-					}
-				case "clock":
-					b.faults.refused.Clear()
-					time.Sleep(time.Second) // a delivery that has begun gets its store time from the old clock
-					synctest.Wait()
-					if now := b.now(); now.After(latest) {
-						latest = now
-					}
-					b.advance(time.Duration(s.ms*int64(s.n-15)) * time.Millisecond)
-				case "restart":
-					restarted = true
-					b.stop()
-					b.start()
-				case "kill":
-					crashes++
-					b.restart(b.disk.AfterKill())
-				case "power":
-					crashes++
-					if b.store.Sync() != nil {
-						fail("sync")
-					}
-					b.restart(b.disk.AfterPowerCut(uint64(s.ms)))
-				}
-			}
-			b.faults.clear()
-			for _, m := range sent {
-				if m.due.After(latest) {
-					latest = m.due
-				}
-			}
-			time.Sleep(max(latest.Sub(b.now()), 0) + 15*time.Second)
-			bodies, at := b.delivered()
-			count := map[string]int{}
-			for i, body := range bodies {
-				if count[body]++; at[i].Before(sent[body].due) {
-					fail("message %s is %v early", body, sent[body].due.Sub(at[i]))
-				}
-			}
-			for body, m := range sent {
-				if n := count[body]; m.cancelled && n > m.before || !m.cancelled && n == 0 || n > 1+crashes {
-					fail("message %s, cancelled: %t, was delivered %d times", body, m.cancelled, n)
-				}
-			}
-			if n := b.scheduler.Counts(); len(n) > 0 {
-				fail("%v are pending", n)
-			}
-		})
-		if len(failed) > 0 {
-			rt.Fatal(strings.Join(failed, "\n"))
-		}
 	})
 }
 

@@ -26,6 +26,8 @@ type State struct {
 	ReadTime    int64 // ms; all slots before are delivered. It never decreases, and is never in the future
 	Due         int64 // in the slot ReadTime, everything up to (Due, Position) is delivered
 	Position    int64 // -1: before the first entry; 0 is the position of an entry
+	// LogOffset is the physical offset from which on the commit log has the deliveries of the slot at ReadTime; 0: there are none.
+	LogOffset int64
 }
 
 // A unit of the timer log, all numbers big endian:
@@ -203,7 +205,7 @@ func (m *Mark) fields() []*int64 {
 	for _, p := range []*Point{&m.Durable, &m.Saved, &m.Lost} {
 		f = append(f, &p.QueueOffset, &p.ReadTime, &p.Due, &p.Position, &p.End, &p.LogEnd, &p.Last, &p.Decided)
 	}
-	return append(f, &m.LateUntil)
+	return append(f, &m.LateUntil, &m.Durable.LogOffset, &m.Saved.LogOffset) // 0 in files of older versions
 }
 
 // Encode returns the beginning of the file. The rest is zero.
