@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -317,12 +318,14 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	if e.TagsCode == rolled && s.index.wasDelivered(e.PhysicalOffset, t.due) { // it could not be read when it was added
 		return store.Message{}, redelivery.ErrNothing
 	}
-	if moved := e.TagsCode != SlotOf(t.due, s.cfg.Precision); due && moved && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered) {
-		// The broker was down for long, or the clock was changed, or the message was postponed or added again after a crash. Then its
-		// cancellation may be in another slot.
-		_, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
+	// If the broker was down for long, or the clock was changed, or the message was postponed or added again after a crash, its cancellation
+	// may be in another slot. A message from before the start may have been rolled already: hasCopy knows only what was added since.
+	old := e.PhysicalOffset < s.recovered
+	moved := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || old)
+	if far := t.due-r.StoreTimestamp >= (s.cfg.RollWindow()-1)*s.cfg.Precision; moved || old && far && !t.delete {
+		copies, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
 		switch {
-		case errors.Is(err, ErrCancelled):
+		case errors.Is(err, ErrCancelled), slices.ContainsFunc(copies, func(c storedCopy) bool { return c.rolled > t.rolled }):
 			return store.Message{}, redelivery.ErrNothing
 		case err != nil && !errors.Is(err, ErrNotFound):
 			return store.Message{}, fmt.Errorf("%w: %w", redelivery.ErrLater, err)

@@ -103,6 +103,22 @@ func TestFailoverInTheFirstSlot(t *testing.T) {
 	}
 }
 
+// A new master has added a message and the copy that the last one has stored when it rolled it. After a restart it still delivers only one.
+func TestRolledMessageAfterFailoverAndRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, func(b *bench) { b.cfg.RollWindow = func() int64 { return 10 } })
+		defer func() { b.stop() }()
+		b.send("first", b.now().Add(9*time.Second))
+		b.send("rolled", b.now().Add(12*time.Second))
+		time.Sleep(7 * time.Second)
+		b.failOver(b.scheduler.Progress())
+		synctest.Wait()
+		b.restart(b.disk)
+		time.Sleep(time.Minute)
+		b.want("first rolled")
+	})
+}
+
 // A cancelled message cannot be read when it is due. It is still cancelled when it can.
 func TestCancelledMessageIsUnreadable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
