@@ -58,6 +58,7 @@ type IndexConfig struct {
 type Index struct {
 	cfg     IndexConfig
 	handles *segment.Handles
+	damaged chan error // holds one element after Entries has found damage: the index must be cleared
 
 	syncing    sync.Mutex // held by Sync and Close; locked before mu
 	wheelFile  vfs.File
@@ -188,7 +189,7 @@ func (x *Index) count(e *Entry, by int64) {
 	}
 }
 
-// Entries returns the entries of a slot in the order of Add.
+// Entries returns the entries of a slot in the order of Add. After an error some are missing.
 func (x *Index) Entries(slot int64) ([]Entry, error) {
 	slot -= slot % x.cfg.Precision
 	x.mu.Lock()
@@ -198,7 +199,6 @@ func (x *Index) Entries(slot int64) ([]Entry, error) {
 		return nil, nil
 	}
 	err := x.log.flush()
-	end := x.log.end
 	x.mu.Unlock()
 	if err != nil {
 		return nil, err
@@ -207,24 +207,13 @@ func (x *Index) Entries(slot int64) ([]Entry, error) {
 	entries := make([]Entry, 0, min(max(s.Count, 1), 1<<20))
 	err = x.log.chain(s.Last, func(u *timerfile.Unit) { entries = append(entries, u.Entry) })
 	slices.Reverse(entries)
-	if !errors.Is(err, errDamaged) {
-		return entries, err
-	}
-	entries = entries[:0]
-	for from := s.First; from < end; {
-		at, scanErr := x.log.scan(from, end, func(u *timerfile.Unit) {
-			if u.Slot == slot {
-				entries = append(entries, u.Entry)
-			}
-		})
-		if scanErr != nil {
-			return nil, scanErr
+	if errors.Is(err, errDamaged) {
+		select {
+		case x.damaged <- err:
+		default:
 		}
-		from = at + timerfile.UnitSize
 	}
-	x.cfg.Logger.Error("the timer log is damaged: timed messages may not be delivered; they can be found with: goddard dump commitlog --topic rmq_sys_wheel_timer",
-		"err", err, "due", time.UnixMilli(slot), "readable", len(entries), "expected", s.Count)
-	return entries, nil
+	return entries, err
 }
 
 // Next returns the first slot with entries at or after from. ok is false if there is none.

@@ -5,11 +5,14 @@ package timer
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/segment"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 
 // A message cannot be delivered when it is due, and later ones are. Its log file is kept, and the next master delivers it.
@@ -117,6 +120,33 @@ func TestRolledMessageAfterFailoverAndRestart(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.want("first rolled")
 	})
+}
+
+// The timer log is damaged while the broker runs. The index is built again, and no message is lost.
+func TestTimerLogIsDamagedWhileRunning(t *testing.T) {
+	for name, size := range map[string]int64{"one unit": timerfile.UnitSize, "all later units": 10 * timerfile.UnitSize} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBench(t)
+				defer func() { b.stop() }()
+				for _, ms := range []int{1000, 10_100, 10_200, 10_300, 30_000} {
+					b.send(fmt.Sprint(ms), b.now().Add(time.Duration(ms)*time.Millisecond))
+				}
+				if err := b.cancelMessage(b.send("cancelled", b.now().Add(20*time.Second))); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(3 * time.Second)
+				f, err := b.disk.Open("/store/timerlog/"+segment.Name(0), os.O_RDWR)
+				must(t, err)
+				must(t, f.Zero(2*timerfile.UnitSize, size))
+				time.Sleep(time.Minute)
+				b.want("1000 10100 10200 10300 30000")
+				if n := b.scheduler.Counts(); len(n) > 0 {
+					t.Errorf("%v are pending", n)
+				}
+			})
+		})
+	}
 }
 
 // A cancelled message cannot be read when it is due. It is still cancelled when it can.

@@ -27,7 +27,7 @@ func OpenIndex(cfg IndexConfig) (*Index, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	x := &Index{cfg: cfg, handles: segment.NewHandles(cfg.FS, 4), last: noUnit, late: map[int64]int64{}}
+	x := &Index{cfg: cfg, handles: segment.NewHandles(cfg.FS, 4), damaged: make(chan error, 1), last: noUnit, late: map[int64]int64{}}
 	x.wheel.precision = cfg.Precision
 	x.log = timerLog{size: cfg.FileBytes, precision: cfg.Precision}
 	if err := x.open(); err != nil {
@@ -63,6 +63,27 @@ func (x *Index) open() (err error) {
 		return err
 	}
 	if err := vfs.SyncDirs(fsys, x.cfg.Root, config); err != nil {
+		return err
+	}
+	return x.Sync()
+}
+
+// Clear empties a damaged index. The caller adds all messages of the queue again.
+func (x *Index) Clear(reason string) error {
+	x.syncing.Lock()
+	x.mu.Lock()
+	err := (&recovery{Index: x}).startAgain(reason)
+	x.check.Mark.Precision, x.counts = x.cfg.Precision, nil
+	x.mu.Unlock()
+	x.syncing.Unlock()
+	if err != nil {
+		return fmt.Errorf("clear the index of timed messages: %w", err)
+	}
+	select {
+	case <-x.damaged:
+	default:
+	}
+	if err := x.SetState(x.State()); err != nil {
 		return err
 	}
 	return x.Sync()
@@ -220,9 +241,6 @@ func (r *recovery) takeOver(ok bool) (lost string, err error) {
 // startAgain empties the index. The caller adds all messages again that are not delivered.
 func (r *recovery) startAgain(reason string) error {
 	r.cfg.Logger.Warn("the index of timed messages is built again from the queue rmq_sys_wheel_timer", "reason", reason)
-	if _, err := r.rebuildWheel(0, 0); err != nil {
-		return err
-	}
 	r.last = noUnit
 	clear(r.late)
 	m := &r.check.Mark
@@ -231,6 +249,9 @@ func (r *recovery) startAgain(reason string) error {
 		lost = timerfile.Point{State: State{ReadTime: m.Saved.ReadTime, Due: m.Saved.Due}, Decided: m.Saved.Decided}
 	}
 	*m = timerfile.Mark{Lost: lost, Saved: timerfile.Point{State: State{ReadTime: m.Saved.ReadTime - m.Saved.ReadTime%r.cfg.Precision, Position: noUnit}}}
+	if _, err := r.rebuildWheel(0, 0); err != nil {
+		return err
+	}
 	return r.log.cut(0)
 }
 

@@ -134,14 +134,22 @@ func (s *Scheduler) Open(st Store, resume *Progress, before func() redelivery.De
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.store, s.index, s.state, s.recovered = st, index, index.State(), st.LogEnd()
+	s.store, s.index, s.before = st, index, before
 	_, s.queueEnd = st.QueueRange(wheelQueue.Topic, wheelQueue.QueueID)
+	s.resetLocked()
+	return nil
+}
+
+// resetLocked continues at the saved state of the index, with no slot in memory.
+func (s *Scheduler) resetLocked() {
+	s.state, s.recovered = s.index.State(), s.store.LogEnd()
 	if s.state.Due < s.state.ReadTime { // nothing in the slot is delivered
 		s.state.Due, s.state.Position = s.state.ReadTime, noUnit
 	}
 	s.taken = key{s.state.ReadTime, s.state.Due, s.state.Position}
-	s.loadedTo, s.before = s.state.ReadTime, before
-	return nil
+	s.loadedTo, s.loading, s.lateEnd, s.batchFrom = s.state.ReadTime, false, 0, 0
+	s.queue, s.late, s.added = nil, nil, nil
+	s.progressed.Broadcast()
 }
 
 // Close closes the index. Run must have returned.
@@ -155,8 +163,39 @@ func (s *Scheduler) Close() error {
 // Arrived wakes the scheduler after a message was appended to rmq_sys_wheel_timer. It does not block.
 func (s *Scheduler) Arrived() { s.follower.Arrived() }
 
-// Run delivers until ctx ends. Then it completes the deliveries that began and saves the progress.
+// Run delivers until ctx ends. Then it completes the deliveries that began and saves the progress. If it finds that the index is damaged, it
+// builds it again.
 func (s *Scheduler) Run(ctx context.Context) error {
+	for {
+		damage := s.runUntilDamaged(ctx)
+		if damage == nil {
+			break
+		}
+		for err := s.clearIndex(damage); err != nil; err = s.clearIndex(damage) {
+			s.failed(err)
+			if !redelivery.Sleep(ctx, unreadableWait) {
+				return err
+			}
+		}
+		redelivery.Sleep(ctx, writeRetry) // the disk may damage it again at once
+	}
+	if err := s.index.Sync(); err != nil {
+		return fmt.Errorf("stop delivering timed messages: %w", err)
+	}
+	return nil
+}
+
+func (s *Scheduler) clearIndex(damage error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.resetLocked()
+	return s.index.Clear(damage.Error())
+}
+
+// runUntilDamaged adds and delivers messages. It returns the damage that was found in the index, or nil when ctx ends.
+func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	_, end := redelivery.MoveIntoQueue((*position)(s), s.store, wheelQueue, s.cfg.Logger)
 	s.deliverer = redelivery.NewDeliverer(redelivery.DelivererConfig{
 		Store: s.store, Logger: s.cfg.Logger, Before: s.before, TopicExists: s.cfg.TopicExists, Dropped: s.cfg.Dropped,
@@ -176,12 +215,14 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			s.deliver(ctx)
 		}
 	})
-	s.syncUntil(ctx)
-	running.Wait()
-	if err := s.index.Sync(); err != nil {
-		return fmt.Errorf("stop delivering timed messages: %w", err)
+	running.Go(func() { s.syncUntil(ctx) })
+	select {
+	case <-ctx.Done():
+	case damage = <-s.index.damaged:
+		stop()
 	}
-	return nil
+	running.Wait()
+	return damage
 }
 
 // isOverdue reports whether messages were due while the broker was down.
@@ -270,8 +311,9 @@ func (s *Scheduler) FirstUndelivered() int64 {
 	if s.index == nil {
 		return math.MaxInt64
 	}
-	next := (*position)(s).Load()
-	first := s.index.FirstPhysical()
+	s.mu.Lock() // the index is not cleared in between
+	next, first := s.state.QueueOffset, s.index.FirstPhysical()
+	s.mu.Unlock()
 	if begin, end := s.store.QueueRange(wheelQueue.Topic, wheelQueue.QueueID); max(next, begin) < end {
 		first = min(first, redelivery.PhysicalOffset(s.store, wheelQueue, max(next, begin)))
 	}
