@@ -230,3 +230,20 @@ func TestOffsetIsBeyondTheLogOfTheNextMaster(t *testing.T) {
 		})
 	}
 }
+
+// A slave passes on an offset that a consumer has reached at the last master, beyond the end of the queue at this one.
+func TestOffsetFromSlaveIsBeyondTheQueue(t *testing.T) {
+	g := startReplicas(t, 2)
+	master, slave := g.replicas[0], g.replicas[1]
+	g.accepts(master, "1")
+	g.has(slave, "1")
+	slave.server.Broker().slave.kept.add([]byte(g.topic), []byte(protocol.GroupTools), 0, 5)
+	var at int64
+	master.until("the master has the offset", func() (ok bool) {
+		at, ok = master.server.Broker().offsets.Query(g.topic, protocol.GroupTools, 0)
+		return ok
+	})
+	if at != 1 {
+		t.Errorf("the group continues at %d, and the next message gets the offset 1", at)
+	}
+}

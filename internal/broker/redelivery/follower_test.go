@@ -4,8 +4,12 @@
 package redelivery
 
 import (
+	"context"
 	"math"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -20,6 +24,32 @@ func (s oneQueue) QueueRange(string, int32) (begin, end int64) { return 0, int64
 
 func (s oneQueue) Entries(_ string, _ int32, from int64, count int) []store.QueueEntry {
 	return s.entries[from:][:count]
+}
+
+// slowSlaves is a store whose messages are released when the test says so.
+type slowSlaves struct {
+	Store
+	released atomic.Int64
+}
+
+func (s *slowSlaves) Released() int64 { return s.released.Load() }
+
+// A delivery counts at a stop if, and only if, the slaves have confirmed it by then.
+func TestStopWhileWaitingForSlaves(t *testing.T) {
+	for released, want := range map[int64]bool{99: false, 100: true} {
+		synctest.Test(t, func(t *testing.T) {
+			st := &slowSlaves{}
+			ctx, stop := context.WithCancel(t.Context())
+			time.AfterFunc(retryAfter/2, func() {
+				st.released.Store(released)
+				stop()
+			})
+			b := batch{deliverer: NewDeliverer(DelivererConfig{Store: st})}
+			if got := b.waitReleased(ctx, 100); got != want {
+				t.Errorf("released up to %d of 100: delivered is %t", released, got)
+			}
+		})
+	}
 }
 
 // The filler for a lost message has the physical offset 0. The search must not skip the messages before it.
