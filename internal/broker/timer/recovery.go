@@ -80,7 +80,8 @@ func (x *Index) Clear(reason string) error {
 		return fmt.Errorf("clear the index of timed messages: %w", err)
 	}
 	select {
-	case <-x.damaged:
+	case err := <-x.damaged: // found by another reader meanwhile
+		x.cfg.Logger.Debug("further damage was in the cleared timer log", "err", err)
 	default:
 	}
 	if err := x.SetState(x.State()); err != nil {
