@@ -191,6 +191,7 @@ func TestProgressWithLateMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)
 		defer func() { b.stop() }()
+		synctest.Wait() // the scheduler runs; it would delay messages that are overdue at its start
 		b.advance(500 * time.Millisecond)
 		for range 100 {
 			b.advance(time.Second) // the scheduler has not ended the last slot when the message arrives
