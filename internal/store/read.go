@@ -275,6 +275,9 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 		return false
 	}
 	x.missed = false
+	if !x.q.isAt(x.dst[had:], n) && x.q.numbersRecords() {
+		x.q.setPosition(x.dst[had:], n)
+	}
 	if checkTags && !x.matchesTags(x.dst[had:]) {
 		x.dst = x.dst[:had]
 		return false

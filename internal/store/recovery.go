@@ -40,6 +40,8 @@ type recovery struct {
 	visible int64 // records from here on are not added to the queues, see Deps.Replicated
 	check   commitlog.Check
 
+	missing  bool // the scan has skipped a damaged part after the checkpoint
+	held     map[*queue]*heldRecord
 	rebuild  bool                // queues are missing or short: rebuild all from the whole log
 	gaps     map[*queue]struct{} // queues that lack units from before the start of the scan
 	skipped  map[string]bool     // deleted topics that still have records
@@ -54,7 +56,7 @@ type recovery struct {
 func (s *Store) recover(ctx context.Context, crashed bool) (readable, end int64, err error) {
 	r := &recovery{
 		s: s, ctx: ctx, mark: s.checkpoints.file.mark, crashed: crashed, check: commitlog.CheckLayout,
-		gaps: make(map[*queue]struct{}), skipped: make(map[string]bool), last: -1, lastLog: time.Now(),
+		gaps: make(map[*queue]struct{}), held: make(map[*queue]*heldRecord), skipped: make(map[string]bool), last: -1, lastLog: time.Now(),
 		visible: math.MaxInt64,
 	}
 	if s.deps.Replicated && r.mark.Number > 0 {
@@ -87,11 +89,17 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 	if logEnd, err = r.scan(from); err != nil {
 		return 0, 0, err
 	}
+	if err := r.decideAllHeld(false); err != nil {
+		return 0, 0, err
+	}
 	if err := r.truncate(from, logEnd); err != nil {
 		return 0, 0, err
 	}
 	end := min(logEnd, r.visible)
 	if err := r.fillGaps(from, end); err != nil {
+		return 0, 0, err
+	}
+	if err := r.decideAllHeld(true); err != nil {
 		return 0, 0, err
 	}
 	if s.index != nil {

@@ -82,6 +82,7 @@ func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool
 	case err != nil:
 		return 0, false, err
 	case ok:
+		r.missing = r.missing || next > r.mark.Dispatched
 		s.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "bytes", next-bad.Offset, "err", bad.Reason)
 	case durable:
 		s.logger.Error("commit log is damaged at its end; acknowledged messages are lost", "file", bad.Path, "offset", bad.Offset, "durable_end", r.mark.Flushed, "err", bad.Reason)
@@ -157,47 +158,6 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 	}
 	r.bits = r.s.addExt(q, &record, rec.Properties, r.bits)
 	return r.put(q, &record, fill)
-}
-
-// put adds a record to a queue.
-func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
-	if fill && !r.rebuild {
-		if _, gap := r.gaps[q]; !gap {
-			return nil
-		}
-	}
-	result, pending := q.put(record)
-	switch {
-	case result == consumequeue.Gap && !fill:
-		r.gaps[q] = struct{}{}
-		return nil
-	case result == consumequeue.Gap:
-		r.s.fillGap(q, record.queueOffset)
-		_, pending = q.put(record)
-	case result == consumequeue.BeforeStart:
-		// The first files of the queue are lost, or older files of the log were restored.
-		r.gaps[q] = struct{}{}
-		if err := q.Reset(); err != nil {
-			return err
-		}
-		if !fill {
-			return nil
-		}
-		_, pending = q.put(record)
-	case result == consumequeue.Conflict:
-		// The topic was deleted and created again, or a power cut took back a record but not its unit.
-		if err := q.Truncate(record.queueOffset); err != nil {
-			return err
-		}
-		_, pending = q.put(record)
-	}
-	if pending > 0 {
-		r.s.dispatched.addUnsaved(q, pending)
-	}
-	if r.s.sets.unsavedBytes() >= refuseUnsavedBytes/2 {
-		return r.s.checkpoints.saveAll()
-	}
-	return nil
 }
 
 // queueRecordOf returns what a queue stores of a record.

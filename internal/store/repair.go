@@ -142,6 +142,52 @@ func (s *Store) Restore(offset int64, data []byte) (has bool, err error) {
 	return has, nil
 }
 
+// Record returns the bytes of the record at a physical offset. The error is ErrNoMessage if there is no valid one.
+func (s *Store) Record(offset int64) ([]byte, error) {
+	sc := s.log.Scan(offset, s.LogEnd(), commitlog.CheckBody)
+	defer sc.Close()
+	var r message.Record
+	record, err := sc.Next(&r)
+	if bad := (*commitlog.BadRecord)(nil); errors.As(err, &bad) || errors.Is(err, io.EOF) || err == nil && r.PhysicalOffset != offset {
+		return nil, ErrNoMessage
+	}
+	return bytes.Clone(record), err
+}
+
+// Replace writes the copy of a record from other brokers over the record at a physical offset, in which a field without a checksum is damaged.
+func (s *Store) Replace(offset int64, record []byte) error {
+	s.restoring.Lock()
+	defer s.restoring.Unlock()
+	if s.closed.Load() {
+		return errors.New("the store is closed")
+	}
+	own, err := s.Record(offset)
+	if err != nil {
+		return err
+	}
+	if !SameMessage(own, record) {
+		return fmt.Errorf("the record at offset %d is of another message than its replacement", offset)
+	}
+	files := s.log.Files()
+	if err = files.WriteAt(record, offset); err == nil {
+		err = files.Datasync(offset)
+	}
+	if err != nil {
+		return fmt.Errorf("repair %s: %w", files.Path(offset), err)
+	}
+	s.logger.Warn("a damaged message in the commit log was replaced by the copy that most brokers have", "file", files.Path(offset), "offset", offset)
+	return nil
+}
+
+// SameMessage reports whether two valid records are of the same message, although fields without a checksum may be damaged.
+func SameMessage(a, b []byte) bool {
+	var x, y message.Record
+	_, errX := message.DecodeRecord(a, &x, true)
+	_, errY := message.DecodeRecord(b, &y, true)
+	return errX == nil && errY == nil && len(a) == len(b) && x.Size == y.Size && x.PhysicalOffset == y.PhysicalOffset && bytes.Equal(x.Body, y.Body) &&
+		(x.BornTimestamp == y.BornTimestamp || x.StoreTimestamp == y.StoreTimestamp)
+}
+
 // received is a part of another log. It implements io.ReaderAt by physical offset.
 type received struct {
 	data   []byte

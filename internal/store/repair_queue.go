@@ -46,14 +46,23 @@ type failedSearch struct {
 }
 
 // repairable reports whether unit n is read from a file, and can be repaired.
-func (q *queue) repairable(n int64) bool {
-	return q.Layout() == consumequeue.Simple && !strings.HasPrefix(q.name.Topic, lmqPrefix) && !q.Recent(n)
-}
+func (q *queue) repairable(n int64) bool { return q.numbersRecords() && !q.Recent(n) }
+
+// numbersRecords reports whether the record of each unit has the ID of the queue, and the number of the unit as its queue offset.
+func (q *queue) numbersRecords() bool { return q.Layout() == consumequeue.Simple && !q.isLMQ() }
+
+func (q *queue) isLMQ() bool { return strings.HasPrefix(q.name.Topic, lmqPrefix) }
 
 // isAt reports whether a record has the ID of the queue and queue offset n. Its length must have been checked with checkRecord.
 func (q *queue) isAt(record []byte, n int64) bool {
 	be := binary.BigEndian
 	return int64(be.Uint64(record[message.PosQueueOffset:])) == n && int32(be.Uint32(record[message.PosQueueID:])) == q.name.QueueID
+}
+
+// setPosition sets the queue ID and queue offset in the copy of a record in which they are damaged. A consumer would commit the wrong offset.
+func (q *queue) setPosition(record []byte, n int64) {
+	binary.BigEndian.PutUint32(record[message.PosQueueID:], uint32(q.name.QueueID))
+	binary.BigEndian.PutUint64(record[message.PosQueueOffset:], uint64(n))
 }
 
 // checkUnit returns unit n, and reports whether the header of its record is where it points to.

@@ -135,6 +135,13 @@ const (
 	BeforeStart                  // the queue begins at a later offset
 )
 
+// Start returns the queue offset of the first unit, also if its message has expired.
+func (q *Queue) Start() int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.startLocked()
+}
+
 // Put adds the unit of the message with queue offset n, if it is the next one. In a batch queue, u.Base must be n. A queue
 // without units may begin at any offset. pending is the number of bytes that are not saved.
 func (q *Queue) Put(n int64, u Unit) (place PutResult, pending int) {

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/faultfs"
+	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/segment"
+)
+
+// flipped is a killed store with 12 messages in each of two queues. A bit is wrong in one of the records.
+type flipped struct {
+	cfg    Config
+	disk   *faultfs.Disk
+	bodies []string
+}
+
+// flipBit flips a bit in a message of queue 0. The last checkpoint is behind the first checkpointed messages of each queue.
+func flipBit(t *testing.T, checkpointed, victim int, position int64, bit int) *flipped {
+	t.Helper()
+	f := &flipped{cfg: small("/store"), disk: faultfs.NewDisk()}
+	s := open(t, f.cfg, on(f.disk))
+	for n := range 12 {
+		for id := range int32(2) {
+			body := fmt.Sprintf("%d/%d", id, n)
+			f.bodies = append(f.bodies, body)
+			if a := put(t, s, msg("T", id, body))[0]; n == victim && id == 0 {
+				position += a.PhysicalOffset
+			}
+		}
+		if n+1 == checkpointed {
+			if err := s.checkpoints.checkpoint(false); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	f.disk = f.disk.AfterKill()
+	s.Close()
+	file, err := f.disk.Open(filepath.Join(f.cfg.Root, "commitlog", segment.Name(0)), os.O_RDONLY)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	b := make([]byte, 1)
+	if _, err := file.ReadAt(b, position); err != nil {
+		t.Fatal(err)
+	}
+	scribble(t, f.disk, f.cfg, position, []byte{b[0] ^ 1<<bit})
+	return f
+}
+
+// missing reads all queues like a consumer that continues behind the offset in the last record. It returns the bodies that did not come.
+func (f *flipped) missing(t *testing.T, s *Store) []string {
+	t.Helper()
+	missing := slices.Clone(f.bodies)
+	for _, name := range s.Queues() {
+		for from, end := s.QueueRange(name.Topic, name.QueueID); from < end; {
+			b, res := s.Read(nil, &ReadRequest{Topic: name.Topic, QueueID: name.QueueID, Offset: from, MaxCount: 1})
+			records, err := message.DecodeAll(b)
+			if err != nil || res.Next <= from {
+				t.Fatalf("read %v at %d: %+v, %v", name, from, res, err)
+			}
+			from = res.Next
+			for _, r := range records {
+				if r.QueueOffset != from-1 || r.QueueID != name.QueueID {
+					t.Fatalf("message %d of %v has offset %d and queue %d", from-1, name, r.QueueOffset, r.QueueID)
+				}
+				missing = slices.DeleteFunc(missing, func(body string) bool { return body == string(r.Body) })
+			}
+		}
+	}
+	return missing
+}
+
+// eachPositionBit calls test for low and high bits of the queue offset and the queue id.
+func eachPositionBit(t *testing.T, test func(t *testing.T, position int64, bit int)) {
+	const offset, id = message.PosQueueOffset, message.PosQueueID
+	for _, at := range [][2]int{
+		{offset + 7, 0}, {offset + 7, 1}, {offset + 7, 2}, {offset + 7, 3}, {offset + 7, 4}, {offset + 6, 0}, {offset + 2, 0}, {offset, 6}, {offset, 7},
+		{id + 3, 0}, {id + 3, 1}, {id, 6}, {id, 7},
+	} {
+		t.Run(fmt.Sprintf("byte %d, bit %d", at[0], at[1]), func(t *testing.T) { test(t, int64(at[0]), at[1]) })
+	}
+}
+
+// A wrong bit in the queue offset or queue id of a record that recovery reads costs one message at most.
+func TestRecoveryOfAWrongPosition(t *testing.T) {
+	eachPositionBit(t, func(t *testing.T, position int64, bit int) {
+		for _, checkpointed := range []int{0, 3} {
+			for victim := checkpointed; victim < 12; victim++ {
+				for _, rebuild := range []bool{false, true} {
+					f := flipBit(t, checkpointed, victim, position, bit)
+					if rebuild {
+						if err := f.disk.RemoveAll(filepath.Join(f.cfg.Root, "consumequeue")); err != nil {
+							t.Fatal(err)
+						}
+					}
+					for range 2 { // recovered, then loaded
+						s := open(t, f.cfg, on(f.disk))
+						body := fmt.Sprint("new ", len(f.bodies))
+						f.bodies = append(f.bodies, body)
+						put(t, s, msg("T", 0, body))
+						if missing := f.missing(t, s); len(missing) > 1 || slices.Contains(missing, body) {
+							t.Errorf("message %d, checkpoint after %d, rebuild %v: %v are missing", victim, checkpointed, rebuild, missing)
+						}
+						if err := s.Close(); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+			}
+		}
+	})
+}
+
+// The damage is reported, so that a follower copies the record again.
+func TestWrongPositionIsReported(t *testing.T) {
+	eachPositionBit(t, func(t *testing.T, position int64, bit int) {
+		for victim := 3; victim < 11; victim++ {
+			f := flipBit(t, 3, victim, position, bit)
+			s := open(t, f.cfg, on(f.disk))
+			if at, damaged := s.Damage(); !damaged || at != s.Entries("T", 1, 2, 1)[0].PhysicalOffset+int64(s.Entries("T", 1, 2, 1)[0].Size) {
+				t.Errorf("message %d: damaged is %v, at %d", victim, damaged, at)
+			}
+		}
+	})
+}
+
+// If the queue has the record already, consumers get it with its right position.
+func TestReadOfAWrongPosition(t *testing.T) {
+	eachPositionBit(t, func(t *testing.T, position int64, bit int) {
+		for _, victim := range []int{0, 5, 11} {
+			f := flipBit(t, 12, victim, position, bit)
+			if missing := f.missing(t, open(t, f.cfg, on(f.disk))); len(missing) > 0 {
+				t.Errorf("message %d: %v are missing", victim, missing)
+			}
+		}
+	})
+}
