@@ -31,6 +31,9 @@ func (b *Broker) damagedLog(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, protocol.Errorf(protocol.SlaveNotAvailable, "this broker is a slave, too")
 	}
 	if damaged, err := b.store.IsDamaged(h.Offset); err != nil || !damaged {
+		if err == nil && b.failover != nil {
+			err = b.failover.compareWithOthers(b.background.ctx, h.Offset)
+		}
 		return jsonAnswer(&protocol.DamagedLog{Offset: h.Offset}), err
 	}
 	limit := int64(math.MaxInt64)

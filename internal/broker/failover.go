@@ -636,21 +636,31 @@ func (f *failover) unusable() error {
 	f.mu.Lock()
 	master := f.replica.Decision().Master
 	f.mu.Unlock()
-	e := &reopenError{truncate: true}
 	if at, damaged := f.b.store.Damage(); damaged && master != 0 && master != f.identity.ID {
-		e.reason, e.end, e.suspect = "its log is damaged", at, damagedAt(at)
-	} else if err := f.b.store.Failed(); err != nil {
-		e.reason, e.end = "its log could not be written: "+err.Error(), f.b.store.Info().Flushed
-		if f.memory {
-			e.suspect = protocol.SuspectMemory
-		}
-	} else {
+		return f.damagedFrom(at)
+	}
+	err := f.b.store.Failed()
+	if err == nil {
 		return nil
 	}
-	if begin, _ := f.b.store.LogRange(); e.end <= begin {
-		e.end = -1
+	suspect := ""
+	if f.memory {
+		suspect = protocol.SuspectMemory
 	}
-	return e
+	return f.copyAgain(f.b.store.Info().Flushed, "its log could not be written: "+err.Error(), suspect)
+}
+
+// damagedFrom returns the error with which this broker removes its log from a damaged record on.
+func (f *failover) damagedFrom(offset int64) error {
+	return f.copyAgain(offset, "its log is damaged", damagedAt(offset))
+}
+
+// copyAgain returns the error with which this broker removes its log from an offset on. See reopenError.
+func (f *failover) copyAgain(offset int64, reason, suspect string) error {
+	if begin, _ := f.b.store.LogRange(); offset <= begin {
+		offset = -1
+	}
+	return &reopenError{reason: reason, truncate: true, end: offset, suspect: suspect}
 }
 
 // origin returns the master to copy from.

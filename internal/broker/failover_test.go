@@ -656,19 +656,7 @@ func TestDelayedMessagesAfterPowerCut(t *testing.T) {
 // damageLog changes the first byte of a text in the first log file of a replica.
 func damageLog(t *testing.T, r *replica, text string) {
 	t.Helper()
-	path := filepath.Join(r.cfg.Store.Root, "commitlog", fmt.Sprintf("%020d", 0))
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	if _, err := file.WriteAt([]byte{text[0] + 1}, int64(bytes.Index(b, []byte(text)))); err != nil {
-		t.Fatal(err)
-	}
+	flipInRecord(t, r, text, beforeBody)
 }
 
 // A message is damaged everywhere, and consumers have skipped it. Later the next one is damaged, only at the master. A new replica copies that

@@ -6,6 +6,7 @@ package broker
 // GET_LOG (900013, Goddard only): a part of the log of another broker in the same group. Damaged records are replaced with it.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -146,17 +147,9 @@ func (f *failover) others(ctx context.Context) ([]protocol.ReplicaState, error) 
 
 // copyFrom replaces the damaged records between two offsets that another broker has. It reports whether the first one was replaced.
 func (f *failover) copyFrom(ctx context.Context, addr string, offset, end int64) (repaired bool, err error) {
-	epoch, _ := f.epochs.All().At(offset, f.b.store.LogEnd())
-	var data []byte
-	for at := offset; at < end; at = offset + int64(len(data)) {
-		part, err := f.logOf(ctx, addr, &protocol.GetLogHeader{Offset: at, Size: end - at, Epoch: epoch.Number, EpochStart: epoch.Start})
-		if err != nil {
-			return false, err
-		}
-		if len(part) == 0 {
-			break
-		}
-		data = append(data, part...)
+	data, err := f.logBetween(ctx, addr, offset, end)
+	if err != nil {
+		return false, err
 	}
 	has, err := f.b.store.Restore(offset, data)
 	if err != nil || !has {
@@ -166,6 +159,19 @@ func (f *failover) copyFrom(ctx context.Context, addr string, offset, end int64)
 		return false, fmt.Errorf("its copy cannot be read after it was written to the disk: %v", err)
 	}
 	return true, nil
+}
+
+// logBetween returns the log of another broker between two offsets, as far as it is from the same master as the log here.
+func (f *failover) logBetween(ctx context.Context, addr string, offset, end int64) (data []byte, err error) {
+	epoch, _ := f.epochs.All().At(offset, f.b.store.LogEnd())
+	for at := offset; at < end; at = offset + int64(len(data)) {
+		part, err := f.logOf(ctx, addr, &protocol.GetLogHeader{Offset: at, Size: end - at, Epoch: epoch.Number, EpochStart: epoch.Start})
+		if err != nil || len(part) == 0 {
+			return data, err
+		}
+		data = append(data, part...)
+	}
+	return data, nil
 }
 
 // logOf sends GET_LOG.
@@ -206,17 +212,67 @@ func (b *Broker) logPart(x *remoting.Exchange) (*remoting.Command, error) {
 
 // compareWithMaster is called when the logs of this broker and of its master differ at an offset: see replication.FollowerOptions. Both are of
 // the same epochs, so one of them is damaged.
-func (s *slave) compareWithMaster(ctx context.Context, offset int64) error {
+func (f *failover) compareWithMaster(ctx context.Context, s *slave, offset int64) error {
 	start, damaged, err := s.store.RecordAt(offset)
 	if err != nil {
 		return err
 	}
 	if damaged {
-		if err := s.repair(start); !errors.Is(err, store.ErrNoMessage) { // otherwise no broker has it, and the difference does not matter
+		if err := f.repair(start); !errors.Is(err, store.ErrNoMessage) { // otherwise no broker has it, and the difference does not matter
 			return err
 		}
 		return nil
 	}
-	_, err = s.call(ctx, &remoting.Command{Code: protocol.GetDamagedLog, Header: header.Of(&protocol.GetDamagedLogHeader{Offset: start})})
-	return err
+	// The master repairs its record if it finds it damaged.
+	if _, err := s.call(ctx, &remoting.Command{Code: protocol.GetDamagedLog, Header: header.Of(&protocol.GetDamagedLogHeader{Offset: start})}); err != nil {
+		return err
+	}
+	own, err := s.store.Record(start)
+	if err != nil {
+		return err
+	}
+	master, _ := s.master()
+	other, err := f.logBetween(ctx, master, start, start+int64(len(own)))
+	if err != nil || bytes.Equal(own, other) || !store.SameMessage(own, other) {
+		return err
+	}
+	at := min(offset-start, int64(len(own))-1)
+	f.log.Error("a message is damaged here or at the master, in a field without a checksum; copying the log of the master again from there",
+		"offset", start, "position", at, "byte", own[at], "master_byte", other[at])
+	e := f.damagedFrom(start)
+	f.fail(e)
+	return e
+}
+
+// compareWithOthers replaces the record at an offset if more brokers of the group have another version of its message than this one. That
+// finds damage in the fields that have no checksum. Brokers that do not answer are not counted.
+func (f *failover) compareWithOthers(ctx context.Context, offset int64) error {
+	f.damage.mu.Lock()
+	defer f.damage.mu.Unlock()
+	own, err := f.b.store.Record(offset)
+	if errors.Is(err, store.ErrNoMessage) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	others, err := f.others(ctx)
+	if err != nil {
+		return fmt.Errorf("the controllers do not say which brokers have the message at offset %d: %w", offset, err)
+	}
+	best := string(own)
+	count := map[string]int{best: 1}
+	for _, r := range others {
+		if other, _ := f.logBetween(ctx, r.BrokerAddr, offset, offset+int64(len(own))); store.SameMessage(own, other) {
+			count[string(other)]++
+		}
+	}
+	for version, n := range count {
+		if n > count[best] {
+			best = version
+		}
+	}
+	if best == string(own) {
+		return nil
+	}
+	return f.b.store.Replace(offset, []byte(best))
 }

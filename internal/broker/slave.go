@@ -31,8 +31,7 @@ type slave struct {
 	tables slaveTables
 	kept   *keptOffsets
 	state  *groupState
-	repair func(offset int64) error // of damage in the log; nil in a group without a controller
-	lost   *replication.LostParts   // likewise
+	lost   *replication.LostParts // nil in a group without a controller
 
 	registrar *registration.Registrar
 
@@ -60,7 +59,8 @@ func (b *Broker) newSlave() *slave {
 		CopyDamaged: s.copyDamaged,
 	}
 	if f := b.failover; f != nil {
-		o.Group, o.Differs, s.repair, s.lost = f.membership(), s.compareWithMaster, f.repair, f.lostLog
+		o.Group, s.lost = f.membership(), f.lostLog
+		o.Differs = func(ctx context.Context, offset int64) error { return f.compareWithMaster(ctx, s, offset) }
 		o.Find = func(ctx context.Context) (replication.Origin, error) { return f.origin(ctx, s) }
 	}
 	s.follower = replication.NewFollower(o)
