@@ -78,6 +78,11 @@ func (l *Log) syncGroup(g *group) error {
 	g.notifying.Lock()
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
+	if g.requests > 0 && l.releaser.waits() {
+		// Let the goroutines run that send the group to followers. The runtime would keep them waiting for this processor during a part of the
+		// sync, so that master and followers would sync one after the other.
+		runtime.Gosched()
+	}
 	if err := l.SyncTo(g.end); err != nil {
 		l.notifyWaiters(g, ServiceNotAvailable, err)
 		return err
