@@ -5,6 +5,7 @@ package broker
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -47,7 +48,7 @@ func firstLogFile(t *testing.T, r *replica) []byte {
 }
 
 // A field without a checksum is damaged in one of the last messages of a broker. The followers still join the in-sync set. The master keeps
-// the damage only if there is no majority against it.
+// the damage only if there is no majority against it, and it does not contradict its queue.
 func TestDamagedFieldWithoutChecksum(t *testing.T) {
 	const flag = 19 // its last byte
 	bodies := []string{"first message", "second message", "third message"}
@@ -61,6 +62,8 @@ func TestDamagedFieldWithoutChecksum(t *testing.T) {
 		{"flag at the master", 3, 0, flag, true},
 		{"queue offset at the master", 3, 0, message.PosQueueOffset + 6, true},
 		{"flag at the master of two", 2, 0, flag, false},
+		{"higher queue offset at the master of two", 2, 0, message.PosQueueOffset + 6, true},
+		{"queue offset 0 at the master of two", 2, 0, message.PosQueueOffset + 7, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			g := startReplicas(t, tt.brokers)
@@ -88,5 +91,52 @@ func TestDamagedFieldWithoutChecksum(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The master was killed, and has loaded the damaged record into memory at its start.
+func TestDamagedFieldInMemory(t *testing.T) {
+	g := startReplicas(t, 3)
+	g.accepts(g.replicas[0], "first message")
+	checkpoint := filepath.Join(g.replicas[0].cfg.Store.Root, "checkpoint")
+	restart := func(change func()) {
+		for _, r := range g.replicas {
+			r.stop()
+		}
+		change()
+		for i, r := range g.replicas {
+			g.replicas[i] = startReplica(t, g.testController, r.cfg)
+		}
+	}
+	inSync := func() {
+		g.elect(1)
+		g.replicas[0].until("all replicas are in the in-sync set", func() bool { return len(g.members()) == 3 })
+	}
+	var old, undamaged []byte
+	var err error
+	restart(func() { old, err = os.ReadFile(checkpoint) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	inSync()
+	g.accepts(g.replicas[0], "second message")
+	restart(func() {
+		undamaged = flipInRecord(t, g.replicas[0], "second message", 19)
+		err = errors.Join(os.WriteFile(checkpoint, old, 0o644), os.WriteFile(filepath.Join(g.replicas[0].cfg.Store.Root, "abort"), nil, 0o644))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	master := g.replicas[0]
+	g.elect(1)
+	master.until("the master has repaired the record and is opened again", func() bool {
+		record, _ := master.server.Broker().store.ReadLog(nil, int64(len(undamaged)-1), 1)
+		return bytes.Equal(record, undamaged[len(undamaged)-1:])
+	})
+	inSync()
+	for _, r := range g.replicas {
+		if !bytes.HasPrefix(firstLogFile(t, r), undamaged) {
+			t.Errorf("replica %d has the damaged record", r.id)
+		}
 	}
 }

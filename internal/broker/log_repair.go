@@ -236,6 +236,9 @@ func (f *failover) compareWithMaster(ctx context.Context, s *slave, offset int64
 	if err != nil || bytes.Equal(own, other) || !store.SameMessage(own, other) {
 		return err
 	}
+	if s.store.IsQueued(own) && !s.store.IsQueued(other) { // copying it could remove other messages from the queue
+		return fmt.Errorf("the topic, queue id or queue offset of the message at offset %d is damaged at the master: start another broker of the group, which has a copy", start)
+	}
 	at := min(offset-start, int64(len(own))-1)
 	f.log.Error("a message is damaged here or at the master, in a field without a checksum; copying the log of the master again from there",
 		"offset", start, "position", at, "byte", own[at], "master_byte", other[at])
@@ -245,10 +248,9 @@ func (f *failover) compareWithMaster(ctx context.Context, s *slave, offset int64
 }
 
 // compareWithOthers replaces the record at an offset if more brokers of the group have another version of its message than this one. That
-// finds damage in the fields that have no checksum. Brokers that do not answer are not counted.
+// finds damage in the fields that have no checksum. Brokers that do not answer are not counted. A version that fits the consume queues
+// here gets half a vote more.
 func (f *failover) compareWithOthers(ctx context.Context, offset int64) error {
-	f.damage.mu.Lock()
-	defer f.damage.mu.Unlock()
 	own, err := f.b.store.Record(offset)
 	if errors.Is(err, store.ErrNoMessage) {
 		return nil
@@ -260,19 +262,29 @@ func (f *failover) compareWithOthers(ctx context.Context, offset int64) error {
 		return fmt.Errorf("the controllers do not say which brokers have the message at offset %d: %w", offset, err)
 	}
 	best := string(own)
-	count := map[string]int{best: 1}
+	votes := map[string]float64{best: 1}
 	for _, r := range others {
 		if other, _ := f.logBetween(ctx, r.BrokerAddr, offset, offset+int64(len(own))); store.SameMessage(own, other) {
-			count[string(other)]++
+			votes[string(other)]++
 		}
 	}
-	for version, n := range count {
-		if n > count[best] {
+	for version := range votes {
+		if f.b.store.IsQueued([]byte(version)) {
+			votes[version] += 0.5
+		}
+	}
+	for version, n := range votes {
+		if n > votes[best] {
 			best = version
 		}
 	}
 	if best == string(own) {
 		return nil
 	}
-	return f.b.store.Replace(offset, []byte(best))
+	inMemory, err := f.b.store.Replace(offset, []byte(best))
+	if inMemory {
+		err = &reopenError{reason: "it has a damaged message in memory"}
+		f.fail(err)
+	}
+	return err
 }

@@ -70,6 +70,8 @@ type Mark struct {
 	Index      keyindex.Position
 	IndexPos   int64 // all records below are durable in the index
 	Readable   int64 // readers have seen the records below; 0: unknown. See Deps.Replicated
+	Sum        int64 // of fieldChecksum of the records from Dispatched to SumEnd
+	SumEnd     int64 // 0: there is no sum
 }
 
 // copyMagic starts each copy and identifies its layout.
@@ -90,8 +92,9 @@ func (m *Mark) append(dst []byte, j *JavaCheckpoint) []byte {
 	dst = j.append(dst)
 	dst = be.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 	// Earlier versions ignore what follows.
-	dst = be.AppendUint64(dst, uint64(m.Readable))
-	dst = be.AppendUint64(dst, ^uint64(m.Readable))
+	for _, v := range []int64{m.Readable, m.Sum, m.SumEnd} {
+		dst = be.AppendUint64(be.AppendUint64(dst, uint64(v)), ^uint64(v))
+	}
 	return append(dst, make([]byte, copySize-(len(dst)-start))...)
 }
 
@@ -157,8 +160,13 @@ func decodeMark(b []byte) MarkCopy {
 		Number: at(0), Clean: at(1) != 0, Dispatched: at(2), ScanFrom: at(3), Flushed: at(4), Queues: at(5), Units: at(6), IndexPos: at(7),
 		Index: keyindex.Position{File: at(8), Header: keyindex.DecodeHeader(b[80:])},
 	}
-	if readable := be.Uint64(b[copyUsed+4:]); be.Uint64(b[copyUsed+12:]) == ^readable {
-		m.Readable = int64(readable)
+	for i, field := range []*int64{&m.Readable, &m.Sum, &m.SumEnd} {
+		pair := b[copyUsed+4+16*i:]
+		v := be.Uint64(pair)
+		if be.Uint64(pair[8:]) != ^v {
+			break
+		}
+		*field = int64(v)
 	}
 	return MarkCopy{Mark: m, Written: true, java: b[80+keyindex.HeaderSize : copyUsed]}
 }

@@ -42,6 +42,7 @@ type checkpointer struct {
 	mu         sync.Mutex // held while queues are saved and while a checkpoint is made; guards what follows
 	file       *checkpointFile
 	last       time.Time           // of the last checkpoint
+	sumBefore  int64               // dispatched.sum at the last checkpoint
 	unsynced   map[*queue]struct{} // saved since they were synced
 	lastAtOpen int64               // start of the last record when the store was opened; 0: there was none
 	saveFault  faultlog.Fault
@@ -140,12 +141,15 @@ func (c *checkpointer) upToDateLocked() bool {
 // recordFlushedLocked writes to the checkpoint file how far the log is durable, and how far it is readable. Recovery needs the first
 // to tell damage, below, from a record that was being written when the machine stopped, above.
 func (c *checkpointer) recordFlushedLocked() error {
+	c.progress.mu.Lock()
+	sum, sumEnd := c.progress.sum-c.sumBefore, c.progress.end
+	c.progress.mu.Unlock()
 	flushed, _ := c.log.Flushed()
 	readable, m := c.log.Confirmed(), c.file.mark
-	if m.Number == 0 || flushed == m.Flushed && readable == m.Readable {
+	if m.Number == 0 || flushed == m.Flushed && readable == m.Readable && sumEnd <= max(m.SumEnd, m.Dispatched) {
 		return nil
 	}
-	m.Flushed, m.Readable, m.Clean = flushed, readable, false
+	m.Flushed, m.Readable, m.Clean, m.Sum, m.SumEnd = flushed, readable, false, sum, sumEnd
 	return c.file.writeMark(m)
 }
 
@@ -199,7 +203,7 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	}
 	d := c.progress
 	d.mu.Lock()
-	end, lastRecord, lastTime := d.end, d.lastRecord, d.lastTime
+	end, lastRecord, lastTime, sum := d.end, d.lastRecord, d.lastTime, d.sum
 	m := Mark{Dispatched: end, Readable: end, Clean: final}
 	m.Queues, m.Units = c.queues.count()
 	unsaved := d.takeUnsavedLocked()
@@ -227,6 +231,7 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	if err := c.file.write(j, m); err != nil {
 		return err
 	}
+	c.sumBefore = sum
 	c.end.Store(end)
 	return nil
 }
@@ -311,7 +316,7 @@ func (c *checkpointer) replace(end int64) error {
 	defer c.mu.Unlock()
 	d := c.progress
 	d.mu.Lock()
-	lastRecord, lastTime := d.lastRecord, d.lastTime
+	lastRecord, lastTime, sum := d.lastRecord, d.lastTime, d.sum
 	m := Mark{Dispatched: end, Readable: end, Flushed: end}
 	m.Queues, m.Units = c.queues.count()
 	unsaved := d.takeUnsavedLocked()
@@ -337,6 +342,7 @@ func (c *checkpointer) replace(end int64) error {
 	if err := c.file.writeBoth(j, m); err != nil {
 		return err
 	}
+	c.sumBefore = sum
 	c.end.Store(end)
 	return nil
 }

@@ -15,6 +15,7 @@ type dispatched struct {
 	mu sync.Mutex // held while a group is dispatched
 
 	end        int64   // the queues hold all records below this physical offset, in memory at least
+	sum        int64   // of fieldChecksum of the records up to end
 	lastRecord int64   // start of the last record
 	lastTime   int64   // its store time, ms
 	scanStarts []int64 // ends of some groups, ascending: offsets from which the log can be scanned; see scanFrom
@@ -43,6 +44,7 @@ func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
 	d.mu.Lock()
 	for i := range entries {
 		e := &entries[i]
+		d.sum += fieldChecksum(e.Record)
 		if !e.Queued {
 			continue
 		}

@@ -40,12 +40,14 @@ type recovery struct {
 	visible int64 // records from here on are not added to the queues, see Deps.Replicated
 	check   commitlog.Check
 
-	missing  bool // the scan has skipped a damaged part after the checkpoint
-	held     map[*queue]*heldRecord
 	rebuild  bool                // queues are missing or short: rebuild all from the whole log
 	gaps     map[*queue]struct{} // queues that lack units from before the start of the scan
-	skipped  map[string]bool     // deleted topics that still have records
-	last     int64               // start of the last good record
+	held     map[*queue]*heldRecord
+	lastBad  int64           // end of the last damaged part that the present scan has skipped
+	sum      int64           // of fieldChecksum of the scanned records that mark.Sum covers
+	changed  bool            // it differs from mark.Sum
+	skipped  map[string]bool // deleted topics that still have records
+	last     int64           // start of the last good record
 	lastTime int64
 	records  int64
 	lastLog  time.Time // when progress was logged
@@ -87,6 +89,9 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 		return 0, 0, err
 	}
 	if logEnd, err = r.scan(from); err != nil {
+		return 0, 0, err
+	}
+	if err := r.compareChecksum(logEnd); err != nil {
 		return 0, 0, err
 	}
 	if err := r.decideAllHeld(false); err != nil {
@@ -485,7 +490,7 @@ func (r *recovery) finish(from, end int64) error {
 	}
 	d.scanStarts = append(d.scanStarts, from)
 	s.checkpoints.begin(r.mark.Dispatched, r.last, queues)
-	if !r.rebuild && r.mark.Number > 0 && end >= max(r.mark.Dispatched, r.mark.IndexPos) && s.deps.End == 0 {
+	if !r.rebuild && r.mark.Number > 0 && end >= max(r.mark.Dispatched, r.mark.IndexPos, r.mark.SumEnd) && s.deps.End == 0 {
 		return nil
 	}
 	// The queues were rebuilt, or the checkpoint lies beyond the end of the log. After another crash now, recovery would do the same

@@ -9,8 +9,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
-// The topic, queue id and queue offset of a record have no checksum. Recovery notices damage in them only because the record does not follow
-// the last one of its queue. Such a record must not remove other messages from the queue.
+// The topic, queue id and queue offset of a record have no checksum of their own. If one of them is damaged, the record does not follow the last
+// one of its queue. It must not remove other messages from the queue.
 
 // maxQueueOffset is far above any real queue offset. The position of a unit in the files of its queue would overflow at some higher ones.
 const maxQueueOffset = 1 << 56
@@ -26,14 +26,14 @@ func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
 		return err
 	}
 	if record.queueOffset < 0 || record.queueOffset > maxQueueOffset {
-		return r.skip(q, record)
+		r.skip(q, record)
+		return nil
 	}
 	result, pending := q.put(record)
 	switch {
 	case result == consumequeue.Appended, result == consumequeue.Duplicate:
 	case result == consumequeue.Gap && !fill:
 		r.gaps[q] = struct{}{}
-		return r.outOfOrder(q)
 	case result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(record.physicalOffset, record.queueOffset)):
 		r.s.fillGap(q, record.queueOffset)
 		_, pending = q.put(record)
@@ -63,13 +63,15 @@ type heldRecord struct {
 	result consumequeue.PutResult
 }
 
-// damaged reports whether the record is not of the queue, or has a wrong offset. next is the next record of the queue, or nil.
-func (h *heldRecord) damaged(q *queue, next *queueRecord) bool {
+// damaged reports whether a held record is not of the queue, or has a wrong offset. next is the next record of the queue, or nil.
+func (r *recovery) damaged(q *queue, h *heldRecord, next *queueRecord) bool {
 	switch {
 	case next == nil:
-		return h.queueOffset > 0 // 0: the topic was created again
+		return h.queueOffset > 0 || r.changed // otherwise the topic was created again
 	case next.queueOffset == h.queueOffset+int64(h.messages):
 		return false
+	case r.lastBad > h.physicalOffset && (h.result == consumequeue.BeforeStart || h.queueOffset == 0):
+		return false // the record that followed it may be lost
 	case h.result == consumequeue.BeforeStart:
 		return next.queueOffset >= q.Start()
 	case h.result == consumequeue.Conflict:
@@ -86,8 +88,9 @@ func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
 	}
 	delete(r.held, q)
 	switch {
-	case held.damaged(q, next):
-		return r.skip(q, &held.queueRecord)
+	case r.damaged(q, held, next):
+		r.skip(q, &held.queueRecord)
+		return nil
 	case held.result == consumequeue.Gap:
 		r.s.fillGap(q, held.queueOffset)
 	case held.result == consumequeue.BeforeStart:
@@ -98,11 +101,6 @@ func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
 		}
 	default:
 		// The topic was deleted and created again, a power cut took back a record but not its unit, or the offset of the last record was too high.
-		if held.queueOffset > 0 {
-			if err := r.outOfOrder(q); err != nil {
-				return err
-			}
-		}
 		if err := q.Truncate(held.queueOffset); err != nil {
 			return err
 		}
@@ -122,18 +120,8 @@ func (r *recovery) decideAllHeld(fill bool) error {
 }
 
 // skip leaves out a record that cannot be of its queue.
-func (r *recovery) skip(q *queue, record *queueRecord) error {
+func (r *recovery) skip(q *queue, record *queueRecord) {
 	r.s.logger.Error("commit log is damaged: the queue offset or queue of a message is wrong; it is lost unless another broker has it",
 		"file", r.s.log.Files().Path(record.physicalOffset), "offset", record.physicalOffset,
 		"topic", q.name.Topic, "queue", q.name.QueueID, "queue_offset", record.queueOffset, "expected_queue_offset", q.End())
-	return r.outOfOrder(q)
-}
-
-// outOfOrder is called if a record does not follow the last one of its queue. If the queue was complete at the checkpoint and no record
-// is missing since, one of the records after the checkpoint is damaged. It is not known which.
-func (r *recovery) outOfOrder(q *queue) error {
-	if r.mark.Number == 0 || r.rebuild || r.missing || q.isLMQ() {
-		return nil
-	}
-	return r.s.reportDamage(max(r.mark.Dispatched, r.s.log.Min()))
 }

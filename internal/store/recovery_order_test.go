@@ -5,9 +5,11 @@ package store
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/faultfs"
@@ -41,6 +43,7 @@ func flipBit(t *testing.T, checkpointed, victim int, position int64, bit int) *f
 			}
 		}
 	}
+	recordFlushed(t, s)
 	f.disk = f.disk.AfterKill()
 	s.Close()
 	file, err := f.disk.Open(filepath.Join(f.cfg.Root, "commitlog", segment.Name(0)), os.O_RDONLY)
@@ -54,6 +57,16 @@ func flipBit(t *testing.T, checkpointed, victim int, position int64, bit int) *f
 	}
 	scribble(t, f.disk, f.cfg, position, []byte{b[0] ^ 1<<bit})
 	return f
+}
+
+// recordFlushed writes the mark, which a store does once a second.
+func recordFlushed(t *testing.T, s *Store) {
+	t.Helper()
+	s.checkpoints.mu.Lock()
+	defer s.checkpoints.mu.Unlock()
+	if err := s.checkpoints.recordFlushedLocked(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // missing reads all queues like a consumer that continues behind the offset in the last record. It returns the bodies that did not come.
@@ -123,11 +136,16 @@ func TestRecoveryOfAWrongPosition(t *testing.T) {
 // The damage is reported, so that a follower copies the record again.
 func TestWrongPositionIsReported(t *testing.T) {
 	eachPositionBit(t, func(t *testing.T, position int64, bit int) {
-		for victim := 3; victim < 11; victim++ {
+		for victim := 3; victim < 12; victim++ {
 			f := flipBit(t, 3, victim, position, bit)
 			s := open(t, f.cfg, on(f.disk))
 			if at, damaged := s.Damage(); !damaged || at != s.Entries("T", 1, 2, 1)[0].PhysicalOffset+int64(s.Entries("T", 1, 2, 1)[0].Size) {
 				t.Errorf("message %d: damaged is %v, at %d", victim, damaged, at)
+			}
+			put(t, s, msg("T", 1, "new"))
+			recordFlushed(t, s)
+			if _, damaged := open(t, f.cfg, on(f.disk.AfterKill())).Damage(); !damaged {
+				t.Errorf("message %d: the next start does not report it", victim)
 			}
 		}
 	})
@@ -143,4 +161,87 @@ func TestReadOfAWrongPosition(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A queue lacks a message that is lost at all brokers. After a kill, a follower does not take that for new damage.
+func TestKnownGapIsNotReported(t *testing.T) {
+	cfg, disk, at, _ := damagedDisk(t, &damages[0])
+	master := open(t, cfg, on(disk))
+	known := func(d *Deps) {
+		d.Replicated, d.KnownDamage = true, func(offset int64) bool { return at[30] <= offset && offset < at[31] }
+	}
+	disk = faultfs.NewDisk()
+	follower := open(t, cfg, on(disk), known)
+	follower.SetRelease(Release{})
+	replicateDamage(t, master, follower)
+	recordFlushed(t, follower)
+	disk = disk.AfterKill()
+	follower.Close()
+	if offset, damaged := open(t, cfg, on(disk), known).Damage(); damaged {
+		t.Errorf("damage at %d is reported; the lost part is from %d to %d", offset, at[30], at[31])
+	}
+}
+
+// A record is not taken for damaged because the next one of its queue is lost.
+func TestRebuildBeforeALostRecord(t *testing.T) {
+	cfg, disk := small("/store"), faultfs.NewDisk()
+	s := open(t, cfg, on(disk))
+	lost := put(t, s, msg("T", 0, "a"), msg("T", 0, "b"), msg("U", 0, "x"))[1]
+	if err := s.checkpoints.checkpoint(false); err != nil {
+		t.Fatal(err)
+	}
+	put(t, s, msg("T", 0, "c"), msg("T", 0, "d"))
+	disk = disk.AfterKill()
+	s.Close()
+	scribble(t, disk, cfg, lost.PhysicalOffset+88, []byte("X"))
+	if err := disk.RemoveAll("/store/consumequeue"); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(offsets(t, open(t, cfg, on(disk)), "T", 0)); got != "[0 2 3]" {
+		t.Errorf("the queue has messages %s", got)
+	}
+}
+
+// The first record of a queue has got the id of another one, which has no later record. It is not taken for the start of a new topic.
+func TestFirstRecordWithAWrongQueueID(t *testing.T) {
+	cfg, disk := small("/store"), faultfs.NewDisk()
+	s := open(t, cfg, on(disk))
+	first := put(t, s, msg("T", 0, "a"), msg("T", 0, "b"), msg("T", 0, "c"), msg("T", 1, "x"), msg("T", 1, "y"))[3]
+	recordFlushed(t, s)
+	disk = disk.AfterKill()
+	s.Close()
+	scribble(t, disk, cfg, first.PhysicalOffset+message.PosQueueID+3, []byte{0})
+	if got := fmt.Sprint(offsets(t, open(t, cfg, on(disk)), "T", 0)); got != "[0 1 2]" {
+		t.Errorf("the queue has messages %s", got)
+	}
+}
+
+// The sum of checksums stays right over checkpoints, kills, ends of files and deleted topics.
+func TestUndamagedFieldsAreNotReported(t *testing.T) {
+	cfg, disk := small("/store"), faultfs.NewDisk()
+	random := rand.New(rand.NewPCG(1, 2))
+	for round := range 40 {
+		s := open(t, cfg, on(disk))
+		if at, damaged := s.Damage(); damaged {
+			t.Fatalf("start %d: damage at %d", round, at)
+		}
+		for range 30 {
+			var err error
+			switch random.IntN(20) {
+			case 0:
+				err = s.checkpoints.checkpoint(false)
+			case 1:
+				err = s.DeleteTopic("T")
+			case 2, 3, 4:
+				recordFlushed(t, s)
+			default:
+				put(t, s, msg("T", random.Int32N(2), strings.Repeat("b", random.IntN(2000)), message.PropKeys, "k"))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk = disk.AfterKill()
+		s.Close()
+	}
 }

@@ -21,7 +21,7 @@ func (r *recovery) scan(from int64) (end int64, err error) {
 	defer sc.Close()
 	var rec message.Record
 	for {
-		_, err := sc.Next(&rec)
+		record, err := sc.Next(&rec)
 		if err == nil && r.incomplete(&rec, sc.Pos()) {
 			err = &commitlog.BadRecord{Path: r.s.log.Files().Path(rec.PhysicalOffset), Offset: rec.PhysicalOffset, Reason: "its end is missing"}
 		}
@@ -38,6 +38,7 @@ func (r *recovery) scan(from int64) (end int64, err error) {
 		case err != nil:
 			return 0, err
 		default:
+			r.addChecksum(record, rec.PhysicalOffset)
 			if err := r.record(&rec, false); err != nil {
 				return 0, err
 			}
@@ -82,7 +83,7 @@ func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool
 	case err != nil:
 		return 0, false, err
 	case ok:
-		r.missing = r.missing || next > r.mark.Dispatched
+		r.lastBad = next
 		s.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "bytes", next-bad.Offset, "err", bad.Reason)
 	case durable:
 		s.logger.Error("commit log is damaged at its end; acknowledged messages are lost", "file", bad.Path, "offset", bad.Offset, "durable_end", r.mark.Flushed, "err", bad.Reason)
@@ -219,6 +220,7 @@ func (r *recovery) fillGaps(from, end int64) error {
 		}
 		start = max(start, low)
 	}
+	r.lastBad = 0
 	sc := r.s.log.Scan(start, end, r.check)
 	defer sc.Close()
 	var rec message.Record
@@ -240,6 +242,7 @@ func (r *recovery) fillGaps(from, end int64) error {
 			if !ok {
 				return nil
 			}
+			r.lastBad = next
 			sc.Reset(next, end)
 		case err != nil:
 			return err

@@ -155,28 +155,39 @@ func (s *Store) Record(offset int64) ([]byte, error) {
 }
 
 // Replace writes the copy of a record from other brokers over the record at a physical offset, in which a field without a checksum is damaged.
-func (s *Store) Replace(offset int64, record []byte) error {
+// If inMemory is true, readers get the damaged record until the store is opened again.
+func (s *Store) Replace(offset int64, record []byte) (inMemory bool, err error) {
 	s.restoring.Lock()
 	defer s.restoring.Unlock()
 	if s.closed.Load() {
-		return errors.New("the store is closed")
+		return false, errors.New("the store is closed")
 	}
 	own, err := s.Record(offset)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if !SameMessage(own, record) {
-		return fmt.Errorf("the record at offset %d is of another message than its replacement", offset)
+		return false, fmt.Errorf("the record at offset %d is of another message than its replacement", offset)
 	}
 	files := s.log.Files()
 	if err = files.WriteAt(record, offset); err == nil {
 		err = files.Datasync(offset)
 	}
 	if err != nil {
-		return fmt.Errorf("repair %s: %w", files.Path(offset), err)
+		return false, fmt.Errorf("repair %s: %w", files.Path(offset), err)
 	}
-	s.logger.Warn("a damaged message in the commit log was replaced by the copy that most brokers have", "file", files.Path(offset), "offset", offset)
-	return nil
+	s.logger.Warn("a damaged field of a message in the commit log was replaced by a copy from another broker", "file", files.Path(offset), "offset", offset)
+	return s.log.InTail(offset), nil
+}
+
+// IsQueued reports whether the queue that a valid record names has an entry for it at its queue offset.
+func (s *Store) IsQueued(record []byte) bool {
+	var r message.Record
+	if _, err := message.DecodeRecord(record, &r, false); err != nil || !queued(r.SysFlag) {
+		return false
+	}
+	entries := s.entries(text(r.Topic), r.QueueID, s.queueRecordOf(&r).queueOffset, 1, false)
+	return len(entries) == 1 && entries[0].PhysicalOffset == r.PhysicalOffset
 }
 
 // SameMessage reports whether two valid records are of the same message, although fields without a checksum may be damaged.

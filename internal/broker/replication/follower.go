@@ -437,6 +437,7 @@ func (r *receiver) frame() (int, error) {
 		if at := r.difference(r.records[:min(same, max(len(r.known)-r.unused, 0))]); at >= 0 {
 			if r.f.o.Differs != nil {
 				r.f.differs = at
+				return 0, fmt.Errorf("the logs differ at offset %d, so one of them is damaged; the message is compared with other copies", at)
 			}
 			return 0, fmt.Errorf("%w: they differ between the offsets %d and %d", ErrOtherLog, r.next, r.next+int64(same))
 		}
