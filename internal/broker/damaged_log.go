@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// damagedLog serves GET_DAMAGED_LOG.
+// damagedLog serves GET_DAMAGED_LOG. If the record at the offset is valid, the slave may have another version of it: see compareWithOthers.
 func (b *Broker) damagedLog(x *remoting.Exchange) (*remoting.Command, error) {
 	var h protocol.GetDamagedLogHeader
 	if err := header.Decode(x.Request.Fields, &h); err != nil {

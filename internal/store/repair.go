@@ -142,7 +142,8 @@ func (s *Store) Restore(offset int64, data []byte) (has bool, err error) {
 	return has, nil
 }
 
-// Record returns the bytes of the record at a physical offset. The error is ErrNoMessage if there is no valid one.
+// Record returns the bytes of the record at a physical offset. The error is ErrNoMessage if there is no valid one. Unlike View, it also
+// returns records that are not readable yet.
 func (s *Store) Record(offset int64) ([]byte, error) {
 	sc := s.log.Scan(offset, s.LogEnd(), commitlog.CheckBody)
 	defer sc.Close()
