@@ -33,6 +33,7 @@ type indexer struct {
 	start atomic.Int64   // end of the log when building the index began. Appenders do not wait for records below to be indexed
 
 	syncWakeup wakeup
+	synced     atomic.Int64   // pos when syncEntries was last called
 	syncFault  faultlog.Fault // the index cannot be synced
 	syncing    sync.Mutex     // held during a checkpoint and while files are removed for a rebuild; taken before adding
 
@@ -47,12 +48,13 @@ type indexer struct {
 }
 
 const (
-	indexInterval     = 10 * time.Millisecond
-	indexBatch        = 256 << 10 // bytes of log that are added at a time
-	indexSyncBytes    = 512 << 20 // bytes of log after which the index is made durable
-	indexSyncInterval = 30 * time.Second
-	indexSyncPoll     = 250 * time.Millisecond // how often the two limits above are checked
-	maxQueryWait      = 64 << 20               // bytes of log that a query waits for
+	indexInterval       = 10 * time.Millisecond
+	indexBatch          = 256 << 10 // bytes of log that are added at a time
+	indexSyncBytes      = 512 << 20 // bytes of log after which the index is made durable
+	indexSyncInterval   = 30 * time.Second
+	indexEntrySyncBytes = 16 << 20               // bytes of log after which new entries are synced
+	indexSyncPoll       = 250 * time.Millisecond // how often the three limits above are checked
+	maxQueryWait        = 64 << 20               // bytes of log that a query waits for
 )
 
 func openIndexer(s *Store, cfg keyindex.Config) (*indexer, error) {
@@ -67,6 +69,7 @@ func openIndexer(s *Store, cfg keyindex.Config) (*indexer, error) {
 func (i *indexer) begin(pos int64, at keyindex.Position) {
 	i.pos.Store(pos)
 	i.from.Store(pos)
+	i.synced.Store(pos)
 	i.durableMu.Lock()
 	defer i.durableMu.Unlock()
 	i.durableAt, i.durablePos, i.durableSet = at, pos, time.Now()
@@ -252,13 +255,18 @@ func (i *indexer) unsynced() (changed, due bool) {
 
 // syncIfDue writes a checkpoint if one is due. It returns the time until the next call, or 0 if the index is durable.
 func (i *indexer) syncIfDue(ctx context.Context) time.Duration {
+	var err error
 	switch changed, due := i.unsynced(); {
 	case !changed:
 		return 0
-	case !due:
+	case due:
+		err = i.checkpoint(throttle(ctx))
+	case i.pos.Load()-i.synced.Load() >= indexEntrySyncBytes:
+		err = i.syncEntries(throttle(ctx))
+	default:
 		return indexSyncPoll
 	}
-	if err := i.checkpoint(throttle(ctx)); err != nil {
+	if err != nil {
 		i.syncFault.Failed(i.logger, slog.LevelWarn, "cannot sync the key index; messages are safe in the commit log", "err", err)
 		return time.Second
 	}
@@ -281,13 +289,20 @@ func throttle(ctx context.Context) func(took time.Duration) {
 	}
 }
 
+// syncEntries syncs the entries that were written. Otherwise tens of megabytes would be dirty in the page cache before a checkpoint. If the
+// kernel writes them all at once, as it does after some time or for sync(2), syncs of the log wait for that.
+func (i *indexer) syncEntries(pause func(time.Duration)) error {
+	i.synced.Store(i.pos.Load())
+	return i.x.Sync(pause)
+}
+
 // checkpoint writes and syncs the index. Most of the time records can be added meanwhile; otherwise appenders would soon have to wait. For pause,
 // see vfs.File.DatasyncInParts.
 func (i *indexer) checkpoint(pause func(time.Duration)) error {
 	i.syncing.Lock()
 	defer i.syncing.Unlock()
 	// Afterwards, write has to sync only the few entries and records that were added meanwhile.
-	if err := errors.Join(i.x.Sync(pause), i.log.SyncTo(i.pos.Load())); err != nil {
+	if err := errors.Join(i.syncEntries(pause), i.log.SyncTo(i.pos.Load())); err != nil {
 		return err
 	}
 	at, pos, err := i.write()

@@ -6,6 +6,7 @@ package store
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,6 +74,32 @@ func TestIndexIsSynced(t *testing.T) {
 			time.Sleep(indexSyncInterval + time.Second) // on the clock of synctest
 			if _, pos := s.index.durable(); pos != s.LogEnd() {
 				t.Fatalf("the index is durable up to %d, the log ends at %d", pos, s.LogEnd())
+			}
+		}
+	})
+}
+
+// New entries are synced long before the next checkpoint of the index, but not for a few messages.
+func TestIndexEntriesAreSyncedEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg, disk := small("/store"), faultfs.NewDisk()
+		cfg.LogFileBytes = 4 * indexEntrySyncBytes
+		s := open(t, cfg, on(disk))
+		var syncs atomic.Int32
+		disk.FailWrites(func(op faultfs.Op) error {
+			if op.Kind == faultfs.OpSync && strings.Contains(op.Path, "/index/") {
+				syncs.Add(1)
+			}
+			return nil
+		})
+		const size = 1 << 20
+		for i, want := range []int32{0, 1, 1} {
+			for range indexEntrySyncBytes / size * 3 / 5 {
+				put(t, s, msg("T", 0, strings.Repeat("b", size), message.PropKeys, "k"))
+			}
+			time.Sleep(time.Second) // on the clock of synctest
+			if got := syncs.Load(); got != want {
+				t.Errorf("%d syncs of the index after step %d, want %d", got, i, want)
 			}
 		}
 	})
