@@ -145,6 +145,37 @@ func TestZerosBehindSmallGroups(t *testing.T) {
 	}
 }
 
+// With async flush, blocks are not reserved ahead during a sync, and messages are written meanwhile.
+func TestNoReservationDuringSync(t *testing.T) {
+	l := newLog(t, faultfs.NewDisk(), func(c *Config) { c.FileSize, c.PreallocateBytes = 1<<20, 64<<10 })
+	l.Start(0)
+	var a answers
+	write := func(size int) {
+		n := a.n.Load()
+		add(t, l, new(Counter), &a, "a", draft(strings.Repeat("x", size)))
+		l.Commit()
+		a.wait(t, n+1)
+	}
+	write(1)
+	l.syncing.Lock() // as SyncTo does
+	endSync := sync.OnceFunc(l.syncing.Unlock)
+	defer endSync()
+	reserved := l.reserved.Load()
+	write(int(reserved) - 8<<10)
+	for range 50 {
+		write(1)
+	}
+	if got := l.reserved.Load(); got != reserved {
+		t.Errorf("the reserved part has grown from %d to %d during a sync", reserved, got)
+	}
+	endSync()
+	for end := time.Now().Add(time.Minute); l.reserved.Load() == reserved; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("nothing is reserved after the sync")
+		}
+	}
+}
+
 // With async flush, the log is synced at intervals, and sooner if much was written.
 func TestFlushInterval(t *testing.T) {
 	for _, c := range []struct {

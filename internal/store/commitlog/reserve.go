@@ -87,9 +87,7 @@ func (l *Log) allocateLoop() {
 			return
 		case <-l.wakeAllocator:
 		}
-		end := l.written.Load()
-		next := l.files.Start(end) + 2*l.cfg.FileSize
-		switch err := l.reserve(min(end+l.cfg.PreallocateBytes, next)); {
+		switch err := l.reserveAhead(); {
 		case err == nil:
 			l.prepareFailed.Resolved(l.cfg.Logger, "the next log file can be prepared again")
 		case !noSpace(err): // a full disk is logged elsewhere
@@ -97,6 +95,17 @@ func (l *Log) allocateLoop() {
 				"err", err, "remedy", remedy(err))
 		}
 	}
+}
+
+// reserveAhead reserves the next blocks. Writes to the file wait meanwhile, and the file system may have to read from the disk for it. So with
+// async flush it waits for the end of a sync, which keeps the disk busy for long.
+func (l *Log) reserveAhead() error {
+	if !l.cfg.Sync {
+		l.syncing.Lock()
+		defer l.syncing.Unlock()
+	}
+	end := l.written.Load()
+	return l.reserve(min(end+l.cfg.PreallocateBytes, l.files.Start(end)+2*l.cfg.FileSize))
 }
 
 // Retry ends ErrSuspended if there are a file and disk space for the next records.
