@@ -171,6 +171,7 @@ func benchRead(b *testing.B, queues int, tail int64) {
 		}
 		s.Commit()
 	}
+	c.await(int64(each * len(messages))) // Commit returns at once if another goroutine is writing
 	dst := make([]byte, 0, 256<<10)
 	b.ReportAllocs()
 	b.ResetTimer()
