@@ -72,7 +72,11 @@ func (a *Admin) responds(addr string) bool {
 func (a *Admin) checkServer(addr string, s *serverState) {
 	ctx, cancel := context.WithTimeout(context.Background(), a.timeout)
 	defer cancel()
-	_, err := a.conns.Call(ctx, addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{})})
+	req := &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{})}
+	if a.servers.Has(addr) { // name servers of RocketMQ 4 do not respond to requests that they do not know
+		req = &remoting.Command{Code: protocol.GetBrokerClusterInfo}
+	}
+	_, err := a.conns.Call(ctx, addr, req)
 	a.live.mu.Lock()
 	defer a.live.mu.Unlock()
 	s.silent = errors.Is(err, context.DeadlineExceeded) // the requests themselves return other errors

@@ -18,7 +18,7 @@ func isOther(code int32) bool { return !isCheck(code) }
 
 func TestServersWithoutResponse(t *testing.T) {
 	s := testcluster.StartFreezer(t)
-	a, err := New(Config{NameServers: []string{s.Addr}, Timeout: time.Minute, Patience: time.Second})
+	a, err := New(Config{NameServers: []string{"127.0.0.1:1"}, Timeout: time.Minute, Patience: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,4 +67,20 @@ func TestServersWithoutResponse(t *testing.T) {
 	}
 	s.Freeze(nil)
 	eventually("a server that continues is not used", func() bool { return ask() == nil && !a.Silent(s.Addr) })
+}
+
+// A name server of RocketMQ 4 does not respond to requests that it does not know.
+func TestOldNameServerIsNotSilent(t *testing.T) {
+	s := testcluster.StartFreezer(t)
+	s.Freeze(func(code int32) bool { return code != protocol.GetBrokerClusterInfo })
+	a, err := New(Config{NameServers: []string{s.Addr}, Timeout: time.Minute, Patience: 2 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	for end := time.Now().Add(time.Minute); !a.responds(s.Addr); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the name server counts as silent")
+		}
+	}
 }
