@@ -4,11 +4,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/header"
@@ -36,45 +38,73 @@ func (a *Admin) Controllers(ctx context.Context, addrs ...string) (*Controllers,
 			return nil, err
 		}
 	}
+	// All are asked at once, because this is needed most when one of them does not respond.
+	type answer struct {
+		c   *Controllers
+		err error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	answers, withLeader := make([]chan answer, len(addrs)), make(chan *Controllers, len(addrs))
+	for i, addr := range addrs {
+		answers[i] = make(chan answer, 1)
+		asking.Go(func() {
+			if c, err := a.controllersAt(ctx, addr, nameServers); err == nil && c.LeaderAddr != "" {
+				withLeader <- c
+			} else {
+				answers[i] <- answer{c, err}
+			}
+		})
+	}
 	var errs []error
 	var leaderless *Controllers
-	for _, addr := range addrs {
-		resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
-		if isCode(err, protocol.RequestCodeNotSupported) {
-			return nil, ErrNoController
-		}
-		if nameServers && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-			// Name servers of RocketMQ 4 do not respond to requests that they do not know.
-			if _, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo}); err == nil {
-				return nil, ErrNoController
-			}
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("ask controller %s: %w", addr, err))
-			continue
-		}
-		c := new(Controllers)
-		if err := header.Decode(resp.Fields, &c.ControllerMetadata); err != nil {
-			return nil, fmt.Errorf("read the answer of controller %s: %w", addr, err)
-		}
-		for peer := range strings.SplitSeq(c.Peers, ";") {
-			if _, at, ok := strings.Cut(peer, ":"); ok {
-				c.Addrs = append(c.Addrs, at)
-			}
-		}
-		switch {
-		case c.LeaderAddr != "":
+	for _, next := range answers {
+		select {
+		case c := <-withLeader:
 			return c, nil
-		case len(c.Addrs) == 0:
-			errs = append(errs, fmt.Errorf("controller %s does not belong to a cluster yet", addr))
-		case leaderless == nil: // others may know a leader
-			leaderless = c
+		case r := <-next:
+			if errors.Is(r.err, ErrNoController) {
+				return nil, r.err
+			}
+			leaderless, errs = cmp.Or(leaderless, r.c), append(errs, r.err) // others may know a leader
 		}
 	}
 	if leaderless != nil {
 		return leaderless, nil
 	}
 	return nil, errors.Join(errs...)
+}
+
+// controllersAt returns the controllers as one server knows them.
+func (a *Admin) controllersAt(ctx context.Context, addr string, nameServer bool) (*Controllers, error) {
+	resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
+	if isCode(err, protocol.RequestCodeNotSupported) {
+		return nil, ErrNoController
+	}
+	if nameServer && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
+		// Name servers of RocketMQ 4 do not respond to requests that they do not know.
+		if _, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo}); err == nil {
+			return nil, ErrNoController
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask controller %s: %w", addr, err)
+	}
+	c := new(Controllers)
+	if err := header.Decode(resp.Fields, &c.ControllerMetadata); err != nil {
+		return nil, fmt.Errorf("read the answer of controller %s: %w", addr, err)
+	}
+	for peer := range strings.SplitSeq(c.Peers, ";") {
+		if _, at, ok := strings.Cut(peer, ":"); ok {
+			c.Addrs = append(c.Addrs, at)
+		}
+	}
+	if c.LeaderAddr == "" && len(c.Addrs) == 0 {
+		return nil, fmt.Errorf("controller %s does not belong to a cluster yet", addr)
+	}
+	return c, nil
 }
 
 // askLeader sends a request to the controller that decides. See Controllers for addrs.

@@ -4,11 +4,14 @@
 package admin_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
 // metadataServer answers all requests like a controller that is asked for the others.
@@ -18,7 +21,8 @@ func (s metadataServer) ServeCommand(x *remoting.Exchange) {
 	x.ReplyTo().Send(&remoting.Command{Header: header.Of((*protocol.ControllerMetadata)(&s))})
 }
 
-// The name server that is asked first waits to join, and the next one has lost the others.
+// The name server that is asked first waits to join, and the next one has lost the others. A frozen one delays nothing if another one knows
+// the leader.
 func TestControllersOfTheCluster(t *testing.T) {
 	answer := func(m protocol.ControllerMetadata) string {
 		return serve(t, func(refusing) remoting.Handler {
@@ -28,11 +32,15 @@ func TestControllersOfTheCluster(t *testing.T) {
 	waits := answer(protocol.ControllerMetadata{Group: "C"})
 	lost := answer(protocol.ControllerMetadata{Group: "C", Peers: "1:127.0.0.1:1;"})
 	leads := answer(protocol.ControllerMetadata{Group: "C", Peers: "1:127.0.0.1:1;2:127.0.0.1:2;", LeaderID: "2", LeaderAddr: "127.0.0.1:2"})
+	frozen := testcluster.StartFreezer(t)
+	frozen.Freeze(func(int32) bool { return true })
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // ends before the request to the frozen server does
+	defer cancel()
 	for _, tt := range []struct {
 		addrs []string
 		want  int // number of controllers; 0: an error
-	}{{[]string{waits, lost, leads}, 2}, {[]string{waits, lost}, 1}, {[]string{waits}, 0}} {
-		c, err := open(t, waits).Controllers(t.Context(), tt.addrs...)
+	}{{[]string{waits, lost, leads}, 2}, {[]string{waits, lost}, 1}, {[]string{waits}, 0}, {[]string{frozen.Addr, lost, leads}, 2}} {
+		c, err := open(t, waits).Controllers(ctx, tt.addrs...)
 		if (err != nil) != (tt.want == 0) || err == nil && len(c.Addrs) != tt.want {
 			t.Errorf("%d servers are asked: %+v, %v; want %d controllers", len(tt.addrs), c, err, tt.want)
 		}

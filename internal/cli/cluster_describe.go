@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,16 +52,26 @@ func newClusterDescribe() *cobra.Command {
 			}
 			defer done()
 			return watch.run(cmd, func() error {
-				infos, err := a.ExtendedNodeInfos(cmd.Context(), f.target)
+				ctx, cancel := context.WithCancel(cmd.Context())
+				var asking sync.WaitGroup
+				defer asking.Wait()
+				defer cancel()
+				var controllers string
+				if f.output.value != "json" {
+					asking.Go(func() { // at the same time as the brokers, so that a server that does not respond costs one timeout
+						if c, err := a.Controllers(ctx); err == nil {
+							controllers = "Controllers:  " + controllersText(c, a.Responding(ctx, c)) + "\n"
+						}
+					})
+				}
+				infos, err := a.ExtendedNodeInfos(ctx, f.target)
 				if infos == nil {
 					return f.explain(err)
 				}
-				servers, serversErr := a.NameServers(cmd.Context())
-				head := "Name servers: " + strings.Join(servers, ", ") + "\n"
-				if c, err := a.Controllers(cmd.Context()); err == nil && f.output.value != "json" {
-					head += "Controllers:  " + controllersText(c, a.Responding(cmd.Context(), c)) + "\n"
-				}
-				infos, inSync, syncErr := addReplicas(cmd.Context(), a, infos)
+				servers, serversErr := a.NameServers(ctx)
+				infos, inSync, syncErr := addReplicas(ctx, a, infos)
+				asking.Wait()
+				head := "Name servers: " + strings.Join(servers, ", ") + "\n" + controllers
 				return errors.Join(printNodes(cmd, f.output.value, head, infos, inSync), err, serversErr, syncErr)
 			})
 		},
