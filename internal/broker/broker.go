@@ -63,6 +63,7 @@ type Deps struct {
 	Version string // of the binary, for the runtime info
 
 	reopened *reopenError // why the broker is opened again; nil: it is not
+	started  time.Time    // when its Server was opened; zero: it has none
 }
 
 // Broker stores messages and delivers them to consumers. Use New, then Serve and Run concurrently, then Shutdown.
@@ -72,6 +73,7 @@ type Broker struct {
 	metrics *metrics
 	ip      netip.Addr // advertised to clients, part of message ids
 	version string     // of the binary
+	started time.Time  // see Deps
 
 	// Files in the data directory, see storage.go.
 	lock         io.Closer
@@ -134,7 +136,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if d.Metrics == nil {
 		d.Metrics = prometheus.NewRegistry()
 	}
-	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: newBackground(), slaves: d.Slaves, key: d.Key, version: d.Version, newRole: make(chan struct{}, 1)}
+	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: newBackground(), slaves: d.Slaves, key: d.Key, version: d.Version,
+		started: cmp.Or(d.started, time.Now()), newRole: make(chan struct{}, 1)}
 	var warning string
 	var err error
 	if b.ip, warning, err = cfg.Identity.advertise(thisMachine); err != nil {

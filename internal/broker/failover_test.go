@@ -352,6 +352,12 @@ func TestIsolatedMaster(t *testing.T) {
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "a")
 	g.has(next, "a")
+	bootTime := func() string {
+		var kv protocol.KVTable
+		old.success(protocol.GetBrokerRuntimeInfo, nil).decode(&kv)
+		return kv.Table["bootTimestamp"]
+	}
+	booted := bootTime()
 
 	g.isolate(old.id, true)
 	next.stop() // its reports end, too
@@ -374,6 +380,9 @@ func TestIsolatedMaster(t *testing.T) {
 	}
 	g.accepts(next, "c")
 	g.has(old, "a", "b", "c")
+	if got := bootTime(); got != booted {
+		t.Errorf("bootTimestamp has changed from %s to %s, although the process was not restarted", booted, got)
+	}
 	old.stop()
 	next.stop()
 	sameLogs(t, &next.running, &old.running)

@@ -60,6 +60,7 @@ type Server struct {
 
 // Open opens a Broker. The caller must call Shutdown if it succeeds.
 func Open(ctx context.Context, cfg Config, d Deps) (*Server, error) {
+	d.started = time.Now()
 	s := &Server{cfg: cfg, deps: d, changed: make(chan struct{})}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if d.Metrics != nil {
