@@ -355,8 +355,21 @@ func (c *Controller) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 		done(c.elected(g), err)
 		return
 	}
-	c.log.Info("electing a master", "group", g.Name, "reason", "request", "addr", x.Conn.RemoteAddr(), "resigned_epoch", q.ResignedEpoch, "designated", q.Designate, "lossy", e.Lossy)
+	c.log.Info("electing a master", "group", g.Name, "reason", electionReason(&q, e), "addr", x.Conn.RemoteAddr())
 	c.elect(e, func(r Result) { done(c.elected(g), r.Err) })
+}
+
+// electionReason describes who has requested an election, for the log.
+func electionReason(q *protocol.ElectMasterRequest, e *Elect) string {
+	switch {
+	case q.ResignedEpoch != 0:
+		return "the master has resigned"
+	case e.Lossy:
+		return "an administrator has chosen a broker that may lack acknowledged messages"
+	case q.Designate:
+		return "an administrator has chosen a broker"
+	}
+	return "a broker or an administrator has requested it"
 }
 
 // resignTime is how long a master has to resign before an administrator's request replaces it: until its next heartbeat, and until its followers

@@ -290,7 +290,7 @@ func (r *receiver) truncate(g *Membership, origin *Origin, master Epochs) error 
 		return g.Replace(false)
 	}
 	if at < end {
-		r.f.o.Logger.Info("removing the end of the log, which the master does not have", "master", origin.Addr, "end", end, "new_end", at)
+		r.f.o.Logger.Info("removing the end of the log, which the master does not have; this is usual after a change of the master", "master", origin.Addr, "end", end, "new_end", at)
 		if err := g.Truncate(at); err != nil {
 			return err
 		}
