@@ -117,8 +117,17 @@ func (a *Admin) askLeader(ctx context.Context, addrs []string, req *remoting.Com
 	if c.LeaderAddr == "" {
 		return nil, errors.New("the controllers have no leader: most of them must run. " + remedy)
 	}
+	unanswered := func(err error) bool {
+		_, refused := errors.AsType[*protocol.Error](err)
+		return err != nil && !refused && ctx.Err() == nil
+	}
 	resp, err := a.ask(ctx, c.LeaderAddr, req)
-	if _, refused := errors.AsType[*protocol.Error](err); err != nil && !refused && ctx.Err() == nil {
+	if unanswered(err) { // if it is frozen, the others have elected another leader meanwhile
+		if next, again := a.Controllers(ctx, addrs...); again == nil && next.LeaderAddr != "" && next.LeaderAddr != c.LeaderAddr {
+			resp, err = a.ask(ctx, next.LeaderAddr, req)
+		}
+	}
+	if unanswered(err) {
 		return nil, fmt.Errorf("the leader of the controllers does not respond: %w. Start the controllers that do not run. "+remedy, err)
 	}
 	return resp, err

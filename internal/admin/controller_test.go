@@ -5,6 +5,7 @@ package admin_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,5 +45,26 @@ func TestControllersOfTheCluster(t *testing.T) {
 		if (err != nil) != (tt.want == 0) || err == nil && len(c.Addrs) != tt.want {
 			t.Errorf("%d servers are asked: %+v, %v; want %d controllers", len(tt.addrs), c, err, tt.want)
 		}
+	}
+}
+
+// changingLeader names a leader that does not run when it is asked first, and then itself.
+type changingLeader struct {
+	addr  string
+	asked atomic.Int32
+}
+
+func (s *changingLeader) ServeCommand(x *remoting.Exchange) {
+	m := protocol.ControllerMetadata{Group: "C", Peers: "1:127.0.0.1:1;2:" + s.addr + ";", LeaderID: "2", LeaderAddr: s.addr}
+	if s.asked.Add(1) == 1 {
+		m.LeaderID, m.LeaderAddr = "1", "127.0.0.1:1"
+	}
+	x.ReplyTo().Send(&remoting.Command{Header: header.Of(&m), Body: []byte("{}")})
+}
+
+func TestLeaderChangesDuringRequest(t *testing.T) {
+	addr := serve(t, func(r refusing) remoting.Handler { return &changingLeader{addr: r.addr} })
+	if _, err := open(t, addr).SyncStates(t.Context(), []string{"a"}); err != nil {
+		t.Error(err)
 	}
 }

@@ -58,11 +58,8 @@ func newClusterDescribe() *cobra.Command {
 				defer cancel()
 				var controllers string
 				if f.output.value != "json" {
-					asking.Go(func() { // at the same time as the brokers, so that a server that does not respond costs one timeout
-						if c, err := a.Controllers(ctx); err == nil {
-							controllers = "Controllers:  " + controllersText(c, a.Responding(ctx, c)) + "\n"
-						}
-					})
+					// At the same time as the brokers, so that a server that does not respond costs one timeout.
+					asking.Go(func() { controllers = controllersLine(ctx, a) })
 				}
 				infos, err := a.ExtendedNodeInfos(ctx, f.target)
 				if infos == nil {
@@ -79,6 +76,22 @@ func newClusterDescribe() *cobra.Command {
 	f.addTo(cmd)
 	watch.addTo(cmd)
 	return cmd
+}
+
+// controllersLine returns the line about the controllers, or "" if there are none or they are not known.
+func controllersLine(ctx context.Context, a *admin.Admin) string {
+	c, err := a.Controllers(ctx)
+	if err != nil {
+		return ""
+	}
+	responding := a.Responding(ctx, c)
+	others := slices.DeleteFunc(slices.Clone(c.Addrs), func(addr string) bool { return !responding[addr] })
+	if !responding[c.LeaderAddr] && len(others) > 0 { // they may have elected another leader meanwhile
+		if next, err := a.Controllers(ctx, others...); err == nil {
+			c = next
+		}
+	}
+	return "Controllers:  " + controllersText(c, responding) + "\n"
 }
 
 // controllersText lists the controllers and the state of each.

@@ -51,6 +51,7 @@ type options struct {
 	interval    time.Duration // of the watcher; 0: 50 ms
 	patience    time.Duration // with brokers; 0: a busy machine does not matter
 	brokers     int           // 0: one
+	nameServers []string      // in addition to that of the cluster
 	broker      func(*broker.Config)
 }
 
@@ -60,7 +61,7 @@ func startWith(t *testing.T, o options) *rig {
 	defaults := broker.DefaultConfig()
 	var err error
 	r.console, err = New(Config{
-		NameServers: []string{r.cluster.NameServerText()}, Dir: r.dir, Interval: cmp.Or(o.interval, 50*time.Millisecond), Settings: config.Reference(&defaults),
+		NameServers: append(o.nameServers, r.cluster.NameServerText()), Dir: r.dir, Interval: cmp.Or(o.interval, 50*time.Millisecond), Settings: config.Reference(&defaults),
 		Patience: cmp.Or(o.patience, deadline),
 	})
 	if err != nil {

@@ -191,3 +191,20 @@ func TestSnapshotsDoNotChange(t *testing.T) {
 		t.Errorf("without a response in time, the next snapshot is %+v", next)
 	}
 }
+
+// A frozen name server misses the deletion of a topic.
+func TestDeletionNamesFrozenNameServer(t *testing.T) {
+	frozen := testcluster.StartFreezer(t)
+	frozen.Freeze(func(int32) bool { return true })
+	r := startWith(t, options{patience: time.Second, nameServers: []string{frozen.Addr}})
+	var text string
+	eventually(t, "a topic is created and deleted", func() bool { // on a busy machine, others may count as silent for a moment
+		r.call("POST", "/topics", map[string]any{"name": "jobs", "queues": 1}, nil)
+		var status int
+		status, text = r.call("DELETE", "/topics/jobs", nil, nil)
+		return status == 200
+	})
+	if !strings.Contains(text, "may list it until they are restarted: "+frozen.Addr) {
+		t.Errorf("the response: %s", text)
+	}
+}

@@ -338,7 +338,12 @@ func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {
 	if err := c.deleteTopic(ctx, in.Topic); err != nil {
 		return nil, err
 	}
-	return &done{c.deleted("Topic %s was deleted.", in.Topic), "/topics"}, nil
+	text := c.deleted("Topic %s was deleted.", in.Topic)
+	servers, _ := c.admin.NameServers(ctx) // they were just used
+	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.admin.Silent(addr) }); len(silent) > 0 {
+		text += " " + c.say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))
+	}
+	return &done{text, "/topics"}, nil
 }
 
 // deleteTopic deletes a topic of any kind.

@@ -355,13 +355,15 @@ func (c *Controller) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 		done(c.elected(g), err)
 		return
 	}
-	c.log.Info("electing a master", "group", g.Name, "reason", electionReason(&q, e), "addr", x.Conn.RemoteAddr())
+	c.log.Info("electing a master", "group", g.Name, "reason", electionReason(&q, e, r.Epoch == g.Epoch && now.Before(r.until)), "addr", x.Conn.RemoteAddr())
 	c.elect(e, func(r Result) { done(c.elected(g), r.Err) })
 }
 
-// electionReason describes who has requested an election, for the log.
-func electionReason(q *protocol.ElectMasterRequest, e *Elect) string {
+// electionReason describes who has requested an election, for the log. asked: an administrator waits for the master to resign.
+func electionReason(q *protocol.ElectMasterRequest, e *Elect, asked bool) string {
 	switch {
+	case q.ResignedEpoch != 0 && asked:
+		return "the master has resigned at the request of an administrator"
 	case q.ResignedEpoch != 0:
 		return "the master has resigned"
 	case e.Lossy:
