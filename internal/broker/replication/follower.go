@@ -223,12 +223,13 @@ type receiver struct {
 	state  *connection
 	format *format
 
-	next     int64  // offset of the next byte from the master
-	known    []byte // the follower's log from next on; nothing is appended before it was compared with the master's
-	unused   int    // bytes at the end of known that are not compared: the unused end of a file, which may differ
-	records  []byte // received bytes from the end of the follower's log on
-	end      int64  // of the follower's log
-	reported int64
+	next       int64  // offset of the next byte from the master
+	known      []byte // the follower's log from next on; nothing is appended before it was compared with the master's
+	unused     int    // bytes at the end of known that are not compared: the unused end of a file, which may differ
+	records    []byte // received bytes from the end of the follower's log on
+	end        int64  // of the follower's log
+	reported   int64
+	reportedAt time.Time
 
 	master    int32 // epoch of the master
 	hello     hello // as sent last
@@ -338,8 +339,8 @@ func (r *receiver) begin(origin Origin) error {
 }
 
 func (r *receiver) report(end int64) error {
-	r.reported = end
-	if err := r.conn.SetWriteDeadline(time.Now().Add(r.f.o.Timing().Idle)); err != nil {
+	r.reported, r.reportedAt = end, time.Now()
+	if err := r.conn.SetWriteDeadline(r.reportedAt.Add(r.f.o.Timing().Idle)); err != nil {
 		return err
 	}
 	var frame []byte
@@ -430,8 +431,8 @@ func (r *receiver) frame() (int, error) {
 	}
 	n := len(r.records)
 	r.records = slices.Grow(r.records, h.size)[:n+h.size]
-	if _, err := io.ReadFull(r.in, r.records[n:]); err != nil {
-		return 0, receiveError(err)
+	if err := r.readBody(r.records[n:]); err != nil {
+		return 0, err
 	}
 	if same := min(len(r.known), h.size); same > 0 {
 		if at := r.difference(r.records[:min(same, max(len(r.known)-r.unused, 0))]); at >= 0 {
@@ -449,6 +450,30 @@ func (r *receiver) frame() (int, error) {
 	r.state.received.Store(now.UnixMilli())
 	r.state.rate.add(h.size, now)
 	return h.size, nil
+}
+
+// readBody receives the body of a frame. On a slow network this takes longer than Timing.Idle. So the timeout begins again with each part, and
+// the last report is repeated meanwhile: otherwise the master would close the connection.
+func (r *receiver) readBody(b []byte) error {
+	idle := r.f.o.Timing().Idle
+	for len(b) > 0 {
+		now := time.Now()
+		if now.Sub(r.reportedAt) > idle/2 {
+			if err := r.report(r.reported); err != nil {
+				return err
+			}
+		}
+		if r.in.Buffered() == 0 {
+			if err := r.conn.SetReadDeadline(now.Add(idle)); err != nil {
+				return err
+			}
+		}
+		n, err := r.in.Read(b)
+		if b = b[n:]; err != nil && len(b) > 0 {
+			return receiveError(err)
+		}
+	}
+	return nil
 }
 
 // difference returns the first offset where the received bytes differ from the known part of the log, or -1.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/vfs"
 )
@@ -36,7 +37,7 @@ func TestImpossibleEpochs(t *testing.T) {
 		epochFormat.put(frame, &frameHeader{offset: 100, size: 1, epoch: test.epoch})
 		here, there := net.Pipe()
 		f := NewFollower(FollowerOptions{Timing: timing, Group: &Membership{Epochs: epochs}})
-		r := &receiver{f: f, conn: here, state: &connection{}, in: bufio.NewReader(bytes.NewReader(append(frame, 0))), format: epochFormat, next: 100, master: 3}
+		r := &receiver{reportedAt: time.Now(), f: f, conn: here, state: &connection{}, in: bufio.NewReader(bytes.NewReader(append(frame, 0))), format: epochFormat, next: 100, master: 3}
 		_, err = r.frame()
 		if stored := len(epochs.All()) == 1; (err == nil) != test.accepted || stored != test.accepted {
 			t.Errorf("%s: stored %v, %v", test.situation, epochs.All(), err)

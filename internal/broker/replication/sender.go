@@ -196,6 +196,9 @@ func (f *follower) sendPart(frame *[]byte) (bool, error) {
 	return true, f.write(*frame, offset)
 }
 
+// maxSendTime is how long a slow network may need for the largest frame: 17 KiB/s.
+const maxSendTime = time.Minute
+
 // write writes a frame whose body, which begins at offset, is already behind the space for the header.
 func (f *follower) write(frame []byte, offset int64) error {
 	h := frameHeader{offset: offset, size: len(frame) - f.m.format.header}
@@ -204,7 +207,8 @@ func (f *follower) write(frame []byte, offset int64) error {
 		h.confirmed = g.Readable()
 	}
 	f.m.format.put(frame, &h)
-	if err := f.conn.SetWriteDeadline(time.Now().Add(f.m.o.Timing().Idle)); err != nil {
+	// The deadline is only for a follower that reports, but does not read. A socket may accept nothing until much of its buffer was sent.
+	if err := f.conn.SetWriteDeadline(time.Now().Add(f.m.o.Timing().Idle + maxSendTime)); err != nil {
 		return err
 	}
 	if _, err := f.conn.Write(frame); err != nil {
