@@ -35,7 +35,7 @@ type indexer struct {
 	syncWakeup wakeup
 	synced     atomic.Int64   // pos when syncEntries was last called
 	syncFault  faultlog.Fault // the index cannot be synced
-	syncing    sync.Mutex     // held during a checkpoint and while files are removed for a rebuild; taken before adding
+	syncing    sync.Mutex     // held during a sync and while files are removed for a rebuild; taken before adding
 
 	adding       sync.Mutex // held while records are added; guards what follows
 	scanner      *commitlog.Scanner
@@ -292,6 +292,12 @@ func throttle(ctx context.Context) func(took time.Duration) {
 // syncEntries syncs the entries that were written. Otherwise tens of megabytes would be dirty in the page cache before a checkpoint. If the
 // kernel writes them all at once, as it does after some time or for sync(2), syncs of the log wait for that.
 func (i *indexer) syncEntries(pause func(time.Duration)) error {
+	i.syncing.Lock()
+	defer i.syncing.Unlock()
+	return i.syncEntriesLocked(pause)
+}
+
+func (i *indexer) syncEntriesLocked(pause func(time.Duration)) error {
 	i.synced.Store(i.pos.Load())
 	return i.x.Sync(pause)
 }
@@ -302,7 +308,7 @@ func (i *indexer) checkpoint(pause func(time.Duration)) error {
 	i.syncing.Lock()
 	defer i.syncing.Unlock()
 	// Afterwards, write has to sync only the few entries and records that were added meanwhile.
-	if err := errors.Join(i.syncEntries(pause), i.log.SyncTo(i.pos.Load())); err != nil {
+	if err := errors.Join(i.syncEntriesLocked(pause), i.log.SyncTo(i.pos.Load())); err != nil {
 		return err
 	}
 	at, pos, err := i.write()
