@@ -318,7 +318,7 @@ func TestServerGrowsToCluster(t *testing.T) {
 		return strings.Count(answer.Fields.Text("peers"), ";") == 3
 	})
 	first.stop()
-	resigned := regexp.MustCompile(`reason=request .*resigned_epoch=[1-9]`)
+	resigned := regexp.MustCompile(`msg="electing a master" .*reason="the master has resigned"`)
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return resigned.MatchString(s.log.String()) }) {
 		t.Error("no controller has got the request to elect another master")
 	}
