@@ -41,7 +41,7 @@ type logRepair struct {
 
 const (
 	repairPause   = time.Second // between two attempts for the same record
-	repairTimeout = time.Second // of a request to another broker
+	repairTimeout = time.Second // of a request to another broker: see remoting.Client.Download
 	logPartBytes  = 1 << 20     // most bytes in a response to GET_LOG
 )
 
@@ -176,9 +176,7 @@ func (f *failover) logBetween(ctx context.Context, addr string, offset, end int6
 
 // logOf sends GET_LOG.
 func (f *failover) logOf(ctx context.Context, addr string, h *protocol.GetLogHeader) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
-	defer cancel()
-	resp, err := f.b.client.Call(ctx, addr, &remoting.Command{Code: protocol.GetLog, Header: header.Of(h)})
+	resp, err := f.b.client.Download(ctx, addr, &remoting.Command{Code: protocol.GetLog, Header: header.Of(h)}, repairTimeout)
 	if err != nil {
 		return nil, err
 	}

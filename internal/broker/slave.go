@@ -106,8 +106,8 @@ func (s *slave) wakeTables() {
 }
 
 const (
-	masterTimeout = 5 * time.Second  // of requests to the master
-	tableTimeout  = 30 * time.Second // of those for a part of a table, which can have 15 MiB
+	masterTimeout = 5 * time.Second  // of requests to the master: see remoting.Client.Download
+	tableTimeout  = 30 * time.Second // of those for a part of a table, for which it may have to encode 15 MiB
 )
 
 // searchMaster registers this broker again, because name servers return the address of the master then. It blocks until they have
@@ -198,9 +198,7 @@ func (s *slave) call(ctx context.Context, req *remoting.Command) (*remoting.Comm
 // callWithin is call with another timeout.
 func (s *slave) callWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
 	addr, _ := s.master()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	resp, err := s.client.Call(ctx, addr, req)
+	resp, err := s.client.Download(ctx, addr, req, timeout)
 	if err == nil && resp.Code != protocol.Success {
 		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
