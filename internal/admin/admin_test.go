@@ -208,11 +208,16 @@ func (r *refusing) ServeCommand(x *remoting.Exchange) {
 // serve starts a server that ends with the test, and returns its address.
 func serve(t *testing.T, handler func(refusing) remoting.Handler) string {
 	t.Helper()
+	return serveWith(t, remoting.DefaultConfig(), handler)
+}
+
+func serveWith(t *testing.T, cfg remoting.Config, handler func(refusing) remoting.Handler) string {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := remoting.NewServer(handler(refusing{l.Addr().String()}), remoting.DefaultConfig())
+	server := remoting.NewServer(handler(refusing{l.Addr().String()}), cfg)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
 	t.Cleanup(func() {

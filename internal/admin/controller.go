@@ -77,17 +77,24 @@ func (a *Admin) Controllers(ctx context.Context, addrs ...string) (*Controllers,
 	return nil, errors.Join(errs...)
 }
 
+// versionCheckDelay is the time without a response after which controllersAt asks a name server for its version.
+const versionCheckDelay = 200 * time.Millisecond
+
 // controllersAt returns the controllers as one server knows them.
 func (a *Admin) controllersAt(ctx context.Context, addr string, nameServer bool) (*Controllers, error) {
-	resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
-	if isCode(err, protocol.RequestCodeNotSupported) {
-		return nil, ErrNoController
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if nameServer { // those of RocketMQ 4 do not respond to requests that they do not know
+		slow := time.AfterFunc(min(versionCheckDelay, a.timeout/4), func() {
+			if resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo}); err == nil && resp.Version < protocol.V5_0_0 {
+				abort(ErrNoController)
+			}
+		})
+		defer slow.Stop()
 	}
-	if nameServer && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-		// Name servers of RocketMQ 4 do not respond to requests that they do not know.
-		if _, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo}); err == nil {
-			return nil, ErrNoController
-		}
+	resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
+	if isCode(err, protocol.RequestCodeNotSupported) || errors.Is(context.Cause(ctx), ErrNoController) {
+		return nil, ErrNoController
 	}
 	if err != nil {
 		return nil, fmt.Errorf("ask controller %s: %w", addr, err)

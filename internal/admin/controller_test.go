@@ -5,10 +5,12 @@ package admin_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	. "github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
@@ -45,6 +47,34 @@ func TestControllersOfTheCluster(t *testing.T) {
 		if (err != nil) != (tt.want == 0) || err == nil && len(c.Addrs) != tt.want {
 			t.Errorf("%d servers are asked: %+v, %v; want %d controllers", len(tt.addrs), c, err, tt.want)
 		}
+	}
+}
+
+// routesOnly responds only to GET_BROKER_CLUSTER_INFO.
+type routesOnly struct{}
+
+func (routesOnly) ServeCommand(x *remoting.Exchange) {
+	if x.Request.Code == protocol.GetBrokerClusterInfo {
+		x.ReplyTo().Send(&remoting.Command{Body: []byte("{}")})
+	}
+}
+
+// Only for a name server of RocketMQ 4, a missing response means that there is no controller. Otherwise 'goddard cluster describe' would
+// succeed without saying which brokers are not in sync.
+func TestControllerDoesNotRespond(t *testing.T) {
+	cfg := remoting.DefaultConfig()
+	handler := func(refusing) remoting.Handler { return routesOnly{} }
+	a, err := New(Config{NameServers: []string{serveWith(t, cfg, handler)}, Timeout: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	if _, err := a.Controllers(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got error %v, want a timeout", err)
+	}
+	cfg.Version = protocol.V5_0_0 - 1
+	if _, err := open(t, serveWith(t, cfg, handler)).Controllers(t.Context()); !errors.Is(err, ErrNoController) {
+		t.Errorf("RocketMQ 4: got error %v, want %v", err, ErrNoController)
 	}
 }
 
