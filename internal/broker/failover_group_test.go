@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -109,8 +110,8 @@ func (c *testController) answer(req *remoting.Command) (resp *remoting.Command, 
 		return &remoting.Command{Body: body(), Header: header.Of(&protocol.ReplicaHeartbeatResponse{MasterInfo: c.info, Lease: true})}, *r.BrokerID
 	case protocol.ControllerGetSyncStateData:
 		var group protocol.GroupSyncState
-		for id, addr := range c.addrs {
-			group.InSync = append(group.InSync, protocol.ReplicaState{BrokerID: id, BrokerAddr: addr})
+		for _, id := range slices.Sorted(maps.Keys(c.addrs)) {
+			group.InSync = append(group.InSync, protocol.ReplicaState{BrokerID: id, BrokerAddr: c.addrs[id]})
 		}
 		return &remoting.Command{Body: javajson.Marshal(&protocol.SyncStateData{Groups: map[string]protocol.GroupSyncState{"broker-a": group}}, javajson.Bare)}, 0
 	case protocol.ControllerAlterSyncStateSet:

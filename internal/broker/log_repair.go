@@ -7,6 +7,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,17 +33,28 @@ type logRepair struct {
 	opened atomic.Bool    // the broker can send requests
 	fault  faultlog.Fault // a broker that may have the records does not answer
 
-	mu     sync.Mutex // held during an attempt
-	offset int64      // of the last attempt that failed
+	mu      sync.Mutex     // guards the following fields
+	attempt *repairAttempt // the newest one; only one runs at a time
+	wrong   map[int64]bool // offsets within valid records, from damaged queue entries
+}
+
+// repairAttempt is an attempt to replace the damaged records from an offset on. It continues if nobody waits for it any longer.
+type repairAttempt struct {
+	offset int64
+	began  time.Time
+	done   chan struct{} // closed after the following fields were set
+	ended  time.Time
 	err    error
-	at     time.Time
-	wrong  map[int64]bool // offsets within valid records, from damaged queue entries
 }
 
 const (
 	repairPause   = time.Second // between two attempts for the same record
 	repairTimeout = time.Second // of a request to another broker: see remoting.Client.Download
-	logPartBytes  = 1 << 20     // most bytes in a response to GET_LOG
+	// repairWait is how long readers wait after the beginning of an attempt. A new master reads its log before it accepts messages, and the
+	// controllers replace it after 4 s.
+	repairWait     = 2 * time.Second
+	nextBrokerWait = 500 * time.Millisecond // for a copy from one broker, until the next one is asked, too
+	logPartBytes   = 1 << 20                // most bytes in a response to GET_LOG
 )
 
 // errUnrepaired is returned while it is not known whether another broker has an undamaged record.
@@ -55,29 +67,68 @@ func lostPartsPath(cfg *Config) string {
 
 // repair implements store.Deps.Repair.
 func (f *failover) repair(offset int64) error {
+	for {
+		a, err := f.attemptRepair(offset)
+		if err != nil {
+			return err
+		}
+		select {
+		case <-a.done:
+		case <-time.After(time.Until(a.began.Add(repairWait))):
+		}
+		if !a.hasEnded() {
+			return fmt.Errorf("%w at offset %d; the messages at offset %d are still being copied from another broker", errUnrepaired, offset, a.offset)
+		}
+		if a.offset == offset {
+			return a.err
+		}
+	}
+}
+
+func (a *repairAttempt) hasEnded() bool {
+	select {
+	case <-a.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// attemptRepair returns the attempt that runs, which may be for another offset, or the one that has just failed for this offset. Otherwise it starts
+// one. The error is store.ErrNoMessage if the record cannot be repaired.
+func (f *failover) attemptRepair(offset int64) (*repairAttempt, error) {
 	r := &f.damage
-	if !r.opened.Load() {
-		return store.ErrNoMessage
+	if !r.opened.Load() || f.lostLog.Contains(offset) {
+		return nil, store.ErrNoMessage
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.err != nil && r.offset == offset && time.Since(r.at) < repairPause {
-		return r.err
+	if r.wrong[offset] {
+		return nil, store.ErrNoMessage
 	}
-	err := f.copyRecords(f.b.background.ctx, offset)
-	r.err = nil
-	if errors.Is(err, errUnrepaired) {
-		r.offset, r.err, r.at = offset, err, time.Now()
-		r.fault.Failed(f.log, slog.LevelError, "a message is damaged, and not skipped because another broker of the group may have it", "offset", offset, "reason", err)
+	if a := r.attempt; a != nil && (!a.hasEnded() || a.offset == offset && a.err != nil && time.Since(a.ended) < repairPause) {
+		return a, nil
 	}
-	return err
+	background := f.b.background
+	if !background.begin() {
+		return nil, fmt.Errorf("%w at offset %d, and the broker stops", errUnrepaired, offset)
+	}
+	a := &repairAttempt{offset: offset, began: time.Now(), done: make(chan struct{})}
+	r.attempt = a
+	go func() {
+		defer background.running.Done()
+		defer close(a.done)
+		a.err = f.copyRecords(background.ctx, offset)
+		a.ended = time.Now()
+		if errors.Is(a.err, errUnrepaired) && background.ctx.Err() == nil {
+			r.fault.Failed(f.log, slog.LevelError, "a message is damaged, and not skipped because another broker of the group may have it", "offset", offset, "reason", a.err)
+		}
+	}()
+	return a, nil
 }
 
 // copyRecords replaces damaged records from an offset on. The error is store.ErrNoMessage if no broker of the group has the first one.
 func (f *failover) copyRecords(ctx context.Context, offset int64) error {
-	if f.lostLog.Contains(offset) || f.damage.wrong[offset] {
-		return store.ErrNoMessage
-	}
 	end, err := f.b.store.DamageEnd(offset)
 	if err != nil {
 		return fmt.Errorf("%w at offset %d: %v", errUnrepaired, offset, err)
@@ -89,25 +140,16 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 	if err != nil {
 		return fmt.Errorf("%w at offset %d, and the controllers do not say which brokers have a copy: %v", errUnrepaired, offset, err)
 	}
-	var unknown error
-	for _, r := range others {
-		repaired, err := f.copyFrom(ctx, r.BrokerAddr, offset, end)
-		if repaired {
-			return nil
-		}
-		if err != nil {
-			unknown = fmt.Errorf("%w at offset %d, and broker %d (%s) may have a copy: start it, or remove it with 'goddard mqadmin cleanBrokerMetadata' if it does not come back: %v",
-				errUnrepaired, offset, r.BrokerID, r.BrokerAddr, err)
-		}
-	}
-	if unknown != nil {
-		return unknown
+	if repaired, err := f.copyFromAny(ctx, others, offset, end); repaired || err != nil {
+		return err
 	}
 	damaged, err := f.b.store.IsDamaged(offset)
 	if err != nil {
 		return fmt.Errorf("%w at offset %d: %v", errUnrepaired, offset, err)
 	}
 	if !damaged {
+		f.damage.mu.Lock()
+		defer f.damage.mu.Unlock()
 		if f.damage.wrong == nil {
 			f.damage.wrong = map[int64]bool{}
 		}
@@ -143,6 +185,44 @@ func (f *failover) others(ctx context.Context) ([]protocol.ReplicaState, error) 
 		return nil, fmt.Errorf("they do not know group %s", name)
 	}
 	return slices.DeleteFunc(slices.Concat(group.InSync, group.NotInSync), func(r protocol.ReplicaState) bool { return r.BrokerID == f.identity.ID }), nil
+}
+
+// copyFromAny is copyFrom for several brokers. The next one is asked if one has no copy or is slow. If none has delivered a copy, there is an error
+// unless all have said that they have none.
+func (f *failover) copyFromAny(ctx context.Context, brokers []protocol.ReplicaState, offset, end int64) (repaired bool, err error) {
+	type result struct {
+		repaired bool
+		err      error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	results := make(chan result, len(brokers))
+	for asked, answered := 0, 0; answered < len(brokers); {
+		var slow <-chan time.Time
+		if asked < len(brokers) {
+			r := brokers[asked]
+			asked, slow = asked+1, time.After(nextBrokerWait)
+			asking.Go(func() {
+				repaired, err := f.copyFrom(ctx, r.BrokerAddr, offset, end)
+				if err != nil {
+					err = fmt.Errorf("%w at offset %d, and broker %d (%s) may have a copy. If it does not run, start it, or remove it with 'goddard mqadmin cleanBrokerMetadata' if it does not come back: %v",
+						errUnrepaired, offset, r.BrokerID, r.BrokerAddr, err)
+				}
+				results <- result{repaired, err}
+			})
+		}
+		select {
+		case <-slow:
+		case r := <-results:
+			if r.repaired {
+				return true, nil
+			}
+			answered, err = answered+1, cmp.Or(r.err, err)
+		}
+	}
+	return false, err
 }
 
 // copyFrom replaces the damaged records between two offsets that another broker has. It reports whether the first one was replaced.

@@ -140,6 +140,7 @@ func (s *slave) copyState(ctx context.Context, stale bool) (from int64, copied b
 	if !stale && master.Recorder == t.recorder {
 		return 0, false, s.copyTopicsAgain(ctx)
 	}
+	s.log.Info("copying topics, groups and offsets of the master")
 	var c snapshot
 	if err := javajson.Unmarshal(resp.Body, &c); err != nil {
 		return 0, false, err

@@ -266,7 +266,7 @@ func (b *Broker) limitOffsets(newMaster bool) {
 
 // close saves the tables and closes what was opened. It releases the lock of the data directory last.
 func (b *Broker) close() error {
-	b.background.cancel()
+	b.background.stop()
 	var errs []error
 	closed := func(what string, err error) {
 		if err != nil {

@@ -108,7 +108,11 @@ func (m *Manager) Lead() error {
 	released, c := m.store.Released(), &m.copied
 	c.end, c.ahead = m.store.LogEnd(), map[int64]bool{}
 	final := int64(-1) // physical offset of the half message of the last committed message, if that has no op message
-	err := m.store.EachRecord(released-maxTogether, func(r *message.Record) bool {
+	from := released
+	if m.Len() > 0 { // only these can have been committed before
+		from -= maxTogether
+	}
+	err := m.store.EachRecord(from, func(r *message.Record) bool {
 		switch {
 		case message.Transaction(r.SysFlag) == message.TransactionCommit:
 			final = r.PreparedOffset
