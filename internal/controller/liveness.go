@@ -47,6 +47,7 @@ type Liveness struct {
 	began   time.Time // since then this controller has responded without a pause
 
 	masters    map[string]int          // number of groups whose master runs on a server, see Spread
+	copying    map[string]bool         // ids of the servers with a broker that runs, but is not in sync; likewise
 	successors map[brokerKey]time.Time // since when Spread has wanted a broker as the master
 }
 
@@ -87,7 +88,7 @@ type groupTime struct {
 
 // NewLiveness returns a Liveness that has not heard of any broker.
 func NewLiveness() *Liveness {
-	return &Liveness{brokers: map[brokerKey]*contact{}, groups: map[string]*groupTime{}, masters: map[string]int{}, successors: map[brokerKey]time.Time{}}
+	return &Liveness{brokers: map[brokerKey]*contact{}, groups: map[string]*groupTime{}, masters: map[string]int{}, copying: map[string]bool{}, successors: map[brokerKey]time.Time{}}
 }
 
 // Heard stores a heartbeat of the registered process. A registration counts as one.

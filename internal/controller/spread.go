@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// How long another server must have been the better one for the master of a group. A broker that has never been started before has not
-// failed either, so it waits only until the other brokers of a new server have started, too.
+// How long another server must have been the better one for the master of a group. A broker that has never been restarted is usually on
+// a new server. It waits only until the other brokers there have started, too.
 const (
 	spreadWait    = time.Minute
 	newSpreadWait = 3 * time.Second
@@ -29,9 +29,17 @@ type Handover struct {
 // reverted by the next one. A master that cannot accept messages hands over to any broker that can. Spread must be called regularly.
 func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 	clear(l.masters)
+	clear(l.copying)
 	for _, g := range groups {
-		if r := g.Replica(g.Master); r != nil {
-			l.masters[serverOf(r)]++
+		master := g.Replica(g.Master)
+		if master == nil {
+			continue
+		}
+		l.masters[serverOf(master)]++
+		for _, r := range g.Replicas {
+			if r.Server != "" && !g.IsInSync(r.ID) && l.Alive(now, g, r) {
+				l.copying[r.Server] = true
+			}
 		}
 	}
 	fewest := 0
@@ -63,7 +71,8 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 }
 
 // isBetter reports whether a broker can become the master of its group at once, and either the present master cannot accept messages, or
-// its server has at least two masters more. Operators can prefer the present one by its priority.
+// its server has at least two masters more. Operators can prefer the present one by its priority. A server that still copies other groups is
+// not better: its network or disk may be fully used.
 func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	master := g.Replica(g.Master)
 	if master == nil || master == r || !g.IsInSync(r.ID) || r.Suspect != "" {
@@ -73,7 +82,7 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || next.Full {
 		return false
 	}
-	return old.Full || l.masters[serverOf(master)]-l.masters[serverOf(r)] >= 2 && next.Priority <= old.Priority
+	return old.Full || l.masters[serverOf(master)]-l.masters[serverOf(r)] >= 2 && next.Priority <= old.Priority && !l.copying[r.Server]
 }
 
 // serverOf returns a text that is the same for all brokers of a server.

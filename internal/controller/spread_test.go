@@ -84,8 +84,10 @@ func (s *spreading) apply(e *Elect) {
 }
 
 // join adds the brokers of all running servers to the in-sync sets.
-func (s *spreading) join() {
-	for _, g := range s.state.Groups {
+func (s *spreading) join() { s.joinGroups(s.state.Groups) }
+
+func (s *spreading) joinGroups(groups []*Group) {
+	for _, g := range groups {
 		e := &Alter{Group: g.Name, Master: g.Master, Epoch: g.Epoch, SetEpoch: g.SetEpoch, Registrations: map[int64]int64{}}
 		for _, r := range g.Replicas {
 			if r.ID != s.down {
@@ -138,6 +140,26 @@ func TestMastersAreSpread(t *testing.T) {
 		if n := s.run(time.Hour); n != 1 || !slices.Equal(s.masters(), []int{1, 1, 1}) {
 			t.Errorf("%d switches after server %d is back, masters: %v", n, server, s.masters())
 		}
+	}
+}
+
+func TestServerThatStillCopiesGetsNoMaster(t *testing.T) {
+	t.Parallel()
+	s := newSpreading(t, 3)
+	s.run(time.Second)
+	s.join()
+	s.down = 3
+	s.run(10 * time.Second)
+	s.join()
+	s.down = 0
+	s.register(3)
+	s.joinGroups(s.state.Groups[:2])
+	if n := s.run(time.Hour); n > 0 {
+		t.Errorf("%d switches while the server is not in sync with one group, masters: %v", n, s.masters())
+	}
+	s.join()
+	if n := s.run(time.Hour); n != 1 || !slices.Equal(s.masters(), []int{1, 1, 1}) {
+		t.Errorf("%d switches when it is in sync with all, masters: %v", n, s.masters())
 	}
 }
 
