@@ -24,6 +24,9 @@ const (
 	unregisterTimeout = 300 * time.Millisecond
 	minPeriod         = 10 * time.Second
 	maxPeriod         = time.Minute
+	// repeatFactor limits how much of a slow network registrations use: the same topics are sent again only after this multiple of the time
+	// that it took to send them. Until then, the name server is only asked whether it has them.
+	repeatFactor = 20
 )
 
 // Options configures a Registrar.
@@ -60,6 +63,9 @@ type nameServer struct {
 	addr string
 	wake chan struct{} // has an element if there are changes to register
 	stop context.CancelFunc
+	// The connection on which all topics were sent last, and when they may be sent again without a change. Used by keepRegistered only.
+	sentOn   *remoting.Conn
+	repeatAt time.Time
 
 	role       bool                // the next registration has few topics, because the role of the broker has changed
 	full       bool                // the next registration is full
@@ -212,7 +218,7 @@ func (r *Registrar) keepRegistered(ctx context.Context, n *nameServer) {
 		// a new one may lead to another process already.
 		conn, err := r.Client.Conn(ctx, n.addr)
 		if err == nil {
-			err = r.register(ctx, n.addr, u)
+			err = r.register(ctx, n, conn, u)
 		}
 		r.finish(ctx, n, u, err)
 		if err != nil {

@@ -5,6 +5,7 @@ package registration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -18,14 +19,19 @@ import (
 )
 
 // register sends an update to a name server, in several requests if it is large.
-func (r *Registrar) register(ctx context.Context, addr string, u update) error {
-	cfg, broker := r.Config(), r.Broker()
-	if u.full && !cfg.ForceRegister {
+func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.Conn, u update) error {
+	addr, cfg, broker := n.addr, r.Config(), r.Broker()
+	if u.full && (!cfg.ForceRegister || conn == n.sentOn && time.Now().Before(n.repeatAt)) {
 		if current, err := r.isCurrent(ctx, addr, cfg, &broker); err != nil || current {
 			return err
 		}
 	}
+	began := time.Now()
 	resp, err := r.sendParts(ctx, addr, cfg, &broker, u)
+	// After a timeout, the request still arrives if the connection stays open.
+	if u.full && (err == nil && resp.Code == protocol.Success || errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, remoting.ErrNotSent)) {
+		n.sentOn, n.repeatAt = conn, time.Now().Add(repeatFactor*time.Since(began))
+	}
 	if err != nil {
 		return err
 	}
