@@ -100,13 +100,7 @@ func TestFollowerOfADamagedMaster(t *testing.T) {
 	for _, body := range []string{"first message", "second message", "third message"} {
 		g.accepts(g.replicas[0], body)
 	}
-	for i, r := range g.replicas {
-		r.stop()
-		g.replicas[i] = startReplica(t, g.testController, r.cfg) // it has the messages on disk only
-	}
-	g.elect(1)
-	master := g.replicas[0]
-	master.until("the follower is in the in-sync set", func() bool { return len(g.members()) == 2 })
+	master := g.restart()
 	g.replicas[1].stop()
 	master.until("the follower has left the in-sync set", func() bool { return len(g.members()) == 1 })
 	damageLog(t, master, "second message")

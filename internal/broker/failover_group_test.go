@@ -157,7 +157,7 @@ func (c *testController) answer(req *remoting.Command) (resp *remoting.Command, 
 	return &remoting.Command{Code: protocol.RequestCodeNotSupported}, 0
 }
 
-// elect makes a broker the master. The in-sync set is that of the members.
+// elect sets the master and the other members of the in-sync set.
 func (c *testController) elect(master int64, members ...int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -269,7 +269,7 @@ func listenAt(t testing.TB, port int32) net.Listener {
 	return testport.ListenAt(t, fmt.Sprintf("127.0.0.1:%d", port))
 }
 
-// group is a group of replicas.
+// replicaGroup is a group of replicas with its controller.
 type replicaGroup struct {
 	*testController
 	replicas []*replica
@@ -290,6 +290,20 @@ func startReplicas(t testing.TB, n int, change ...func(*Config)) *replicaGroup {
 	master.until("the first replica is master", func() bool { return g.create(master) })
 	master.until("all replicas are in the in-sync set", func() bool { return len(g.members()) == n })
 	return g
+}
+
+// restart restarts all replicas, so that they have their messages on disk only. It returns the first one when that is the master and all are in
+// the in-sync set.
+func (g *replicaGroup) restart() (master *replica) {
+	g.t.Helper()
+	for i, r := range g.replicas {
+		r.stop()
+		g.replicas[i] = startReplica(g.t, g.testController, r.cfg)
+	}
+	g.elect(1)
+	master = g.replicas[0]
+	master.until("all replicas are in the in-sync set", func() bool { return len(g.members()) == len(g.replicas) })
+	return master
 }
 
 func (g *replicaGroup) create(r *replica) bool {
@@ -337,7 +351,7 @@ func (g *replicaGroup) has(r *replica, want ...string) {
 	r.until(fmt.Sprintf("replica %d has %v", r.id, want), func() bool { got = g.bodies(r); return slices.Equal(got, want) })
 }
 
-// removeSoon makes a broker remove messages as soon as there are some others.
+// removeSoon sets small log files and a retention time of 0.
 func removeSoon(c *Config) {
 	c.Store.LogFileBytes = 64 << 10
 	c.Store.Retention.Reserved, c.Store.Retention.Interval = 0, 100*time.Millisecond

@@ -69,13 +69,7 @@ func damagedWithSlowCopy(t *testing.T, replicas int) (g *replicaGroup, bodies []
 	for _, body := range bodies {
 		g.accepts(g.replicas[0], body)
 	}
-	for i, r := range g.replicas {
-		r.stop()
-		g.replicas[i] = startReplica(t, g.testController, r.cfg) // it has the messages on disk only
-	}
-	g.elect(1)
-	master := g.replicas[0]
-	master.until("all replicas are in the in-sync set", func() bool { return len(g.members()) == replicas })
+	master := g.restart()
 	addr, fast := slowProxy(t, g.replicas[1].addr)
 	g.mu.Lock()
 	g.addrs[2] = addr

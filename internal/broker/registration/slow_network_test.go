@@ -98,7 +98,7 @@ func TestSlowRegistrations(t *testing.T) {
 				running.Go(func() { _ = r.Run(t.Context()) })
 				defer r.Stop()
 
-				time.Sleep(time.Hour)
+				time.Sleep(time.Hour) // on the clock of synctest, like the next one
 				if n := s.registrations.Load(); n < tt.least || n > tt.most {
 					t.Errorf("%d registrations in an hour, want %d to %d", n, tt.least, tt.most)
 				}
