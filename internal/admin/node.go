@@ -92,6 +92,12 @@ func (a *Admin) ExtendedNodeInfos(ctx context.Context, t Target) ([]NodeInfo, er
 	return a.nodeInfos(ctx, t, &protocol.RuntimeInfoHeader{Extended: true})
 }
 
+// Ping returns an error if the broker at addr does not respond. A refusal is a response.
+func (a *Admin) Ping(ctx context.Context, addr string) error {
+	_, err := a.call(ctx, addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+	return err
+}
+
 func (a *Admin) nodeInfos(ctx context.Context, t Target, h *protocol.RuntimeInfoHeader) ([]NodeInfo, error) {
 	nodes, err := a.Nodes(ctx, t)
 	if err != nil {

@@ -78,6 +78,11 @@ func newClusterElect() *cobra.Command {
 					return err
 				}
 			}
+			if chosen.Alive { // the controllers notice a frozen broker only after a timeout
+				if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil {
+					return fmt.Errorf("broker %d at %s was not elected, because it does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
+				}
+			}
 			var elected *protocol.MasterInfo
 			if lossy {
 				elected, err = a.ForceMaster(cmd.Context(), group, id)
