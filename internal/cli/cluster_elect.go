@@ -5,7 +5,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -46,7 +45,7 @@ func newClusterElect() *cobra.Command {
 			if !ok {
 				return fmt.Errorf("the controllers know no broker group %q: see 'goddard cluster describe'", group)
 			}
-			if id == 0 && !lossy && !dryRun {
+			if !cmd.Flags().Changed("id") && !lossy && !dryRun {
 				if f.output.value == "json" {
 					return printReplicasJSON(cmd.OutOrStdout(), &state)
 				}
@@ -58,11 +57,16 @@ func newClusterElect() *cobra.Command {
 				}
 			}
 			if id == 0 {
-				return errors.New("choose the new master with --id")
+				return fmt.Errorf("choose the new master with --id: see 'goddard cluster elect %s'. The ids begin with 1", group)
 			}
 			chosen := replicaOf(&state, id)
 			if chosen == nil {
 				return fmt.Errorf("group %s has no broker with the id %d: see 'goddard cluster elect %s'", group, id, group)
+			}
+			if chosen.Alive { // the controllers notice a frozen broker only after a timeout
+				if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil {
+					return fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
+				}
 			}
 			if chosen.Alive && state.MasterID != nil && *state.MasterID == id {
 				return reportDone(cmd, f.output.value, "has this master already", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
@@ -76,11 +80,6 @@ func newClusterElect() *cobra.Command {
 			if lossy && confirm.needed(cmd) {
 				if err := confirm.ask(cmd, fmt.Sprintf("Make broker %d the master?", id)); err != nil {
 					return err
-				}
-			}
-			if chosen.Alive { // the controllers notice a frozen broker only after a timeout
-				if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil {
-					return fmt.Errorf("broker %d at %s was not elected, because it does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
 				}
 			}
 			var elected *protocol.MasterInfo

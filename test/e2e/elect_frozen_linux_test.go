@@ -30,6 +30,9 @@ func TestFrozenBrokerIsNotElected(t *testing.T) {
 		}
 		return frozen != nil && strings.Contains(described, " (leader)")
 	})
+	if r := run(t, "", "cluster", "elect", brokerName, "--id", "0", "-n", master.nameServer); r.code != 1 || !strings.Contains(r.err, "ids begin with 1") {
+		t.Errorf("--id 0: exit code %d, %s%s", r.code, r.err, r.out)
+	}
 	frozen.whileFrozen(func() {
 		r := run(t, "", "cluster", "elect", brokerName, "--id", id, "--timeout", "3s", "-n", master.nameServer)
 		t.Logf("%s%s", r.err, r.out) // on a slow machine, the controllers are the first to notice
