@@ -20,7 +20,8 @@ import (
 const (
 	firstRetry        = 20 * time.Millisecond // after a failed registration; doubles with each failure
 	maxRetry          = 5 * time.Second
-	refusedRetry      = 50 * time.Millisecond // longest pause while the port of the name server refuses connections
+	refusedRetry      = 50 * time.Millisecond  // longest pause while the port of the name server refuses connections
+	dialRetry         = 500 * time.Millisecond // longest pause while it cannot be reached
 	unregisterTimeout = 300 * time.Millisecond
 	minPeriod         = 10 * time.Second
 	maxPeriod         = time.Minute
@@ -217,12 +218,12 @@ func (r *Registrar) keepRegistered(ctx context.Context, n *nameServer) {
 		// A name server that restarts has lost all registrations. Its connection is looked up first: if it breaks during the registration,
 		// a new one may lead to another process already.
 		conn, err := r.Client.Conn(ctx, n.addr)
+		longest := dialRetry
 		if err == nil {
-			err = r.register(ctx, n, conn, u)
+			longest, err = maxRetry, r.register(ctx, n, conn, u)
 		}
 		r.finish(ctx, n, u, err)
 		if err != nil {
-			longest := maxRetry
 			if errors.Is(err, syscall.ECONNREFUSED) {
 				// It is being restarted. Without this broker, it returns incomplete routes, such as one without a master.
 				longest = refusedRetry

@@ -32,7 +32,7 @@ func TestPausesBetweenAttempts(t *testing.T) {
 	}{
 		{"its port is closed", []error{syscall.ECONNREFUSED}, []time.Duration{20 * ms, 40 * ms, 50 * ms, 50 * ms}},
 		{"a connection breaks before its port is closed", []error{reset, syscall.ECONNREFUSED}, []time.Duration{20 * ms, 40 * ms, 50 * ms, 50 * ms}},
-		{"it does not work", []error{reset}, []time.Duration{20 * ms, 40 * ms, 80 * ms, 160 * ms, 320 * ms, 640 * ms, 1280 * ms, 2560 * ms, 5000 * ms, 5000 * ms}},
+		{"it cannot be reached", []error{syscall.EHOSTUNREACH}, []time.Duration{20 * ms, 40 * ms, 80 * ms, 160 * ms, 320 * ms, 500 * ms, 500 * ms}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
