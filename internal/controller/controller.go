@@ -79,6 +79,7 @@ type Controller struct {
 	live   *Liveness
 	leader uint64           // 0: none
 	self   bool             // this server is the leader
+	led    time.Time        // of the last message of the leader
 	next   *Handover        // see Liveness.Spread
 	addr   string           // of this server
 	listed map[string]int64 // ids of the servers in cfg.Join that have answered, by address
@@ -434,6 +435,27 @@ func (c *Controller) applyNodes(changes []*raftpb.ConfChangeSingle, context []by
 	c.changing = time.Time{}
 	c.nodesChanged()
 	return nil
+}
+
+// leaderSilence is the time without a message of the leader after which Masters no longer relies on it. Voters would start an election by
+// then, but the other controllers never forget a leader.
+const leaderSilence = electionTicks * tick
+
+// Masters returns the address of the master of each group that has one, by broker name. known is false if the leader may have decided otherwise
+// since.
+func (c *Controller) Masters() (addrs map[string]string, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.self && (c.leader == 0 || time.Since(c.led) > leaderSilence) {
+		return nil, false
+	}
+	addrs = make(map[string]string, len(c.state.Groups))
+	for _, g := range c.state.Groups {
+		if r := g.Replica(g.Master); r != nil {
+			addrs[g.Name] = r.Addr
+		}
+	}
+	return addrs, true
 }
 
 // Unready returns why the controllers cannot elect masters at present.

@@ -6,6 +6,7 @@ package controller
 import (
 	"errors"
 	"log/slog"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -91,6 +92,11 @@ func (c *Controller) receive(m *raftpb.Message, q *protocol.ControllerRaftHeader
 			c.connect() // closes the connections to them
 		}
 		c.senders[m.GetFrom()] = q.FromAddr
+	}
+	if t := m.GetType(); t == raftpb.MsgHeartbeat || t == raftpb.MsgApp {
+		c.mu.Lock()
+		c.led = time.Now()
+		c.mu.Unlock()
 	}
 	c.consensus.step(m)
 }

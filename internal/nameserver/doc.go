@@ -10,7 +10,7 @@
 //
 // routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
 // unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters brokers whose
-// heartbeat timed out or whose connection closed.
+// heartbeat timed out or whose connection closed. outdated.go compares the table with the decisions of a controller in the same process.
 //
 // Terms:
 //

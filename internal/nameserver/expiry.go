@@ -62,6 +62,12 @@ func (c *connections) put(conn *remoting.Conn) {
 	c.byID[conn.ID()] = conn
 }
 
+func (c *connections) has(id uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.byID[id] != nil
+}
+
 func (c *connections) remove(id uint64) *remoting.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,6 +80,7 @@ func (c *connections) remove(id uint64) *remoting.Conn {
 // closed.
 func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	s.conns.remove(conn.ID())
+	s.masterCheck.removeClient(conn)
 	us := s.table.connClosed(conn.ID())
 	if len(us) == 0 {
 		return
@@ -94,6 +101,7 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })
+	others.Go(func() { s.watchRoutes(ctx) })
 	others.Go(func() {
 		for config.Sleep(ctx, func() time.Duration { return s.config.Load().Brokers.ScanInterval }) {
 			s.expire(time.Now())

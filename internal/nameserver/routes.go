@@ -11,11 +11,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/router"
 )
 
-// routes returns the handlers of all requests. Handlers that write to disk run on a lane. The others only access memory and run
-// on the goroutine that reads the connection, in the order of the requests.
+// routes returns the handlers of all requests. Handlers that write to disk run on a lane, as do queries that wait for registrations. The others only
+// access memory and run on the goroutine that reads the connection, in the order of the requests.
 func (s *Server) routes() []router.Route {
 	cfg := s.config.Load()
 	disk := router.NewLane(router.LaneConfig{Name: "default", Workers: cfg.Lane.Workers, Capacity: cfg.Lane.Capacity})
+	// All of these wait for the same registrations, so more workers would not answer them earlier.
+	waiting := router.NewLane(router.LaneConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
+	query := s.masterCheck.query
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
 		notify: s.notify, metrics: s.metrics, log: s.log}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
@@ -32,15 +35,15 @@ func (s *Server) routes() []router.Route {
 		{Code: protocol.QueryDataVersion, Name: "QUERY_DATA_VERSION", Handle: broker.dataVersion},
 		{Code: protocol.BrokerHeartbeat, Name: "BROKER_HEARTBEAT", Handle: broker.heartbeat},
 		{Code: protocol.GetBrokerMemberGroup, Name: "GET_BROKER_MEMBER_GROUP", Handle: broker.members},
-		{Code: protocol.GetBrokerClusterInfo, Name: "GET_BROKER_CLUSTER_INFO", Handle: broker.clusterInfo},
+		query(protocol.GetBrokerClusterInfo, "GET_BROKER_CLUSTER_INFO", broker.clusterInfo, waiting),
 		{Code: protocol.WipeWritePermOfBroker, Name: "WIPE_WRITE_PERM_OF_BROKER", Handle: broker.wipeWritePerm},
 		{Code: protocol.AddWritePermOfBroker, Name: "ADD_WRITE_PERM_OF_BROKER", Handle: broker.addWritePerm},
 
-		{Code: protocol.GetRouteInfoByTopic, Name: "GET_ROUTEINFO_BY_TOPIC", Handle: topic.route},
+		query(protocol.GetRouteInfoByTopic, "GET_ROUTEINFO_BY_TOPIC", topic.route, waiting),
 		{Code: protocol.RegisterTopicInNameServer, Name: "REGISTER_TOPIC_IN_NAMESRV", Handle: topic.register},
 		{Code: protocol.DeleteTopicInNameServer, Name: "DELETE_TOPIC_IN_NAMESRV", Handle: topic.remove},
-		{Code: protocol.GetAllTopicListFromNameServer, Name: "GET_ALL_TOPIC_LIST_FROM_NAMESERVER", Handle: topic.all},
-		{Code: protocol.GetTopicsByCluster, Name: "GET_TOPICS_BY_CLUSTER", Handle: topic.ofCluster},
+		query(protocol.GetAllTopicListFromNameServer, "GET_ALL_TOPIC_LIST_FROM_NAMESERVER", topic.all, waiting),
+		query(protocol.GetTopicsByCluster, "GET_TOPICS_BY_CLUSTER", topic.ofCluster, waiting),
 		{Code: protocol.GetSystemTopicListFromNS, Name: "GET_SYSTEM_TOPIC_LIST_FROM_NS", Handle: topic.system},
 		{Code: protocol.GetUnitTopicList, Name: "GET_UNIT_TOPIC_LIST", Handle: topic.unit},
 		{Code: protocol.GetHasUnitSubTopicList, Name: "GET_HAS_UNIT_SUB_TOPIC_LIST", Handle: topic.unitSub},

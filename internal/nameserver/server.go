@@ -39,6 +39,7 @@ type Server struct {
 	kv              *kvConfig
 	unregistrations *unregisterQueue
 	conns           *connections
+	masterCheck     *masterCheck
 	changes         chan *minIDChange
 	started         time.Time
 	locks           dirLocks
@@ -85,6 +86,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 		started:         time.Now(),
 		locks:           locks,
 	}
+	s.masterCheck = newMasterCheck(s.table, s.started)
 	if s.metrics, err = newMetrics(d.Metrics, s.table); err != nil {
 		return nil, fmt.Errorf("name server metrics: %w", err)
 	}
@@ -126,6 +128,7 @@ func (s *Server) Leave() {}
 
 // Shutdown stops accepting connections, waits for running requests until ctx is canceled, and closes all connections.
 func (s *Server) Shutdown(ctx context.Context) error {
+	s.masterCheck.stopping.Store(true)
 	err := s.server.Shutdown(ctx)
 	wait := time.Second
 	if deadline, ok := ctx.Deadline(); ok {

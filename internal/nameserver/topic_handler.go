@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/router"
 )
 
 // topicHandler handles the requests about topics: 105, 206, 216, 217, 224, 304, 311, 312, 313. RocketMQ's clusterTest mode,
@@ -54,11 +55,8 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 		h.metrics.routes.WithLabelValues("unknown").Inc()
 		return nil, protocol.Errorf(protocol.TopicNotExist, noRoute, q.Topic)
 	}
-	for time.Since(h.started) < registrationTime && lacksMaster(body) {
-		time.Sleep(registrationTime / 100)
-		if next, ok := h.encoded(x, &q, o); ok {
-			body = next
-		}
+	if time.Since(h.started) < registrationTime && lacksMaster(body) {
+		return nil, router.ErrWouldBlock
 	}
 	h.metrics.routes.WithLabelValues("found").Inc()
 	return &remoting.Command{Body: body}, nil

@@ -144,6 +144,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 		return // the node stops
 	}
 	n.health.ask(RoleController, c.Unready)
+	n.nameServer.SetMasters(c.Masters)
 	n.warnWithoutKey()
 	handlers := map[int32]router.HandlerFunc{}
 	for _, r := range c.Routes() {

@@ -80,6 +80,7 @@ type node struct {
 
 	key        *clusterkey.Key                     // nil: none
 	memory     *remoting.MemoryLimit               // of all ports
+	nameServer *nameserver.Server                  // nil: none
 	controller *controller.Controller              // nil: none
 	members    chan struct{}                       // has an element when servers have joined or left the cluster, or it has more groups
 	grow       chan protocol.ControllerJoinRequest // see joinRequest
@@ -260,6 +261,9 @@ func (n *node) startNameServer(context.Context) (err error) {
 	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Memory: n.memory, Routes: routes})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
+	}
+	if n.nameServer = s; n.controller != nil {
+		s.SetMasters(n.controller.Masters)
 	}
 	n.start(RoleNameServer, s, n.ports.nameServer)
 	n.health.set(RoleNameServer)

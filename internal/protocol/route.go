@@ -3,6 +3,9 @@
 
 package protocol
 
+// OutdatedField is a field in a response of Goddard's name server. It is present if another name server may have newer routes.
+const OutdatedField = "goddardOutdated"
+
 // RouteRequest is the header of GET_ROUTEINFO_BY_TOPIC (105), answered with a TopicRouteData or TOPIC_NOT_EXIST.
 type RouteRequest struct {
 	Topic string `header:"topic"`

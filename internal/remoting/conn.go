@@ -284,5 +284,5 @@ func addrPortOf(a net.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(p.Addr().Unmap(), p.Port())
 }
 
-// unanswered returns the number of requests without a response.
-func (c *Conn) unanswered() int64 { return c.requests.Load() - c.out.responses.Load() }
+// Unanswered returns the number of requests without a response.
+func (c *Conn) Unanswered() int64 { return c.requests.Load() - c.out.responses.Load() }

@@ -49,7 +49,7 @@ func (o *outgoing) waitBelowLimitContext(ctx context.Context) error {
 
 // waitAnswered waits until all requests are answered and the responses are written, or until the connection is closed.
 func (o *outgoing) waitAnswered() {
-	o.wait(func() bool { return o.conn.unanswered() <= 0 && o.pending.Load() == 0 })
+	o.wait(func() bool { return o.conn.Unanswered() <= 0 && o.pending.Load() == 0 })
 }
 
 // waitSent waits for a goroutine that is writing without blocking. Otherwise a close would discard the responses that it has.

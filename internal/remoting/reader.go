@@ -224,7 +224,7 @@ func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
 		if err := c.unreadBatch(); err != nil {
 			return err
 		}
-		answered, late := c.unanswered() <= 0, time.Since(began) > limit
+		answered, late := c.Unanswered() <= 0, time.Since(began) > limit
 		wait := quietTime // a client may send the next request when it has the response
 		if late && answered && !holds {
 			wait = 0

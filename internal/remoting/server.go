@@ -193,7 +193,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		err = fmt.Errorf("wait for responses to pending requests: %w", ctx.Err())
 	}
 	for _, c := range s.watchdog.list(nil) {
-		if language, _ := c.Peer(); language == LanguageJava && c.unanswered() > 0 {
+		if language, _ := c.Peer(); language == LanguageJava && c.Unanswered() > 0 {
 			c.out.failPending()
 		}
 	}

@@ -155,6 +155,38 @@ func timeoutIsShared(t *testing.T) {
 	}
 }
 
+func TestOutdatedNameServerIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		outdated := func(ctx context.Context, topic string) (*remoting.Command, error) {
+			resp, err := knows(map[string]*protocol.TopicRouteData{"T": oneBroker("old", 1, 6)})(ctx, topic)
+			resp.Fields.Add(protocol.OutdatedField, "true")
+			return resp, err
+		}
+		s, n := newServers("a", "b", "c", "d")
+		s.set("a", outdated)
+		s.set("b", silent)
+		s.set("c", outdated)
+		fetch := func(wantBroker, wantAsked string) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			r, err := Fetch(ctx, n, "T")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, asked := r.BrokerDatas[0].BrokerName, strings.Join(s.takeAsked(), ", "); got != wantBroker || asked != wantAsked {
+				t.Errorf("broker %s after asking %s, want %s after %s", got, asked, wantBroker, wantAsked)
+			}
+		}
+		fetch("old", "a T, b T, c T, d T") // there is no better one
+		fetch("old", "a T")                // and not every call waits for them
+		s.set("d", knows(map[string]*protocol.TopicRouteData{"T": oneBroker("new", 1, 6)}))
+		time.Sleep(othersInterval)
+		fetch("new", "a T, b T, c T, d T")
+		fetch("new", "d T")
+	})
+}
+
 func TestNoNameServerResponds(t *testing.T) {
 	_, n := newServers("n1", "n2")
 	_, err := Fetch(t.Context(), n, "T")

@@ -4,6 +4,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,9 @@ const (
 	listInterval = 2 * time.Minute // interval at which ListURLs are read
 	listTimeout  = 3 * time.Second
 	listMaxBytes = 64 << 10
+
+	othersTimeout  = 500 * time.Millisecond // see askOthers
+	othersInterval = 5 * time.Second
 )
 
 // NameServers sends requests to one of several name servers and changes to the next one when it
@@ -47,9 +51,10 @@ type NameServers struct {
 	listsReadAt time.Time
 
 	// mu guards the fields below.
-	mu      sync.Mutex
-	addrs   []string
-	current int // index of the name server in use
+	mu        sync.Mutex
+	addrs     []string
+	current   int       // index of the name server in use
+	noOtherAt time.Time // when askOthers last found none
 }
 
 // NewNameServers returns the name servers with the given addresses. It starts with a random one, to
@@ -78,7 +83,7 @@ func (n *NameServers) All(ctx context.Context) ([]string, error) {
 
 // Call sends a request to the name server in use, and to the next ones until one responds.
 // SYSTEM_ERROR (not ready yet), GO_AWAY (shutting down) and REQUEST_CODE_NOT_SUPPORTED (a broker)
-// count as a response only if no other name server responds. If none does, the error wraps
+// count as a response only if no other name server responds, as do outdated routes. If none does, the error wraps
 // ErrNoNameServer and lists all attempts.
 func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
 	addrs, err := n.All(ctx)
@@ -99,6 +104,9 @@ func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remotin
 			n.skip(addr)
 		case err == nil:
 			n.setCurrent(addr)
+			if IsOutdated(resp) {
+				resp = cmp.Or(n.askOthers(ctx, addrs[i+1:], req), resp)
+			}
 			return resp, nil
 		case ctx.Err() != nil:
 			n.skip(addr)
@@ -114,16 +122,50 @@ func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remotin
 	return nil, fmt.Errorf("%w: %w", ErrNoNameServer, errors.Join(failures...))
 }
 
+// IsOutdated reports whether a name server has responded that another one may have newer routes.
+func IsOutdated(resp *remoting.Command) bool {
+	_, ok := resp.Fields.Get(protocol.OutdatedField)
+	return ok
+}
+
+// askOthers returns the response of the first name server whose routes are not outdated, and continues with that one. It returns nil if there is
+// none. The others may have failed, so it does not wait for long, and does nothing for a while after that.
+func (n *NameServers) askOthers(ctx context.Context, addrs []string, req *remoting.Command) *remoting.Command {
+	n.mu.Lock()
+	early := time.Since(n.noOtherAt) < othersInterval
+	n.mu.Unlock()
+	if early {
+		return nil
+	}
+	for i, addr := range addrs {
+		short, cancel := context.WithTimeout(ctx, min(othersTimeout, n.share(ctx, len(addrs)-i+1))) // the caller needs some time, too
+		resp, err := n.caller.Call(short, addr, req)
+		cancel()
+		if err == nil && (resp.Code == protocol.Success || resp.Code == protocol.TopicNotExist) && !IsOutdated(resp) {
+			n.setCurrent(addr)
+			return resp
+		}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.noOtherAt = time.Now()
+	return nil
+}
+
 // callOne sends a request to one name server. It leaves an equal share of the remaining time for
 // the left-1 name servers that may have to be called after it.
 func (n *NameServers) callOne(ctx context.Context, addr string, left int, req *remoting.Command) (*remoting.Command, error) {
-	timeout := n.timeout
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(deadline)/time.Duration(left))
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, n.share(ctx, left))
 	defer cancel()
 	return n.caller.Call(ctx, addr, req)
+}
+
+// share returns the timeout for the first of so many calls.
+func (n *NameServers) share(ctx context.Context, calls int) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(n.timeout, time.Until(deadline)/time.Duration(calls))
+	}
+	return n.timeout
 }
 
 // setCurrent sets the name server in use.

@@ -128,7 +128,7 @@ func (g goPeer) workV2(words []string) error {
 		return err
 	}
 	c, err := rocketmq.NewPushConsumer(
-		consumer.WithNsResolver(primitive.NewPassthroughResolver([]string{g.ns})),
+		consumer.WithNsResolver(primitive.NewPassthroughResolver(strings.Split(g.ns, ";"))),
 		consumer.WithGroupName(group), consumer.WithInstance(fmt.Sprint(time.Now().UnixNano())),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset), consumer.WithConsumerOrder(orderly),
 		consumer.WithPullThresholdForQueue(cachedPerQueue), consumer.WithPullBatchSize(pullBatch),
@@ -248,7 +248,7 @@ func (g goPeer) load(words []string, send func(ctx context.Context, topic, key, 
 
 func (g goPeer) loadV2(words []string) error {
 	p, err := rocketmq.NewProducer(
-		producer.WithNsResolver(primitive.NewPassthroughResolver([]string{g.ns})), producer.WithGroupName("load"),
+		producer.WithNsResolver(primitive.NewPassthroughResolver(strings.Split(g.ns, ";"))), producer.WithGroupName("load"),
 		producer.WithInstanceName(fmt.Sprint(time.Now().UnixNano())), producer.WithSendMsgTimeout(3*time.Second),
 		producer.WithQueueSelector(producer.NewHashQueueSelector())) // by sharding key; at random without one
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 
 func (g goPeer) options(group string) []producer.Option {
 	return []producer.Option{
-		producer.WithNsResolver(primitive.NewPassthroughResolver([]string{g.ns})), producer.WithGroupName(group),
+		producer.WithNsResolver(primitive.NewPassthroughResolver(strings.Split(g.ns, ";"))), producer.WithGroupName(group),
 		producer.WithInstanceName(fmt.Sprint(time.Now().UnixNano())), producer.WithSendMsgTimeout(10 * time.Second), producer.WithRetry(0),
 	}
 }
