@@ -11,10 +11,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/route"
 )
 
 // Node is one broker process, a master or a slave.
@@ -182,3 +184,28 @@ func (a *Admin) ClusterNames(ctx context.Context) ([]string, error) {
 
 // NameServers returns the addresses of the name servers.
 func (a *Admin) NameServers(ctx context.Context) ([]string, error) { return a.servers.All(ctx) }
+
+// NameServerState is the result of a query to one name server.
+type NameServerState struct {
+	Addr     string
+	Responds bool
+	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
+}
+
+// NameServerStates asks all name servers at once.
+func (a *Admin) NameServerStates(ctx context.Context) ([]NameServerState, error) {
+	addrs, err := a.NameServers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	states := make([]NameServerState, len(addrs))
+	var asking sync.WaitGroup
+	for i, addr := range addrs {
+		asking.Go(func() {
+			resp, err := a.ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
+			states[i] = NameServerState{Addr: addr, Responds: err == nil, Outdated: err == nil && route.IsOutdated(resp)}
+		})
+	}
+	asking.Wait()
+	return states, nil
+}

@@ -56,26 +56,44 @@ func newClusterDescribe() *cobra.Command {
 				var asking sync.WaitGroup
 				defer asking.Wait()
 				defer cancel()
-				var controllers string
+				var servers, controllers string
 				if f.output.value != "json" {
 					// At the same time as the brokers, so that a server that does not respond costs one timeout.
+					asking.Go(func() { servers = nameServersLine(ctx, a) })
 					asking.Go(func() { controllers = controllersLine(ctx, a) })
 				}
 				infos, err := a.ExtendedNodeInfos(ctx, f.target)
 				if infos == nil {
 					return f.explain(err)
 				}
-				servers, serversErr := a.NameServers(ctx)
 				infos, inSync, syncErr := addReplicas(ctx, a, infos)
 				asking.Wait()
-				head := "Name servers: " + strings.Join(servers, ", ") + "\n" + controllers
-				return errors.Join(printNodes(cmd, f.output.value, head, infos, inSync), err, serversErr, syncErr)
+				return errors.Join(printNodes(cmd, f.output.value, servers+controllers, infos, inSync), err, syncErr)
 			})
 		},
 	}
 	f.addTo(cmd)
 	watch.addTo(cmd)
 	return cmd
+}
+
+// nameServersLine returns the line about the name servers, or "" if they are not known.
+func nameServersLine(ctx context.Context, a *admin.Admin) string {
+	states, err := a.NameServerStates(ctx)
+	if err != nil {
+		return ""
+	}
+	texts := make([]string, len(states))
+	for i, s := range states {
+		switch texts[i] = s.Addr; {
+		case !s.Responds:
+			texts[i] += " (does not respond)"
+		case s.Outdated:
+			texts[i] += " (routes may be outdated)"
+		}
+	}
+	slices.Sort(texts)
+	return "Name servers: " + strings.Join(texts, ", ") + "\n"
 }
 
 // controllersLine returns the line about the controllers, or "" if there are none or they are not known.

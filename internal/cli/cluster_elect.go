@@ -63,13 +63,17 @@ func newClusterElect() *cobra.Command {
 			if chosen == nil {
 				return fmt.Errorf("group %s has no broker with the id %d: see 'goddard cluster elect %s'", group, id, group)
 			}
-			if chosen.Alive { // the controllers notice a frozen broker only after a timeout
-				if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil {
-					return fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
-				}
+			if !chosen.Alive {
+				return fmt.Errorf("broker %d at %s does not run, or cannot be master. Start it and read its log, or choose another one", id, chosen.BrokerAddr)
 			}
-			if chosen.Alive && state.MasterID != nil && *state.MasterID == id {
+			if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil { // the controllers notice a frozen broker only after a timeout
+				return fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
+			}
+			if state.MasterID != nil && *state.MasterID == id {
 				return reportDone(cmd, f.output.value, "has this master already", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
+			}
+			if err := checkElection(&state, chosen, lossy); err != nil {
+				return err
 			}
 			if lossy {
 				cmd.PrintErrf("\n%s\n", lossOf(&state, chosen))
@@ -91,6 +95,10 @@ func newClusterElect() *cobra.Command {
 			if err != nil {
 				return f.explain(err)
 			}
+			if err := a.Ping(cmd.Context(), elected.MasterAddr); err != nil {
+				return fmt.Errorf("broker %d at %s was elected, but does not respond now: %w. See 'goddard cluster elect %s' for the present master",
+					id, elected.MasterAddr, err, group)
+			}
 			return reportDone(cmd, f.output.value, "has a new master", group, []admin.Broker{{Name: group, Addr: elected.MasterAddr}}, "")
 		},
 	}
@@ -102,6 +110,24 @@ func newClusterElect() *cobra.Command {
 	cmd.Flags().Int64Var(&id, "id", 0, "id of the new master in its group")
 	cmd.Flags().BoolVar(&lossy, "lossy", false, "accept that acknowledged messages are lost")
 	return cmd
+}
+
+// checkElection returns why the controllers would not elect a broker that runs and is not the master. They check this again.
+func checkElection(g *protocol.GroupSyncState, chosen *protocol.ReplicaState, lossy bool) error {
+	var master *protocol.ReplicaState
+	if g.MasterID != nil {
+		master = replicaOf(g, *g.MasterID)
+	}
+	hasMaster := master != nil && master.Alive
+	switch {
+	case lossy && hasMaster:
+		return fmt.Errorf("broker %d (%s) is the master of group %s, and runs: --lossy is for a group without one", master.BrokerID, master.BrokerAddr, chosen.BrokerName)
+	case lossy, g.MasterEpoch == 0, isInSync(g, chosen.BrokerID) && chosen.Suspect == "":
+		return nil
+	case hasMaster:
+		return fmt.Errorf("broker %d may lack acknowledged messages: wait until it is in sync", chosen.BrokerID)
+	}
+	return fmt.Errorf("broker %d may lack acknowledged messages: start a broker that is in sync. If none will come back, use --lossy", chosen.BrokerID)
 }
 
 // replicasOf returns all brokers of a group by id.

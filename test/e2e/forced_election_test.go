@@ -93,6 +93,7 @@ func TestForcedElectionAfterLostDisk(t *testing.T) {
 		})
 	}
 	refused("may lack acknowledged messages", "--id", id)
+	refused("use --lossy", "--id", id, "--dry-run")
 	refused("choose the new master with --id", "--lossy")
 	warned := false
 	eventually(t, "the other broker is the master", func() bool { // it is elected although the command fails, if the controllers' leader changes meanwhile
@@ -107,6 +108,7 @@ func TestForcedElectionAfterLostDisk(t *testing.T) {
 	acceptedBy(t, other, "after")
 	eventually(t, "both brokers are in sync", func() bool { return len(c.inSync(other)) == 2 })
 	refused("is the master of group "+brokerName, "--id", idOf(lost.broker), "--lossy")
+	refused("is the master of group "+brokerName, "--id", idOf(lost.broker), "--lossy", "--dry-run")
 	for _, lossy := range []string{"--lossy=false", "--lossy"} {
 		r := run(t, "", "cluster", "elect", brokerName, "--id", idOf(other.broker), lossy, "-n", other.nameServer)
 		if want := "has this master already at " + brokerName + " (" + other.broker + ")"; r.code != 0 || !strings.Contains(r.out, want) {
