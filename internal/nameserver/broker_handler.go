@@ -47,7 +47,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 	}
 	cfg := h.config.Load()
 	h.conns.put(x.Conn)
-	got, err := h.table.register(r, cfg.Brokers.CompleteTopics, time.Now())
+	got, err := h.table.register(r, cfg.Brokers.CompleteTopics || q.Complete, time.Now())
 	if err != nil {
 		h.metrics.registrations.WithLabelValues("refused").Inc()
 		if err == errSingleTopic {

@@ -19,6 +19,8 @@ type RegisterBrokerRequest struct {
 	Compressed         bool   `header:"compressed"` // the body has the compressed form
 	BodyCRC32          int32  `header:"bodyCrc32"`  // CRC-32 & 0x7FFFFFFF of the body as sent; 0: not checked
 	ZoneName           string `header:"__ZONE_NAME,omitempty"`
+	// Complete is set by an elected Goddard master if the body has all topics of its group. The name server removes the others.
+	Complete bool `header:"goddardComplete,omitempty"`
 }
 
 // RegisterBrokerResponse is the header of the response to REGISTER_BROKER (103): the addresses of the

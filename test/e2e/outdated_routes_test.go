@@ -4,6 +4,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -19,7 +20,7 @@ func TestNameServerWithoutTheOthers(t *testing.T) {
 	shows := func(what string, want ...string) {
 		t.Helper()
 		eventually(t, what, func() bool {
-			line, _, _ := strings.Cut(run(t, "", "cluster", "describe", "--timeout", "3s", "-n", c.clients().nameServer).out, "\n")
+			line, _, _ := strings.Cut(run(t, "", "cluster", "describe", "--timeout", "500ms", "-n", c.clients().nameServer).out, "\n")
 			for _, text := range want {
 				if !strings.Contains(line+",", text+",") {
 					return false
@@ -37,4 +38,32 @@ func TestNameServerWithoutTheOthers(t *testing.T) {
 		}
 	})
 	shows("both work again", first.nameServer, second.nameServer)
+}
+
+// A master that cannot reach its group registers a new topic with its own name server, although the creation fails. The next master removes it there.
+func TestTopicOfReplacedMasterLeavesTheRoutes(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	old := c.master()
+	conn := dial(t, old.broker)
+	conn.createTopic("kept", 1)
+	others := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s == old })
+	hasRoute := func(topic string) bool {
+		return run(t, "", "mqadmin", "topicRoute", "-t", topic, "-n", old.nameServer).code == 0
+	}
+	for _, s := range others {
+		s.kill()
+	}
+	if r := run(t, "", "topic", "create", "unconfirmed", "--timeout", "1s", "-n", old.nameServer); r.code == 0 {
+		t.Fatalf("a topic was created without the other brokers: %s", r.out)
+	}
+	t.Logf("the name server has the topic: %t", hasRoute("unconfirmed"))
+	old.whileFrozen(func() {
+		(&cluster{t: t, servers: others}).startAll()
+		eventually(t, "another broker is the master", func() bool {
+			g, ok := c.state(others[0])
+			return ok && g.MasterAddr != "" && g.MasterAddr != old.broker
+		})
+	})
+	eventually(t, "the name server has the topics of the new master", func() bool { return !hasRoute("unconfirmed") && hasRoute("kept") })
 }

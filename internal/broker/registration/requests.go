@@ -81,7 +81,9 @@ func (r *Registrar) sendParts(ctx context.Context, addr string, cfg *Config, bro
 			// incomplete, too: another topic may have changed since its names were collected, and would then be ignored.
 			w.DataVersion.Counter = -time.Now().UnixNano()
 		}
-		resp, err = r.call(ctx, addr, cfg, registerRequest(cfg, broker, w))
+		// A master that was cut off may have registered topics that its group never got, and a name server may have missed a deletion.
+		complete := u.full && len(parts) == 1 && broker.ID == protocol.MasterID && broker.StateVersion > 0
+		resp, err = r.call(ctx, addr, cfg, registerRequest(cfg, broker, w, complete))
 		if err != nil || resp.Code != protocol.Success {
 			return resp, err
 		}
@@ -147,11 +149,11 @@ func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, bro
 	return !answer.Changed, nil
 }
 
-func registerRequest(cfg *Config, broker *Broker, topics protocol.TopicConfigWrapper) *remoting.Command {
+func registerRequest(cfg *Config, broker *Broker, topics protocol.TopicConfigWrapper, complete bool) *remoting.Command {
 	body := javajson.Marshal(&protocol.RegisterBrokerBody{FilterServerList: []string{}, Topics: topics}, javajson.Bare)
 	req := protocol.RegisterBrokerRequest{
 		BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
-		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)),
+		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete,
 	}
 	if cfg.ActingMaster {
 		ms := cfg.NotActive.Milliseconds()
