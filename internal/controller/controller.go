@@ -441,21 +441,16 @@ func (c *Controller) applyNodes(changes []*raftpb.ConfChangeSingle, context []by
 // then, but the other controllers never forget a leader.
 const leaderSilence = electionTicks * tick
 
-// Masters returns the address of the master of each group that has one, by broker name. known is false if the leader may have decided otherwise
-// since.
+// Masters returns the address of the master of each group by broker name, "" if it has none. known is false if the leader may have decided
+// otherwise since.
 func (c *Controller) Masters() (addrs map[string]string, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.self && (c.leader == 0 || time.Since(c.led) > leaderSilence) {
-		return nil, false
-	}
 	addrs = make(map[string]string, len(c.state.Groups))
 	for _, g := range c.state.Groups {
-		if r := g.Replica(g.Master); r != nil {
-			addrs[g.Name] = r.Addr
-		}
+		addrs[g.Name] = masterInfo(g).MasterAddr
 	}
-	return addrs, true
+	return addrs, c.self || c.leader != 0 && time.Since(c.led) <= leaderSilence
 }
 
 // Unready returns why the controllers cannot elect masters at present.

@@ -31,13 +31,10 @@ const (
 	pollEvery    = 5 * time.Millisecond // of queries that wait
 )
 
-// Masters returns the address of the elected master of each group, by broker name. known is false if the controller has no contact with a leader.
+// Masters returns the address of the elected master of each group by broker name, "" if it has none. known is false if the controller has no contact with a leader.
 type Masters func() (addrs map[string]string, known bool)
 
-var (
-	errNoLeader = errors.New("its controller has no contact with a leader")
-	errNoMaster = errors.New("a master is not registered")
-)
+var errNoLeader = errors.New("its controller has no contact with a leader")
 
 // masterCheck compares the route table with the decisions of the controllers.
 type masterCheck struct {
@@ -47,8 +44,8 @@ type masterCheck struct {
 
 	mu        sync.Mutex // guards everything below
 	masters   Masters    // nil: there is no controller
-	fault     error      // result of the last comparison
-	since     time.Time  // from when there has been a fault
+	last      comparison
+	since     time.Time // from when there has been a difference; zero: there is none
 	waitUntil time.Time
 	clients   map[uint64]struct{} // connections that have sent a query
 }
@@ -73,48 +70,52 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	if m.masters == nil {
 		return false, nil
 	}
-	now, before := time.Now(), m.fault
+	now, before := time.Now(), m.last
 	masters, known := m.masters()
-	if known && errors.Is(before, errNoLeader) { // the network is back, or enough servers are
+	c := m.table.compare(masters)
+	c.noLeader = !known
+	m.last = c
+	// A master has just failed or been elected, or the network is back. If only the leader has failed, the routes are as good as before.
+	if c.noMaster != "" && before.noMaster == "" || c.absent > before.absent || before.noLeader && known {
 		m.waitUntil = now.Add(queryWait)
 	}
-	m.fault = nil
-	if !known {
-		m.fault = errNoLeader
-	} else if name := m.table.missingMaster(masters, now.Before(m.waitUntil)); name != "" {
-		m.fault = fmt.Errorf("%w: %s of group %s", errNoMaster, masters[name], name)
-	}
-	if m.fault == nil {
+	wait = now.Before(m.waitUntil)
+	if !c.noLeader && c.noMaster == "" && (c.absent == 0 || !wait) {
+		m.since = time.Time{}
 		return false, nil
 	}
-	if before == nil {
-		m.since = now
-		if known { // a master has just failed or been elected
-			m.waitUntil = now.Add(queryWait)
-		}
+	switch m.since = cmp.Or(m.since, now); {
+	case now.Sub(m.since) < outdatedTime:
+	case c.noLeader:
+		outdated = errNoLeader
+	case c.noMaster != "":
+		outdated = fmt.Errorf("group %s has no master, or it is not registered here", c.noMaster)
 	}
-	if now.Sub(m.since) >= outdatedTime {
-		outdated = m.fault
-	}
-	return now.Before(m.waitUntil), outdated
+	return wait, outdated
+}
+
+// comparison is the difference between the route table and the decisions of the controllers.
+type comparison struct {
+	noLeader bool   // the decisions may be old
+	noMaster string // a group of which some brokers are registered, but not the master with its topics
+	absent   int    // groups of which no broker is registered. This may stay so: they may use other name servers, or no longer exist
 }
 
 // ownTopics is the number of topics with which a new master registers first: the names of its cluster and of its group.
 const ownTopics = 2
 
-// missingMaster returns the name of a group whose master has not registered its topics, or "". Unless all is set, it ignores groups of which
-// no broker is registered: they may use other name servers.
-func (t *routeTable) missingMaster(masters map[string]string, all bool) string {
+func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for name, addr := range masters {
 		switch g := t.brokers[name]; {
-		case g == nil && !all:
-		case g == nil, g.data.Master() != addr, t.live[brokerKey{g.data.Cluster, addr}] == nil, len(g.topics) <= ownTopics:
-			return name
+		case g == nil:
+			c.absent++
+		case g.data.Master() != addr, t.live[brokerKey{g.data.Cluster, addr}] == nil, len(g.topics) <= ownTopics:
+			c.noMaster = name
 		}
 	}
-	return ""
+	return c
 }
 
 // query returns the route of a request whose response depends on registrations. Its handler may return router.ErrWouldBlock, and is then
@@ -122,7 +123,10 @@ func (t *routeTable) missingMaster(masters map[string]string, all bool) string {
 func (m *masterCheck) query(code int32, name string, handle router.HandlerFunc, lane *router.Lane) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		if wait && time.Since(x.Arrived) < queryWait && !m.stopping.Load() {
+		if wait && m.stopping.Load() { // its brokers have left. Clients keep their routes, or ask another name server
+			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
+		}
+		if wait && time.Since(x.Arrived) < queryWait {
 			return nil, router.ErrWouldBlock
 		}
 		resp, err := handle(x)

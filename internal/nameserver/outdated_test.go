@@ -18,14 +18,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/remoting"
 )
 
-// decisions contains the masters that a controller knows; nil: it has no leader.
+// decisions contains the masters that a controller knows; nil: none yet.
 type decisions struct {
 	atomic.Pointer[map[string]string]
+	noLeader atomic.Bool
 }
 
 func (d *decisions) masters() (map[string]string, bool) {
 	if m := d.Load(); m != nil {
-		return *m, true
+		return *m, !d.noLeader.Load()
 	}
 	return nil, false
 }
@@ -107,24 +108,40 @@ func TestQueriesWaitForAllMasters(t *testing.T) {
 
 func TestQueryWaitsForTheNextMaster(t *testing.T) {
 	t.Parallel()
-	s, d := startWithController(t)
-	d.Store(&map[string]string{"a": "first"})
-	s.dial().register(protocol.RegisterBrokerRequest{BrokerAddr: "first"}, 1, "C", "a", "T")
-	client, next := s.dialAs(remoting.LanguageGo), s.dial()
-	eventually(t, "true", func() string { return fmt.Sprint(time.Since(s.started) > queryWait) })
-	client.route("T")
-	elected := time.Now()
-	d.Store(&map[string]string{"a": "next"})
-	route := make(chan string, 1)
-	go func() { route <- client.route("T") }()
-	eventually(t, "true", func() string {
-		waiting := len(route) > 0
-		s.server.Each(func(c *remoting.Conn) { waiting = waiting || c.Unanswered() > 0 })
-		return fmt.Sprint(waiting)
-	})
-	next.register(protocol.RegisterBrokerRequest{BrokerAddr: "next"}, 1, "C", "a", "T")
-	if got := <-route; time.Since(elected) < queryWait && !strings.Contains(got, "0=next") {
-		t.Errorf("route %q after an election", got)
+	for name, fail := range map[string]func(s *running, d *decisions, master *peer){
+		"another one is elected": func(_ *running, d *decisions, _ *peer) { d.Store(&map[string]string{"a": "next"}) },
+		"there is none":          func(_ *running, d *decisions, _ *peer) { d.Store(&map[string]string{"a": ""}) },
+		"it is the only registered broker, and ends together with the leader": func(s *running, d *decisions, master *peer) {
+			d.noLeader.Store(true)
+			master.close()
+			eventually(s.t, "0", func() string { topics, _ := s.table.sizes(); return fmt.Sprint(topics) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, d := startWithController(t)
+			d.Store(&map[string]string{"a": "first"})
+			first, client, next := s.dial(), s.dialAs(remoting.LanguageGo), s.dial()
+			first.register(protocol.RegisterBrokerRequest{BrokerAddr: "first"}, 1, "C", "a", "T")
+			eventually(t, "true", func() string { return fmt.Sprint(time.Since(s.started) > queryWait+checkEvery) })
+			client.route("T")
+			next.must(protocol.GetNameServerConfig, nil) // or it may be closed as unused
+			failed := time.Now()
+			fail(s, d, first)
+			route := make(chan string, 1)
+			go func() { route <- client.route("T") }()
+			eventually(t, "true", func() string {
+				waiting := len(route) > 0
+				s.server.Each(func(c *remoting.Conn) { waiting = waiting || c.Unanswered() > 0 })
+				return fmt.Sprint(waiting)
+			})
+			d.Store(&map[string]string{"a": "next"})
+			d.noLeader.Store(false)
+			next.register(protocol.RegisterBrokerRequest{BrokerAddr: "next"}, 1, "C", "a", "T")
+			if got := <-route; time.Since(failed) < queryWait && !strings.Contains(got, "0=next") {
+				t.Errorf("route %q", got)
+			}
+		})
 	}
 }
 
@@ -136,11 +153,12 @@ func TestOutdatedNameServerClosesConnectionsOfClients(t *testing.T) {
 	broker, controller, own, idle, busy, unused := s.dial(), s.dial(), s.dialAs(remoting.LanguageGo), s.dial(), s.dial(), s.dial()
 	broker.register(protocol.RegisterBrokerRequest{}, 1, "C", "a", "T")
 	controller.must(protocol.GetNameServerConfig, nil)
+	busy.must(protocol.GetNameServerConfig, nil)
 	eventually(t, "false", func() string { return own.outdated(protocol.GetRouteInfoByTopic, "T") }) // also without the other group
 	broker.route("T")
 	idle.route("T")
 
-	d.Store(nil)
+	d.noLeader.Store(true)
 	eventually(t, "true", func() string { return own.outdated(protocol.GetRouteInfoByTopic, "T") })
 	if got := own.route("T") + " " + own.route("missing") + " " + own.outdated(protocol.GetRouteInfoByTopic, "missing") + " " +
 		own.outdated(protocol.GetBrokerClusterInfo, ""); got != "a 16/16 perm 6 0=a:0 17 true true" {
@@ -159,7 +177,7 @@ func TestOutdatedNameServerClosesConnectionsOfClients(t *testing.T) {
 		p.must(protocol.GetNameServerConfig, nil)
 	}
 
-	d.Store(&map[string]string{"a": "a:0"})
+	d.noLeader.Store(false)
 	eventually(t, "false", func() string { return own.outdated(protocol.GetRouteInfoByTopic, "T") })
 	d.Store(&map[string]string{"a": "unreachable:0"})
 	eventually(t, "true", func() string { return own.outdated(protocol.GetRouteInfoByTopic, "T") })
