@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -132,7 +133,7 @@ func controllersText(c *admin.Controllers, responding map[string]bool) string {
 }
 
 // addReplicas adds the brokers that do not run, but belong to a group with a controller. It also returns by address whether brokers are in
-// sync; nil if there are no controllers, or if this is not known.
+// sync; nil if there are no controllers, or if this is not known. A group without a master is an error.
 func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([]admin.NodeInfo, map[string]bool, error) {
 	var names []string
 	clusters, addrs := map[string]string{}, map[string]bool{}
@@ -150,9 +151,15 @@ func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([
 		return infos, nil, err
 	}
 	inSync := map[string]bool{}
-	for name, g := range groups {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		g := groups[name]
 		for _, r := range g.InSync {
-			inSync[r.BrokerAddr] = true
+			// A server that has lost its disk has a new id at the same address.
+			inSync[r.BrokerAddr] = inSync[r.BrokerAddr] || !slices.ContainsFunc(g.NotInSync, func(o protocol.ReplicaState) bool { return o.Alive && o.BrokerAddr == r.BrokerAddr })
+		}
+		if runningMaster(&g) == nil {
+			errs = append(errs, fmt.Errorf("group %s has no master: see 'goddard cluster elect %[1]s' and the logs of the servers", name))
 		}
 		for _, r := range slices.Concat(g.InSync, g.NotInSync) {
 			if r.Alive || addrs[r.BrokerAddr] {
@@ -168,7 +175,7 @@ func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([
 	slices.SortStableFunc(infos, func(a, b admin.NodeInfo) int {
 		return cmp.Or(strings.Compare(a.Cluster, b.Cluster), strings.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	return infos, inSync, nil
+	return infos, inSync, errors.Join(errs...)
 }
 
 func nodeLineOf(n *admin.NodeInfo, masters map[string]*admin.NodeInfo) nodeLine {

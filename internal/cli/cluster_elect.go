@@ -114,20 +114,26 @@ func newClusterElect() *cobra.Command {
 
 // checkElection returns why the controllers would not elect a broker that runs and is not the master. They check this again.
 func checkElection(g *protocol.GroupSyncState, chosen *protocol.ReplicaState, lossy bool) error {
-	var master *protocol.ReplicaState
-	if g.MasterID != nil {
-		master = replicaOf(g, *g.MasterID)
-	}
-	hasMaster := master != nil && master.Alive
+	master := runningMaster(g)
 	switch {
-	case lossy && hasMaster:
+	case lossy && master != nil:
 		return fmt.Errorf("broker %d (%s) is the master of group %s, and runs: --lossy is for a group without one", master.BrokerID, master.BrokerAddr, chosen.BrokerName)
 	case lossy, g.MasterEpoch == 0, isInSync(g, chosen.BrokerID) && chosen.Suspect == "":
 		return nil
-	case hasMaster:
+	case master != nil:
 		return fmt.Errorf("broker %d may lack acknowledged messages: wait until it is in sync", chosen.BrokerID)
 	}
 	return fmt.Errorf("broker %d may lack acknowledged messages: start a broker that is in sync. If none will come back, use --lossy", chosen.BrokerID)
+}
+
+// runningMaster returns the master of a group, or nil if it has none that runs.
+func runningMaster(g *protocol.GroupSyncState) *protocol.ReplicaState {
+	if g.MasterID != nil {
+		if r := replicaOf(g, *g.MasterID); r != nil && r.Alive {
+			return r
+		}
+	}
+	return nil
 }
 
 // replicasOf returns all brokers of a group by id.

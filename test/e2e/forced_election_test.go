@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,6 +93,10 @@ func TestForcedElectionAfterLostDisk(t *testing.T) {
 			return r.code == 1 && strings.Contains(r.err, lost.nameServer+" was not removed")
 		})
 	}
+	eventually(t, "'cluster describe' says that there is no master, and that the empty broker is not in sync", func() bool {
+		r := run(t, "", "cluster", "describe", "-n", other.nameServer)
+		return r.code == 1 && strings.Contains(r.err, "group "+brokerName+" has no master") && regexp.MustCompile(lost.broker+" +Goddard.*not in sync").MatchString(r.out)
+	})
 	refused("may lack acknowledged messages", "--id", id)
 	refused("use --lossy", "--id", id, "--dry-run")
 	refused("choose the new master with --id", "--lossy")
