@@ -26,12 +26,13 @@ import (
 const (
 	queryWait    = 2 * time.Second        // longest wait of queries for a registration. Java clients give up after 3 s
 	outdatedTime = time.Second            // after which routes count as outdated. An election takes less
-	clientTime   = 500 * time.Millisecond // after which the connection of a client is closed while they are
+	clientTime   = 500 * time.Millisecond // for which the connection of a client stays open while routes are outdated
 	checkEvery   = 250 * time.Millisecond
 	pollEvery    = 5 * time.Millisecond // of queries that wait
 )
 
-// Masters returns the address of the elected master of each group by broker name, "" if it has none. known is false if the controller has no contact with a leader.
+// Masters returns the address of the elected master of each group by broker name, "" if it has none. known is false if the controller has no
+// contact with a leader.
 type Masters func() (addrs map[string]string, known bool)
 
 var errNoLeader = errors.New("its controller has no contact with a leader")

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A server that has lost the others says that its routes may be outdated, but still returns them. The first server has begun without a controller,
-// and the second one has no vote.
+// A server that has lost the others says that its routes may be outdated, but still returns them. The second of two servers has no vote, so it
+// never notices by an election that the leader is gone.
 func TestNameServerWithoutTheOthers(t *testing.T) {
 	t.Parallel()
 	first := start(t, setup{command: "server"})
