@@ -246,6 +246,7 @@ func TestFrozenMasterWithLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	sending.Wait()
+	c.servers = append(others, first) // the controller that was frozen may take itself for the leader, and name the old master
 	master := c.master()
 	stored := map[string]bool{}
 	for _, r := range dial(t, master.broker).read("replicated", 0) {
