@@ -156,7 +156,10 @@ func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([
 		g := groups[name]
 		for _, r := range g.InSync {
 			// A server that has lost its disk has a new id at the same address.
-			inSync[r.BrokerAddr] = inSync[r.BrokerAddr] || !slices.ContainsFunc(g.NotInSync, func(o protocol.ReplicaState) bool { return o.Alive && o.BrokerAddr == r.BrokerAddr })
+			replaced := slices.ContainsFunc(g.NotInSync, func(o protocol.ReplicaState) bool { return o.Alive && o.BrokerAddr == r.BrokerAddr })
+			if !replaced {
+				inSync[r.BrokerAddr] = true
+			}
 		}
 		if runningMaster(&g) == nil {
 			errs = append(errs, fmt.Errorf("group %s has no master: see 'goddard cluster elect %[1]s' and the logs of the servers", name))

@@ -5,6 +5,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -56,18 +57,9 @@ func newClusterElect() *cobra.Command {
 					return err
 				}
 			}
-			if id == 0 {
-				return fmt.Errorf("choose the new master with --id: see 'goddard cluster elect %s'. The ids begin with 1", group)
-			}
-			chosen := replicaOf(&state, id)
-			if chosen == nil {
-				return fmt.Errorf("group %s has no broker with the id %d: see 'goddard cluster elect %s'", group, id, group)
-			}
-			if !chosen.Alive {
-				return fmt.Errorf("broker %d at %s does not run, or cannot be master. Start it and read its log, or choose another one", id, chosen.BrokerAddr)
-			}
-			if err := a.Ping(cmd.Context(), chosen.BrokerAddr); err != nil { // the controllers notice a frozen broker only after a timeout
-				return fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
+			chosen, err := respondingReplica(cmd.Context(), a, group, &state, id)
+			if err != nil {
+				return err
 			}
 			if state.MasterID != nil && *state.MasterID == id {
 				return reportDone(cmd, f.output.value, "has this master already", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
@@ -110,6 +102,24 @@ func newClusterElect() *cobra.Command {
 	cmd.Flags().Int64Var(&id, "id", 0, "id of the new master in its group")
 	cmd.Flags().BoolVar(&lossy, "lossy", false, "accept that acknowledged messages are lost")
 	return cmd
+}
+
+// respondingReplica returns the broker of a group that has an id. It is an error if there is none, or if it does not respond.
+func respondingReplica(ctx context.Context, a *admin.Admin, group string, g *protocol.GroupSyncState, id int64) (*protocol.ReplicaState, error) {
+	if id == 0 {
+		return nil, fmt.Errorf("choose the new master with --id: see 'goddard cluster elect %s'. The ids begin with 1", group)
+	}
+	chosen := replicaOf(g, id)
+	if chosen == nil {
+		return nil, fmt.Errorf("group %s has no broker with the id %d: see 'goddard cluster elect %s'", group, id, group)
+	}
+	if !chosen.Alive {
+		return nil, fmt.Errorf("broker %d at %s does not run, or cannot be master. Start it and read its log, or choose another one", id, chosen.BrokerAddr)
+	}
+	if err := a.Ping(ctx, chosen.BrokerAddr); err != nil { // the controllers notice a frozen broker only after a timeout
+		return nil, fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
+	}
+	return chosen, nil
 }
 
 // checkElection returns why the controllers would not elect a broker that runs and is not the master. They check this again.
