@@ -98,6 +98,10 @@ func TestForcedElectionAfterLostDisk(t *testing.T) {
 		return r.code == 1 && strings.Contains(r.err, "group "+brokerName+" has no master") && regexp.MustCompile(lost.broker+" +Goddard.*not in sync").MatchString(r.out)
 	})
 	refused("may lack acknowledged messages", "--id", id)
+	eventually(t, "the controllers refuse it, too", func() bool { // 'cluster elect' has not asked them
+		r := run(t, "", "mqadmin", "electMaster", "-c", "DefaultCluster", "-bn", brokerName, "-b", id, "-n", other.nameServer)
+		return r.code != 0 && strings.Contains(r.err, "may lack acknowledged messages")
+	})
 	refused("use --lossy", "--id", id, "--dry-run")
 	refused("choose the new master with --id", "--lossy")
 	warned := false
