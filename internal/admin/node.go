@@ -192,7 +192,7 @@ type NameServerState struct {
 	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
 }
 
-// NameServerStates asks all name servers at once.
+// NameServerStates returns the state of each name server. It queries them concurrently.
 func (a *Admin) NameServerStates(ctx context.Context) ([]NameServerState, error) {
 	addrs, err := a.NameServers(ctx)
 	if err != nil {

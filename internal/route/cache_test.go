@@ -181,7 +181,7 @@ func TestOutdatedNameServerIsLeft(t *testing.T) {
 		fetch("old", "a T, b T, c T, d T") // there is no better one
 		fetch("old", "a T")                // and not every call waits for them
 		s.set("d", knows(map[string]*protocol.TopicRouteData{"T": oneBroker("new", 1, 6)}))
-		time.Sleep(othersInterval)
+		time.Sleep(othersInterval) // simulated time
 		fetch("new", "a T, b T, c T, d T")
 		fetch("new", "d T")
 	})

@@ -34,8 +34,8 @@ const (
 	listTimeout  = 3 * time.Second
 	listMaxBytes = 64 << 10
 
-	othersTimeout  = 500 * time.Millisecond // see askOthers
-	othersInterval = 5 * time.Second
+	othersTimeout  = 500 * time.Millisecond // of a call to another name server after an outdated response
+	othersInterval = 5 * time.Second        // between such attempts, if none had newer routes
 )
 
 // NameServers sends requests to one of several name servers and changes to the next one when it

@@ -68,7 +68,7 @@ func TestClientsLeaveIsolatedServer(t *testing.T) {
 	}
 }
 
-// elect makes a server the master of a group.
+// elect runs 'goddard cluster elect' for the broker of a group on server i.
 func (f *faults) elect(group string, i int) {
 	f.t.Helper()
 	for line := range strings.Lines(rig.Goddard(f.t, "cluster", "elect", group, "-n", f.NameServer(), "-o", "json")) {
