@@ -71,7 +71,7 @@ func newClusterElect() *cobra.Command {
 				cmd.PrintErrf("\n%s\n", lossOf(&state, chosen))
 			}
 			if dryRun {
-				return nil
+				return reportDone(cmd, f.output.value, "would get a new master", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
 			}
 			if lossy && confirm.needed(cmd) {
 				if err := confirm.ask(cmd, fmt.Sprintf("Make broker %d the master?", id)); err != nil {

@@ -40,6 +40,10 @@ func TestFrozenBrokerIsNotElected(t *testing.T) {
 			t.Errorf("exit code %d, want 1", r.code)
 		}
 	})
+	eventually(t, "--dry-run accepts it when it responds again", func() bool {
+		r := run(t, "", "cluster", "elect", brokerName, "--id", id, "--dry-run", "-n", master.nameServer)
+		return r.code == 0 && strings.Contains(r.out, "would get a new master at "+brokerName+" ("+frozen.broker+")")
+	})
 	eventually(t, "it is elected when it responds again", func() bool {
 		r := run(t, "", "cluster", "elect", brokerName, "--id", id, "-n", master.nameServer)
 		return r.code == 0 && strings.Contains(r.out, frozen.broker)
