@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/javajson"
@@ -32,8 +33,8 @@ type Config struct {
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	// Credentials sign all requests. The zero value sends no signatures.
 	Credentials signing.Credentials
-	// Notice is called with what the user of a change should know although it is no error: that it waits for a broker group to get a
-	// master, or that a name server does not respond. It may be nil.
+	// Notice is called with what the user should know although it is no error: that a change waits for a broker group to get a
+	// master, that a slave is asked instead, or that a name server does not respond. It may be nil.
 	Notice func(text string)
 }
 
@@ -47,6 +48,7 @@ type Admin struct {
 	servers  *route.NameServers
 	live     liveness
 	notice   func(text string)
+	slaves   sync.Map // addresses of the slaves about which the user has been told
 }
 
 // signedConns signs the requests that it sends.
@@ -88,9 +90,6 @@ func (a *Admin) Close() error { return a.conns.Close() }
 
 // ask sends a request to one server. Any response but SUCCESS is a *protocol.Error.
 func (a *Admin) ask(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
-	if addr == "" { // see mastersToChange
-		return nil, errNoMaster
-	}
 	return successOf(a.call(ctx, addr, req))
 }
 

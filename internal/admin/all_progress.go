@@ -14,7 +14,7 @@ import (
 // AllProgress returns the offsets of all consumer groups by queue. Groups without offsets have an empty table. If some brokers
 // failed, the result contains the responses of the others.
 func (a *Admin) AllProgress(ctx context.Context, t Target) (map[string]map[protocol.MessageQueue]protocol.OffsetWrapper, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}

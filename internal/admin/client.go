@@ -60,7 +60,7 @@ func (a *Admin) Clients(ctx context.Context, t Target) ([]Client, error) {
 
 // Producers returns the connected producers, sorted by group and client id.
 func (a *Admin) Producers(ctx context.Context, t Target) ([]Client, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (a *Admin) track(ctx context.Context, m *Stored, group string) (TrackState,
 	case members.Type != protocol.ConsumePassively:
 		return TrackUnknown, nil
 	}
-	masters, err := a.Masters(ctx, Target{Broker: m.Broker})
+	masters, err := a.Readable(ctx, Target{Broker: m.Broker})
 	if err != nil {
 		return TrackUnknown, err
 	}

@@ -144,7 +144,7 @@ func (a *Admin) askLeader(ctx context.Context, addrs []string, req *remoting.Com
 func (a *Admin) SyncStates(ctx context.Context, brokers []string, addrs ...string) (map[string]protocol.GroupSyncState, error) {
 	resp, err := a.askLeader(ctx, addrs, &remoting.Command{Code: protocol.ControllerGetSyncStateData, Body: javajson.Marshal(brokers, javajson.Bare)})
 	if err != nil {
-		return nil, fmt.Errorf("ask which replicas are in sync: %w", err)
+		return nil, fmt.Errorf("cannot find out which replicas are in sync: %w", err)
 	}
 	data, err := read[protocol.SyncStateData](resp, "the replicas")
 	if err != nil {

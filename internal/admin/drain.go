@@ -143,7 +143,7 @@ func (a *Admin) Drained(ctx context.Context, t Target) (map[string]bool, error) 
 
 // BrokerStats returns the progress of all groups at one broker, or only in ordered topics.
 func (a *Admin) BrokerStats(ctx context.Context, t Target, ordered bool) (*protocol.ConsumeStatsList, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (a *Admin) ByID(ctx context.Context, t Target, q KeyQuery) ([]*Stored, erro
 // brokerAt returns the broker, master or slave, with the address.
 func (a *Admin) brokerAt(ctx context.Context, t Target, host netip.AddrPort) (Broker, error) {
 	if t.Broker != "" {
-		masters, err := a.Masters(ctx, t)
+		masters, err := a.Readable(ctx, t)
 		if err != nil {
 			return Broker{}, err
 		}
@@ -108,7 +108,7 @@ func (m *Stored) IsWaiting() bool { return slices.Contains(waitingTopics, string
 // WaitingByKey returns messages with a key for which IsWaiting is true. The topic of the query is the one to which they are delivered; ""
 // means any. If some brokers failed, the result contains the responses of the others.
 func (a *Admin) WaitingByKey(ctx context.Context, t Target, q KeyQuery) ([]*Stored, error) {
-	brokers, err := a.Masters(ctx, t)
+	brokers, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ var ErrNoSearch = errors.New("this broker searches only one topic at a time; onl
 // SearchKey returns messages with a key in all topics except system topics. The topic of the query is ignored. If some brokers failed, the
 // result contains the responses of the others.
 func (a *Admin) SearchKey(ctx context.Context, t Target, q KeyQuery) (*KeySearch, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ type GroupConfigs map[string]*protocol.SubscriptionGroupConfig
 // Groups returns all consumer groups of the target, including those of the system.
 // If some brokers failed, the result contains the responses of the others.
 func (a *Admin) Groups(ctx context.Context, t Target) (map[string]GroupConfigs, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (a *Admin) SetGroup(ctx context.Context, t Target, cfg *protocol.Subscripti
 	if err := protocol.CheckGroup(cfg.GroupName); err != nil {
 		return nil, err
 	}
-	masters, err := a.mastersToChange(ctx, t)
+	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (a *Admin) DeleteGroup(ctx context.Context, t Target, group string, offsets
 	if _, err := a.Group(ctx, t, group); errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}
-	masters, err := a.mastersToChange(ctx, t)
+	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (a *Admin) Progress(ctx context.Context, t Target, group string) (map[proto
 // ConsumeStats returns the offsets of a group and its rate, in one topic or, if topic is "", in all of them. If some
 // brokers failed, the result contains the responses of the others.
 func (a *Admin) ConsumeStats(ctx context.Context, t Target, group, topic string) (*protocol.ConsumeStats, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +184,7 @@ func (a *Admin) progressAt(ctx context.Context, b Broker, group, topic string) (
 // Members returns the connected clients of a group by client id, and their subscriptions. It is no error if there are
 // none.
 func (a *Admin) Members(ctx context.Context, t Target, group string) (*Members, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ type GroupSummary struct {
 // GroupSummaries returns the state of all groups, sorted by name. If some queries failed, the result contains the responses to the
 // others.
 func (a *Admin) GroupSummaries(ctx context.Context, t Target) ([]GroupSummary, error) {
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}

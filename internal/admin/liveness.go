@@ -86,6 +86,9 @@ func (a *Admin) checkServer(addr string, s *serverState) {
 
 // call sends a request to one server. It fails early if the server does not respond to other requests, either.
 func (a *Admin) call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	if addr == "" { // see Masters
+		return nil, errNoMaster
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	if a.patience <= 0 {

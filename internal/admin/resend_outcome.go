@@ -54,7 +54,7 @@ const MaxFollowed = 20_000
 // Follow begins to follow the messages of a job. It must be called before the job begins.
 func (a *Admin) Follow(ctx context.Context, t Target, job *ResendJob) (*Followed, error) {
 	f := &Followed{a: a, target: t, group: job.Group, toTopic: job.ToTopic, next: map[protocol.MessageQueue]int64{}, copies: map[string]*copies{}}
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (f *Followed) Outcome(ctx context.Context) (*Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	masters, err := f.a.Masters(ctx, f.target)
+	masters, err := f.a.Readable(ctx, f.target)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/route"
 )
 
 // Target selects the part of a cluster that a call applies to. The zero value selects the only cluster.
@@ -33,7 +34,7 @@ func (t Target) has(b Broker) bool {
 	return (t.Cluster == "" || b.Cluster == t.Cluster) && (t.Broker == "" || b.Name == t.Broker || b.Addr == t.Broker)
 }
 
-// Broker is the master of a broker group.
+// Broker is the master of a broker group. If the group has none, Addr is empty or that of a slave: see Masters and Readable.
 type Broker struct {
 	Cluster, Name, Addr string
 }
@@ -55,56 +56,56 @@ func (a *Admin) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
 	return read[protocol.ClusterInfo](resp, "the clusters")
 }
 
-// Masters returns the masters of a target, sorted by name. It is an error if there is none.
+// Masters returns the masters of a target, sorted by name. It is an error if no broker is registered. A group that has brokers but no master
+// is included without an address, so that it is not skipped unnoticed: requests to it fail, and changeMaster waits until it has one.
 func (a *Admin) Masters(ctx context.Context, t Target) ([]Broker, error) {
+	masters, _, err := a.masters(ctx, t)
+	return masters, err
+}
+
+// Readable is Masters for queries that slaves answer, too. For a group without a master, it returns the address of a slave.
+func (a *Admin) Readable(ctx context.Context, t Target) ([]Broker, error) {
+	brokers, info, err := a.masters(ctx, t)
+	for i, b := range brokers {
+		brokers[i].Addr = a.readAddr(route.Broker{Name: b.Name, Addrs: info.BrokerAddrTable[b.Name].BrokerAddrs})
+	}
+	return brokers, err
+}
+
+// readAddr returns the address of the master of a group, or else that of a slave. The user is told once about the slave.
+func (a *Admin) readAddr(b route.Broker) string {
+	addr := b.Addr(protocol.MasterID)
+	if addr != b.Master() && a.notice != nil {
+		if _, told := a.slaves.LoadOrStore(addr, true); !told {
+			a.notice(fmt.Sprintf("%s has no master: asking its slave at %s, which may lack the newest messages and changes", b.Name, addr))
+		}
+	}
+	return addr
+}
+
+func (a *Admin) masters(ctx context.Context, t Target) ([]Broker, *protocol.ClusterInfo, error) {
 	info, err := a.Clusters(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	masters, err := mastersOf(info, t)
 	if err != nil {
 		if addrs, _ := a.servers.All(ctx); slices.Contains(addrs, t.Broker) {
-			return nil, fmt.Errorf("%s is a name server, not a broker", t.Broker)
+			return nil, nil, fmt.Errorf("%s is a name server, not a broker", t.Broker)
 		}
-		return nil, err
+		return nil, nil, err
 	}
 	if len(masters) == 0 {
-		return nil, fmt.Errorf("no broker with a master is registered%s", in(t.Cluster))
+		return nil, nil, fmt.Errorf("no broker is registered%s", in(t.Cluster))
 	}
-	return masters, nil
+	return masters, info, nil
 }
 
 // electionWait is how long a change waits for a group whose master has just failed to get another one.
 const electionWait = 3 * time.Second
 
-// errNoMaster is the error of a change at a group without a master.
-var errNoMaster = errors.New("the group has no master now: repeat the command when it has one")
-
-// mastersToChange returns the masters of a target for a change that all of its groups must get. A group that has brokers but no master is
-// included without an address. changeMaster waits until it has one.
-func (a *Admin) mastersToChange(ctx context.Context, t Target) ([]Broker, error) {
-	info, err := a.Clusters(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var without []Broker
-	for _, b := range info.BrokerAddrTable {
-		if b == nil || b.Master() != "" || len(b.BrokerAddrs) == 0 {
-			continue
-		}
-		if b := (Broker{Cluster: b.Cluster, Name: b.BrokerName}); t.has(b) {
-			without = append(without, b)
-		}
-	}
-	if t.Broker != "" && len(without) > 0 {
-		return without, nil
-	}
-	masters, err := mastersOf(info, t)
-	if err != nil || len(masters)+len(without) == 0 {
-		return a.Masters(ctx, t) // which explains what is missing
-	}
-	return append(masters, without...), nil
-}
+// errNoMaster is the error of a request to a group without a master.
+var errNoMaster = errors.New("the broker group has no master now: repeat the command when it has one")
 
 // changeMasters is change for masters. f changes something with changeMaster. The result has the addresses of the masters that executed it.
 func changeMasters(op string, masters []Broker, f func(*Broker) error) (done []Broker, err error) {
@@ -129,7 +130,7 @@ func (a *Admin) changeMaster(ctx context.Context, b *Broker, req *remoting.Comma
 		late := time.Now().After(end)
 		if !late {
 			if !notified && a.notice != nil {
-				a.notice(fmt.Sprintf("waiting for a master of group %s for up to %s: %v", b.Name, electionWait, err))
+				a.notice(fmt.Sprintf("waiting for a master of group %s for up to %s", b.Name, electionWait))
 			}
 			notified = true
 			select {
@@ -164,9 +165,9 @@ func in(cluster string) string {
 // mastersOf selects the masters of a target.
 func mastersOf(info *protocol.ClusterInfo, t Target) ([]Broker, error) {
 	var all []Broker
-	for _, b := range info.BrokerAddrTable {
-		if b != nil && b.Master() != "" {
-			all = append(all, Broker{Cluster: b.Cluster, Name: b.BrokerName, Addr: b.Master()})
+	for name, b := range info.BrokerAddrTable {
+		if b != nil && len(b.BrokerAddrs) > 0 {
+			all = append(all, Broker{Cluster: b.Cluster, Name: name, Addr: b.Master()})
 		}
 	}
 	slices.SortFunc(all, func(a, b Broker) int { return cmp.Compare(a.Name, b.Name) })

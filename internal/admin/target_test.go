@@ -34,14 +34,14 @@ func TestTargets(t *testing.T) {
 		want      []string
 		err       string
 	}{
-		{"the only cluster; a broker without a master is left out", one, Target{}, []string{"a", "b"}, ""},
+		{"the only cluster; also a broker without a master", one, Target{}, []string{"a", "b", "s"}, ""},
 		{"a cluster by name", two, Target{Cluster: "D"}, []string{"d"}, ""},
 		{"a broker by name", one, Target{Broker: "b"}, []string{"b"}, ""},
 		{"a broker by address", one, Target{Broker: "a:10911"}, []string{"a"}, ""},
 		{"a broker by name, whatever its cluster", two, Target{Broker: "d"}, []string{"d"}, ""},
 		{"several clusters", two, Target{}, nil, "there are several clusters: choose one of C, D"},
 		{"a cluster that is not there", two, Target{Cluster: "E"}, nil, `no cluster is called "E": there are C, D`},
-		{"a broker that is not there", one, Target{Broker: "z"}, nil, `no broker has the name or address "z": there are a, b`},
+		{"a broker that is not there", one, Target{Broker: "z"}, nil, `no broker has the name or address "z": there are a, b, s`},
 		{"a broker of another cluster", two, Target{Cluster: "C", Broker: "d"}, nil, `no broker in cluster C has the name or address "d": there is a`},
 		{"nothing is registered", &protocol.ClusterInfo{}, Target{}, nil, ""},
 	} {

@@ -124,7 +124,7 @@ var ErrNoTimer = errors.New("no broker has a timed message with this id")
 
 // RecallHandle returns the recall handle of the timed message with an id. The message may be delivered already.
 func (a *Admin) RecallHandle(ctx context.Context, t Target, id string) (string, error) {
-	brokers, err := a.Masters(ctx, t)
+	brokers, err := a.Readable(ctx, t)
 	if err != nil {
 		return "", err
 	}

@@ -113,7 +113,7 @@ func (a *Admin) SetTopic(ctx context.Context, t Target, cfg *protocol.TopicConfi
 	if err := checkTopic(cfg); err != nil {
 		return nil, err
 	}
-	masters, err := a.mastersToChange(ctx, t)
+	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +242,7 @@ func (a *Admin) DeleteTopic(ctx context.Context, t Target, topic string) ([]Brok
 	if err != nil {
 		return nil, err
 	}
-	masters, err := a.mastersToChange(ctx, t)
+	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -374,7 +374,7 @@ func (a *Admin) mastersOfTopic(ctx context.Context, t Target, topic string) ([]B
 	}
 	var brokers []Broker
 	for _, b := range route.New(topic, data).Brokers {
-		if addr := b.Addr(protocol.MasterID); addr != "" {
+		if addr := a.readAddr(b); addr != "" {
 			brokers = append(brokers, Broker{Cluster: b.Cluster, Name: b.Name, Addr: addr})
 		}
 	}

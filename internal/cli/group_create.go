@@ -21,8 +21,10 @@ func newGroupCreate() *cobra.Command {
 	var s groupSettings
 	var ifNotExists bool
 	cmd := &cobra.Command{
-		Use:     "create GROUP...",
-		Short:   "Create consumer groups on all brokers of a cluster",
+		Use:   "create GROUP...",
+		Short: "Create consumer groups on all brokers of a cluster",
+		Long: "Create consumer groups on all brokers of a cluster.\n\n" +
+			"If this fails at some brokers, repeat it: a group with the same settings is created where it is missing.",
 		Example: "  goddard group create billing --retry-max 5",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.open()
@@ -39,7 +41,7 @@ func newGroupCreate() *cobra.Command {
 	}
 	f.addTo(cmd)
 	s.addTo(cmd.Flags())
-	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "do nothing if the group exists")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "it is no error if the group exists")
 	return cmd
 }
 
@@ -51,17 +53,31 @@ func createGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSe
 	if err := s.apply(cmd.Flags(), cfg); err != nil {
 		return err
 	}
+	create := func(t admin.Target) error {
+		brokers, err := a.SetGroup(cmd.Context(), t, cfg)
+		return errors.Join(reportDone(cmd, f.output.value, "created", group, brokers, ": "+groupText(cfg)), err)
+	}
 	there, err := a.Group(cmd.Context(), f.target, group)
-	switch {
-	case errors.Is(err, admin.ErrNoGroup):
-	case err != nil:
+	if errors.Is(err, admin.ErrNoGroup) {
+		return create(f.target)
+	}
+	if err != nil {
 		return err
+	}
+	masters, err := a.Masters(cmd.Context(), f.target)
+	if err != nil {
+		return err
+	}
+	missing := slices.DeleteFunc(masters, func(b admin.Broker) bool { return there[b.Name] != nil })
+	differs := slices.ContainsFunc(slices.Collect(maps.Values(there)), func(old *protocol.SubscriptionGroupConfig) bool {
+		return groupText(old) != groupText(cfg) || old.RetryQueueNums != cfg.RetryQueueNums
+	})
+	switch {
+	case len(missing) > 0 && !differs: // an earlier command has failed at some brokers
+		return atEach(missing, create)
 	case ifNotExists:
 		return nil
-	default:
-		return fmt.Errorf("group %s already exists at %s: use 'goddard group update' to change it",
-			group, strings.Join(slices.Sorted(maps.Keys(there)), ", "))
 	}
-	brokers, err := a.SetGroup(cmd.Context(), f.target, cfg)
-	return errors.Join(reportDone(cmd, f.output.value, "created", group, brokers, ": "+groupText(cfg)), err)
+	return fmt.Errorf("group %s already exists at %s: use 'goddard group update' to change it",
+		group, strings.Join(slices.Sorted(maps.Keys(there)), ", "))
 }

@@ -6,7 +6,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -57,18 +56,11 @@ func previewTopicDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, top
 	if err != nil {
 		return err
 	}
-	masters, err := a.Masters(cmd.Context(), f.target)
-	if err != nil {
-		return err
-	}
-	names, err := topicBrokers(cmd, a, f, topic)
+	masters, _, err := topicBrokers(cmd, a, f, topic)
 	if err != nil {
 		return err
 	}
 	for _, b := range masters {
-		if !slices.Contains(names, b.Name) {
-			continue
-		}
 		total := int64(0)
 		for q, n := range unread {
 			if q.BrokerName == b.Name {

@@ -394,7 +394,7 @@ func (c *call) spanAt(ctx context.Context, topic, place string) (admin.QueueSpan
 	if err != nil {
 		return admin.QueueSpan{}, err
 	}
-	masters, err := c.admin.Masters(ctx, admin.Target{Cluster: c.target.Cluster, Broker: p.Broker})
+	masters, err := c.admin.Readable(ctx, admin.Target{Cluster: c.target.Cluster, Broker: p.Broker})
 	if err != nil {
 		return admin.QueueSpan{}, err
 	}
@@ -413,7 +413,7 @@ func (c *call) messageAt(ctx context.Context, topic, place string) (*admin.Store
 		if err != nil {
 			return nil, invalid("%s: want BROKER:QUEUE@OFFSET", place)
 		}
-		masters, err := c.admin.Masters(ctx, admin.Target{Cluster: c.target.Cluster, Broker: broker})
+		masters, err := c.admin.Readable(ctx, admin.Target{Cluster: c.target.Cluster, Broker: broker})
 		if err != nil {
 			return nil, err
 		}

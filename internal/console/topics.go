@@ -210,7 +210,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 
 // storedSince returns the number of messages in queues that were stored since a time.
 func (c *call) storedSince(ctx context.Context, queues map[protocol.MessageQueue]protocol.TopicOffset, since time.Time) (int64, error) {
-	masters, err := c.admin.Masters(ctx, c.target)
+	masters, err := c.admin.Readable(ctx, c.target)
 	if err != nil {
 		return 0, err
 	}

@@ -131,6 +131,9 @@ func (o *outcome) then(use func(error)) {
 // Appended implements store.Waiter. A master without slaves accepts changes like messages.
 func (o *outcome) Appended(a *store.Appended) {
 	switch {
+	case !a.Status.Stored() && a.Unconfirmed():
+		o.err = protocol.Errorf(protocol.ServiceNotAvailable,
+			"the change is not confirmed by the other brokers, and may be lost when one of them becomes master: see 'goddard cluster describe'")
 	case !a.Status.Stored():
 		if !a.InLog() {
 			o.recorder.lost.Store(true)
