@@ -285,12 +285,12 @@ func (l *limiter) due(key string, now time.Time) bool {
 	return true
 }
 
-// logFailure logs the failure of a request that will be repeated. If a server cannot be reached, does not know the client yet, or no longer
-// has the topic, the requests for all its queues fail: one of them is a warning each second, the others are logged at the debug level.
+// logFailure logs the failure of a request that will be repeated. If a server cannot be reached, is isolated, does not know the client yet, or no
+// longer has the topic, the requests for all its queues fail: one of them is a warning each second, the others are logged at the debug level.
 func (s *session) logFailure(text string, err error, args ...any) {
 	level := slog.LevelWarn
 	switch e := wrap("", "", err); e.Code {
-	case CodeConnect, CodeTimeout, CodeNoBroker, CodeTopicNotExist, Code(protocol.SubscriptionNotExist):
+	case CodeConnect, CodeTimeout, CodeNoBroker, CodeNotAvailable, CodeTopicNotExist, Code(protocol.SubscriptionNotExist):
 		if !s.warnings.due(e.Addr, time.Now()) {
 			level = slog.LevelDebug
 		}

@@ -365,6 +365,7 @@ func (f *failover) admit(isolated bool) {
 		f.b.sender.refuse(errFollower)
 	case isolated:
 		f.b.sender.refuse(errIsolated)
+		f.b.pendingPulls.WakeAll() // see errIsolatedPull
 	case f.replica.Few(least):
 		f.b.sender.refuse(protocol.Errorf(protocol.SystemError, "only %d brokers of the group are in sync, minInSyncReplicas is %d", len(f.replica.Decision().InSync), least))
 	default:

@@ -42,8 +42,21 @@ func TestIsolatedMaster(t *testing.T) {
 	}
 	booted := bootTime()
 
+	const group = protocol.GroupTools
+	held := old.held(g.topic, group, 1, long, nil)
+	old.until("the pull is held", func() bool { return old.server.Broker().pendingPulls.Held() == 1 })
+
 	g.isolate(old.id, true)
 	next.stop() // its reports end, too
+	if a := <-held; a.Code != protocol.ServiceNotAvailable {
+		t.Errorf("pull that was held: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
+	if a := <-old.held(g.topic, group, 1, long, nil); a.Code != protocol.ServiceNotAvailable {
+		t.Errorf("new pull at the end of the queue: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
+	if a := <-old.held(g.topic, group, 0, long, nil); a.Code != protocol.Success {
+		t.Errorf("pull of a stored message: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	}
 	a := old.trySend(g.topic, "lost", nil)
 	if a.Code != protocol.ServiceNotAvailable {
 		t.Errorf("without followers and controller: %s %s", protocol.ResponseName(a.Code), a.Remark)

@@ -34,6 +34,7 @@ import (
 type pullHandler struct {
 	cfg          *config.Live[Config]
 	settling     func() bool // see failover.settling
+	isolated     func() bool // see errIsolatedPull
 	topics       *topic.Table
 	groups       *group.Table
 	members      *group.Members
@@ -135,6 +136,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	h.complete(p, cfg)
 	h.recordBroadcast(p)
 	if p.answer.Code == protocol.PullNotFound && p.req.SysFlag&protocol.PullSuspend != 0 {
+		if h.isolated() {
+			return errIsolatedPull.command(), nil
+		}
 		switch err := h.hold(p, cfg, x); {
 		case err == nil:
 			return nil, nil
@@ -245,6 +249,10 @@ func pullCode(s store.ReadStatus, offset int64) int32 {
 const maxHold = 10 * time.Minute
 
 var errTooManyHeld = &protocol.Error{Code: protocol.SystemBusy, Remark: "[OVERLOAD]system busy, start flow control for a while, too many pulls are held"}
+
+// errIsolatedPull is the response of an isolated master to a pull that it would hold. New messages arrive at another broker, if at all.
+// After an error, consumers look for the master in their newest route.
+var errIsolatedPull = &pullRefusal{Error: *errIsolated}
 
 // hold holds a pull that found no message.
 func (h *pullHandler) hold(p *pulling, cfg *Config, x *remoting.Exchange) error {
@@ -369,6 +377,10 @@ func (held *heldPull) Resume() {
 		p.body, p.result = h.store.Read(p.body[:0], &p.read)
 		h.keepOffset(p, cfg)
 		h.setPulled(p, topic, group, held.reply.Conn())
+		if held.maySuspend && pullCode(p.result.Status, held.Offset) == protocol.PullNotFound && h.isolated() {
+			held.reply.Send(errIsolatedPull.command())
+			return
+		}
 		wasWaiting := held.waiting
 		if again, err := held.holdAgain(&p.result); again {
 			return

@@ -50,7 +50,8 @@ func (b *Broker) newHandlers() *handlers {
 		pull: &pullHandler{
 			cfg: b.cfg, settling: b.failover.settling, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, pendingPulls: b.pendingPulls,
 			metrics: b.metrics, stats: b.stats, filters: b.filters, expressions: b.expressions, broadcast: b.broadcast,
-			faults: &filterFaults{log: b.log, count: b.metrics.filterFaults},
+			isolated: func() bool { return b.sender.refusal.Load() == errIsolated },
+			faults:   &filterFaults{log: b.log, count: b.metrics.filterFaults},
 		},
 		query:        &queryHandler{cfg: b.cfg, topics: b.topics, store: b.store},
 		timers:       b.timerHandler(),

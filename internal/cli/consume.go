@@ -206,6 +206,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	ctx := cmd.Context()
 	reached := false // the cluster answered
 	unreadable := int64(0)
+	warnings := retryWarnings{}
 	for {
 		messages, err := r.Poll(ctx)
 		switch {
@@ -221,7 +222,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 			cmd.PrintErrf("goddard: %v\n", err)
 			continue
 		case err != nil && f.follow && reached:
-			cmd.PrintErrf("goddard: %v; retrying\n", err)
+			warnings.print(cmd, err)
 			continue
 		case err != nil:
 			return err
@@ -279,4 +280,18 @@ func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Sta
 	mu.Lock()
 	defer mu.Unlock()
 	return errors.Join(printErr, err)
+}
+
+// retryWarnings contains when an error was printed last, by the address of the server. If a broker fails, each of its queues has an error every second.
+type retryWarnings map[string]time.Time
+
+func (w retryWarnings) print(cmd *cobra.Command, err error) {
+	addr := ""
+	if failure, ok := errors.AsType[*client.Error](err); ok {
+		addr = failure.Addr
+	}
+	if time.Since(w[addr]) > 10*time.Second {
+		w[addr] = time.Now()
+		cmd.PrintErrf("goddard: %v; retrying\n", err)
+	}
 }

@@ -180,6 +180,18 @@ func (l *PendingPulls) WakeTopic(topic string) {
 	}
 }
 
+// WakeAll resumes all pulls.
+func (l *PendingPulls) WakeAll() {
+	for i := range l.shards {
+		s := &l.shards[i]
+		s.mu.Lock()
+		for len(s.due) > 0 {
+			l.resumeLocked(s, s.due[len(s.due)-1])
+		}
+		s.mu.Unlock()
+	}
+}
+
 // DropConn drops all pulls of a closed connection without resuming them. A pull that is held later stays until its deadline.
 // Therefore the caller of Hold must check afterwards whether the connection is closed, and call DropConn if so.
 func (l *PendingPulls) DropConn(connID uint64) {
@@ -288,11 +300,9 @@ func (l *PendingPulls) Close() {
 		s := &l.shards[i]
 		s.mu.Lock()
 		s.closed = true
-		for len(s.due) > 0 {
-			l.resumeLocked(s, s.due[len(s.due)-1])
-		}
 		s.mu.Unlock()
 	}
+	l.WakeAll()
 	l.runner.wait()
 	l.slow.wait()
 }
