@@ -55,7 +55,7 @@ crash: build ## kill a server under load KILLS times, then look for lost, repeat
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -run '^TestKill(UnderMixedLoad|DuringTransactions|WithTimedMessages)$$' -v ./test/e2e
 
 faults: build ## kill, freeze, cut off and restart three servers, and damage their logs, for DURATION while Java clients use them; needs Linux, a JDK and Maven
-	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard INTEROP_FAULTS=$(DURATION) $(GO) test -count=1 -timeout 0 -run '^Test(Faults|BrokerFailures|ClientsLeaveIsolatedServer)$$' -v .
+	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard INTEROP_FAULTS=$(DURATION) $(GO) test -count=1 -timeout 0 -run '^Test(Faults|BrokerFailures|ClientsLeaveIsolatedServer|ConsumersDuringLongFaults)$$' -v .
 
 disk: ## power failures, damaged files and full disks: SEEDS simulated disks in each test
 	GODDARD_SEEDS=$(SEEDS) $(GO) test -count=1 -timeout 0 -run 'PowerCuts|Damage|DiskFull|OpenOnFullDisk' -v ./internal/store

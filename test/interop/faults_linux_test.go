@@ -193,8 +193,7 @@ func (f *faults) fail(i int, mayLoseDisk bool) (string, func()) {
 		return "frozen", func() { f.Continue(i) }
 	default:
 		cut := rig.Cut(kind % 3)
-		f.Cut(f.t, i, cut)
-		return [...]string{"cut off from everybody", "cut off, but clients reach it", "receives nothing from other servers"}[cut], func() { f.Reconnect(f.t, i, cut) }
+		return [...]string{"cut off from everybody", "cut off, but clients reach it", "receives nothing from other servers"}[cut], f.cut(i, cut)
 	}
 }
 

@@ -59,11 +59,9 @@ func TestClientsLeaveIsolatedServer(t *testing.T) {
 		if master, _ := f.InSync(t, rig.Groups[0]); master != i {
 			t.Fatalf("the master is on server %d, want %d", master, i)
 		}
-		f.Cut(t, i, rig.FromServers)
-		f.Cut(t, i, rig.ToServer)
+		reconnect := f.cut(i, rig.FromServers, rig.ToServer)
 		allSend(fmt.Sprintf("without server %d", i))
-		f.Reconnect(t, i, rig.FromServers)
-		f.Reconnect(t, i, rig.ToServer)
+		reconnect()
 		f.awaitInSync()
 	}
 }

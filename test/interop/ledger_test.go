@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -123,6 +124,29 @@ func (l *ledger) ackedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.acked)
+}
+
+// expect adds the acknowledged messages of another ledger, for a topic that several groups consume.
+func (l *ledger) expect(sent *ledger) {
+	sent.mu.Lock()
+	defer sent.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.Copy(l.acked, sent.acked)
+}
+
+// longestWait returns the longest time from the acknowledgement to the first delivery, for messages acknowledged between from and to.
+func (l *ledger) longestWait(from, to time.Time) (longest time.Duration) {
+	all, seen := l.all(), map[string]bool{}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range all {
+		if at := l.acked[d.body]; !seen[d.body] && at.After(from) && at.Before(to) {
+			longest = max(longest, time.Unix(0, d.begin).Sub(at))
+		}
+		seen[d.body] = true
+	}
+	return longest.Round(100 * time.Millisecond)
 }
 
 // got returns the number of deliveries to a peer.
