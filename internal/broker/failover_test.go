@@ -51,8 +51,10 @@ func TestIsolatedMaster(t *testing.T) {
 	if a := <-held; a.Code != protocol.ServiceNotAvailable {
 		t.Errorf("pull that was held: %s %s", protocol.ResponseName(a.Code), a.Remark)
 	}
-	if a := <-old.held(g.topic, group, 1, long, nil); a.Code != protocol.ServiceNotAvailable {
-		t.Errorf("new pull at the end of the queue: %s %s", protocol.ResponseName(a.Code), a.Remark)
+	for _, offset := range []int64{1, 50} { // the consumer may have been at the next master already, and must not go back
+		if a := <-old.held(g.topic, group, offset, long, nil); a.Code != protocol.ServiceNotAvailable {
+			t.Errorf("new pull at offset %d: %s %s", offset, protocol.ResponseName(a.Code), a.Remark)
+		}
 	}
 	if a := <-old.held(g.topic, group, 0, long, nil); a.Code != protocol.Success {
 		t.Errorf("pull of a stored message: %s %s", protocol.ResponseName(a.Code), a.Remark)

@@ -181,13 +181,13 @@ func (h *pullHandler) setNoMessage(p *pulling) {
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset changes the result of a read outside the queue at a slave, or at a new master. The broker may lack messages that its master has. So the
-// consumer must not continue at another offset: the pull is held, and the response refers the consumer to the master.
+// keepOffset changes the result of a read outside the queue at a slave, or at a new or isolated master. The broker may lack messages that
+// the consumer has got from another one. So the consumer must not continue at another offset: the pull is treated like one at the end of the queue.
 func (h *pullHandler) keepOffset(p *pulling, cfg *Config) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	if !cfg.Identity.isMaster() && !cfg.Replication.CheckOffsets || h.settling() {
+	if !cfg.Identity.isMaster() && !cfg.Replication.CheckOffsets || h.settling() || h.isolated() {
 		p.result.Status, p.result.Next = store.OffsetOverflowOne, p.read.Offset
 	}
 }
