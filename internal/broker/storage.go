@@ -113,6 +113,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
 		Delivered:     b.countDelayed, Dropped: b.metrics.droppedDelayed.Inc,
 		TopicExists: b.topics.Existed,
+		QueueFor:    b.topics.QueueFor,
 	})
 	return err
 }

@@ -22,6 +22,7 @@ func (b *Broker) createTimers(d *Deps) {
 		RollWindow:    func() int64 { return b.cfg.Load().Timer.RollWindow },
 		FlushInterval: func() time.Duration { return b.cfg.Load().Timer.FlushInterval },
 		TopicExists:   b.topics.Existed,
+		QueueFor:      b.topics.QueueFor,
 		Enqueued:      b.metrics.timers.countEnqueued(),
 		Delivered: func(m *store.Message) {
 			b.metrics.timers.delivered.WithLabelValues(m.Topic).Inc()

@@ -227,6 +227,7 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (*remotin
 	e.op = e.messages[1].Body
 	messages := e.messages[1:]
 	if d == transaction.Commit {
+		half.QueueID = h.topics.QueueFor(e.topic, half.QueueID)
 		e.messages[0] = half.Final(e.topic, e.properties[:0])
 		e.properties = e.messages[0].Properties
 		messages = e.messages[:]

@@ -30,6 +30,7 @@ type Config struct {
 	// TopicExists reports whether a topic exists and did so already when the record at a physical offset was written.
 	// Messages to other topics are dropped. If it is nil, all topics exist.
 	TopicExists func(topic string, physicalOffset int64) bool
+	QueueFor    func(topic string, queueID int32) int32 // see redelivery.DelivererConfig
 	// Delivered is called for each delivered message, Dropped for each message whose topic was deleted. They must not block
 	// and may be nil.
 	Delivered func(level int, m *store.Message)
@@ -107,7 +108,7 @@ func (s *Scheduler) Run(ctx context.Context, st redelivery.Store) error {
 	s.mu.Lock()
 	s.store = st
 	s.deliverer = redelivery.NewDeliverer(redelivery.DelivererConfig{
-		Store: st, Logger: s.cfg.Logger, Before: s.delivered, Restore: restore, TopicExists: s.cfg.TopicExists, Dropped: s.cfg.Dropped,
+		Store: st, Logger: s.cfg.Logger, Before: s.delivered, Restore: restore, TopicExists: s.cfg.TopicExists, QueueFor: s.cfg.QueueFor, Dropped: s.cfg.Dropped,
 		Delivered: func(from store.QueueName, m *store.Message) { s.cfg.Delivered(int(from.QueueID)+1, m) },
 	})
 	s.start = func(l *level) { running.Go(func() { l.follower.Run(ctx, st) }) }

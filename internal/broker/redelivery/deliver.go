@@ -31,6 +31,7 @@ type DelivererConfig struct {
 	// TopicExists reports whether a topic exists and did so already when the record at a physical offset was written.
 	// Messages to other topics are dropped.
 	TopicExists func(topic string, physicalOffset int64) bool
+	QueueFor    func(topic string, queueID int32) int32      // see topic.Table.QueueFor; nil: messages keep their queues
 	Before      func() Delivered                             // messages that another broker has delivered; they are skipped. It may block; nil: none
 	Delivered   func(from store.QueueName, m *store.Message) // called for each message that was appended
 	Dropped     func()                                       // called for each message that was dropped
@@ -185,6 +186,8 @@ func (b *batch) read(e store.QueueEntry) (d delivery, readable bool) {
 		d.settled = true
 	case !cfg.TopicExists(d.message.Topic, e.PhysicalOffset):
 		d.drop()
+	case cfg.QueueFor != nil:
+		d.message.QueueID = cfg.QueueFor(d.message.Topic, d.message.QueueID)
 	}
 	return d, true
 }

@@ -35,6 +35,7 @@ type Config struct {
 	// TopicExists reports whether a topic exists and did so already when the record at a physical offset was written.
 	// Messages to other topics are dropped. If it is nil, all topics exist.
 	TopicExists func(topic string, physicalOffset int64) bool
+	QueueFor    func(topic string, queueID int32) int32 // see redelivery.DelivererConfig
 	// Enqueued is called by one goroutine for each message that was added to the index. delay is the time from its creation until it is due.
 	Enqueued  func(topic []byte, delay time.Duration)
 	Delivered func(m *store.Message) // called for each delivered message
@@ -198,7 +199,7 @@ func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
 	defer stop()
 	_, end := redelivery.MoveIntoQueue((*position)(s), s.store, wheelQueue, s.cfg.Logger)
 	s.deliverer = redelivery.NewDeliverer(redelivery.DelivererConfig{
-		Store: s.store, Logger: s.cfg.Logger, Before: s.before, TopicExists: s.cfg.TopicExists, Dropped: s.cfg.Dropped,
+		Store: s.store, Logger: s.cfg.Logger, Before: s.before, TopicExists: s.cfg.TopicExists, QueueFor: s.cfg.QueueFor, Dropped: s.cfg.Dropped,
 		Restore: func(e store.QueueEntry, record []byte) (store.Message, error) { return s.restore(ctx, e, record) },
 		Delivered: func(_ store.QueueName, m *store.Message) {
 			if m.Topic != wheelQueue.Topic {

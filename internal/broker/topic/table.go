@@ -114,6 +114,17 @@ func (t *Table) Existed(name string, physicalOffset int64) bool {
 	return c != nil && physicalOffset >= c.Since
 }
 
+// QueueFor returns the queue for a message that was sent to a queue earlier and is delivered now. It is another one if that queue has been
+// removed, or is being removed, because consumers would not get the message there.
+func (t *Table) QueueFor(name string, queueID int32) int32 {
+	if c := t.Get(name); c != nil {
+		if n := min(c.ReadQueueNums, c.WriteQueueNums); n > 0 {
+			return queueID % n
+		}
+	}
+	return queueID
+}
+
 // GetBytes is Get for a name in a request.
 func (t *Table) GetBytes(name []byte) *Config {
 	if t.o.LMQ && bytes.HasPrefix(name, []byte(protocol.LMQPrefix)) {
