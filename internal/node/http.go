@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"net/netip"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -43,6 +44,21 @@ func newHTTP(h *health, registry *prometheus.Registry, remotePprof bool, logger 
 		MaxHeaderBytes:    16 << 10,                                             // slow clients can make the server keep this for all of its connections
 		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelDebug), // peers that speak something else
 	}
+}
+
+// logPanics logs the panic of a handler as an error. The HTTP server would write it to its ErrorLog, which has the debug level.
+func logPanics(next http.Handler, logger *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			if p := recover(); p != nil {
+				if p != http.ErrAbortHandler {
+					logger.Error("an HTTP request failed because of a bug, please report it", "path", r.URL.Path, "panic", p, "stack", string(debug.Stack()))
+				}
+				panic(http.ErrAbortHandler) // closes the connection
+			}
+		}()
+		next.ServeHTTP(w, r)
+	})
 }
 
 // localOnly refuses requests that do not come from a program on this machine. Those that a proxy on this machine forwards, and

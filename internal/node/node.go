@@ -221,6 +221,7 @@ func (n *node) startHTTP() {
 	if n.cfg.Console != nil {
 		server.Handler = n.withConsole(server.Handler)
 	}
+	server.Handler = logPanics(server.Handler, n.log)
 	n.serve(RoleHTTP, func() error {
 		if err := server.Serve(n.ports.http); !errors.Is(err, http.ErrServerClosed) {
 			return err
