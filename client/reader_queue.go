@@ -5,6 +5,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/protocol"
@@ -104,6 +105,10 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		if ctx.Err() != nil {
 			return
 		}
+		if err != nil && err.Code == Code(protocol.InvalidParameter) && q.waitWhileRemoved(ctx, epoch) {
+			failures = 0
+			continue
+		}
 		if err != nil {
 			failures++
 			q.r.s.pullFailed(q.queue.Topic, err)
@@ -128,6 +133,24 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 			return
 		}
 	}
+}
+
+// waitWhileRemoved blocks while the topic does not have the queue, unless the application has asked for this queue. The position is kept
+// because the queue may be added again. It returns false if it did not wait.
+func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
+	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
+	for ctx.Err() == nil {
+		q.r.mu.Lock()
+		assigned := q.r.assigned
+		q.r.mu.Unlock()
+		if rt, ok := q.r.s.routes.Cached(q.queue.Topic); assigned || !ok || slices.Contains(queuesOf(rt.Read), q.queue) {
+			break
+		}
+		q.setFailure(epoch, nil)
+		waited = true
+		sleep(ctx, pullErrorDelay)
+	}
+	return waited
 }
 
 // deliverAll decompresses pulled messages and passes them to Poll. It does so in several parts if
@@ -185,7 +208,8 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 // retryLater waits before the next pull. It first passes the error to Poll if it is permanent or
 // not the first in a row. It returns false if ctx is canceled.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
-	if err.isPermanent() || failures > 1 {
+	removed := err.Code == Code(protocol.InvalidParameter) // perhaps, and the name server does not know it yet
+	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {
 			return false
 		}

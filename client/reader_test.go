@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -396,5 +397,46 @@ func TestReadFromTheMiddleOfABatch(t *testing.T) {
 	r := s.reader(StartAt(AtOffset(6)), ReadQueues(Queue{Topic: "T", Broker: "a"}), UntilEnd())
 	if got := texts(t, r, 1); !slices.Equal(got, []string{"two"}) {
 		t.Errorf("got %q, want the second message only", got)
+	}
+}
+
+// Queue 3 is removed, and later added again. That is no error, although the name server learns it after the broker.
+func TestReaderWhileAQueueIsRemoved(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a").withMessages(0)
+	var refused atomic.Int32
+	var back atomic.Bool
+	last := &queueOnBroker{id: 3, messages: []message.Record{{Body: []byte("new")}}}
+	s.brokers["a"].on(protocol.PullMessage, func(x *remoting.Exchange) {
+		switch {
+		case x.Request.Fields.Text("queueId") != "3":
+		case back.Load():
+			last.pull(x)
+		default:
+			refused.Add(1)
+			code(protocol.InvalidParameter)(x)
+		}
+	})
+	s.ns.on(protocol.GetRouteInfoByTopic, func(x *remoting.Exchange) {
+		if refused.Load() > 1 && !back.Load() {
+			s.routeWith(x, 3)
+		} else {
+			s.route(x)
+		}
+	})
+	r := s.reader(StartAt(Beginning()), RouteRefresh(time.Hour))
+	if _, err := r.Queues(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the reader has the new route", func() bool {
+		rt, _ := r.s.routes.Cached("T")
+		return len(rt.Read) == 3
+	})
+	time.AfterFunc(pullErrorDelay/2, func() { // an error would be waiting for Poll by then
+		back.Store(true)
+		_, _ = r.s.routes.Refresh(t.Context(), "T")
+	})
+	if got := texts(t, r, 1); got[0] != "new" {
+		t.Errorf("read %v", got)
 	}
 }

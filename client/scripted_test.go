@@ -152,7 +152,9 @@ func (s *scripted) all(code int32, f func(*remoting.Exchange)) {
 }
 
 // route answers for topic T and for TBW102, and for any retry topic.
-func (s *scripted) route(x *remoting.Exchange) {
+func (s *scripted) route(x *remoting.Exchange) { s.routeWith(x, 4) }
+
+func (s *scripted) routeWith(x *remoting.Exchange, queues int32) {
 	topic := x.Request.Fields.Text("topic")
 	if topic != "T" && topic != protocol.TopicDefault && !strings.HasPrefix(topic, protocol.RetryPrefix) {
 		code(protocol.TopicNotExist)(x)
@@ -165,7 +167,7 @@ func (s *scripted) route(x *remoting.Exchange) {
 			BrokerName: name, Cluster: "C", BrokerAddrs: map[int64]string{protocol.MasterID: b.addr},
 		})
 		data.QueueDatas = append(data.QueueDatas, protocol.QueueData{
-			BrokerName: name, ReadQueueNums: 4, WriteQueueNums: 4, Perm: protocol.PermReadWrite,
+			BrokerName: name, ReadQueueNums: queues, WriteQueueNums: queues, Perm: protocol.PermReadWrite,
 		})
 	}
 	x.ReplyTo().Send(&remoting.Command{Body: javajson.Append(nil, data, javajson.Standard)})
@@ -230,6 +232,7 @@ func offset(n int64) func(*remoting.Exchange) {
 type queueOnBroker struct {
 	messages []message.Record
 	min      int64
+	id       int32
 }
 
 func (q *queueOnBroker) pull(x *remoting.Exchange) {
@@ -238,7 +241,7 @@ func (q *queueOnBroker) pull(x *remoting.Exchange) {
 	end := q.min + int64(len(q.messages))
 	answer := &protocol.PullResponse{MinOffset: q.min, MaxOffset: end, NextBeginOffset: end}
 	switch {
-	case h.QueueID != 0 || string(h.Topic) != "T":
+	case h.QueueID != q.id || string(h.Topic) != "T":
 		return // nothing there
 	case h.QueueOffset < q.min || h.QueueOffset > end:
 		answer.NextBeginOffset = q.min

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,7 +52,8 @@ func newConsume() *cobra.Command {
 		Long: "Print the existing messages of a topic, and with --follow also new ones.\n\n" +
 			"Without --group, the offsets of consumer groups do not change. With --group, the command joins the consumer group:\n" +
 			"it shares the queues with the other members, continues at the group's offsets, and runs until it is interrupted or\n" +
-			"has printed --max messages.",
+			"has printed --max messages.\n\n" +
+			"Without --group, start the command again if the topic is deleted and created again: it would miss the first new messages.",
 		Example: "  goddard consume orders\n" +
 			"  goddard consume orders --follow --filter 'created || paid' --output json\n" +
 			"  goddard consume orders --from 2026-01-31T08:00:00 --max 10\n" +
@@ -221,7 +223,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 			unreadable++
 			cmd.PrintErrf("goddard: %v\n", err)
 			continue
-		case err != nil && f.follow && reached:
+		case err != nil && f.follow && (reached || isOutage(err)):
 			warnings.print(cmd, err)
 			continue
 		case err != nil:
@@ -280,6 +282,11 @@ func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Sta
 	mu.Lock()
 	defer mu.Unlock()
 	return errors.Join(printErr, err)
+}
+
+// isOutage reports whether an error means that a broker is down, cut off or being replaced.
+func isOutage(err error) bool {
+	return slices.Contains([]client.Code{client.CodeConnect, client.CodeTimeout, client.CodeNoBroker, client.CodeNotAvailable, client.CodeGoAway}, client.CodeOf(err))
 }
 
 // retryWarnings contains when an error was printed last, by the address of the server. If a broker fails, each of its queues has an error every second.
