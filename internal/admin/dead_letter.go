@@ -71,16 +71,13 @@ func (a *Admin) AllDeadLetters(ctx context.Context, t Target) ([]DeadLetters, er
 }
 
 // DeadLetters returns the dead letters of one group. A group that never had any has no queues. The error is ErrNoGroup
-// if neither the group nor its dead-letter topic exists.
+// if neither the group nor its dead-letter topic exists. If some brokers failed, the result contains the responses of the others.
 func (a *Admin) DeadLetters(ctx context.Context, t Target, group string) (*DeadLetters, error) {
 	spans, err := a.Spans(ctx, t, protocol.DeadLetterTopic(group))
 	if errors.Is(err, ErrNoTopic) {
 		_, err = a.Group(ctx, t, group)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &DeadLetters{Group: group, Spans: spans}, nil
+	return &DeadLetters{Group: group, Spans: spans}, err
 }
 
 // Selection selects dead letters. The zero value selects all.

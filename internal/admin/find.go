@@ -29,13 +29,16 @@ var ErrUnknownOffsetID = errors.New("not an offset id of this cluster")
 
 // ByOffsetID returns the message with an offset id, which contains a broker's address and a physical offset. It reads
 // from the broker of the target, if there is one, else from the address in the id, provided that it belongs to the
-// cluster.
+// cluster. If not, it asks all groups: the broker may have failed, and the others of its group have the message at the same offset.
 func (a *Admin) ByOffsetID(ctx context.Context, t Target, id string) (*Stored, error) {
 	host, physicalOffset, err := message.ParseOffsetID(id)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnknownOffsetID, err)
 	}
 	b, err := a.brokerAt(ctx, t, host)
+	if port := id[len(id)-24:]; errors.Is(err, ErrUnknownOffsetID) && strings.HasPrefix(port, "0000") { // unique ids have a process id there
+		return a.inAnyLog(ctx, t, id, physicalOffset, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +47,28 @@ func (a *Admin) ByOffsetID(ctx context.Context, t Target, id string) (*Stored, e
 		return nil, fmt.Errorf("ask %s for message %s: %w", b, id, err)
 	}
 	return m, err
+}
+
+// inAnyLog asks all groups for the message with an offset id. The error is unknown if none has it.
+func (a *Admin) inAnyLog(ctx context.Context, t Target, id string, physicalOffset int64, unknown error) (*Stored, error) {
+	t.all = true
+	brokers, err := a.Readable(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	found, err := each("ask for message "+id, brokers, func(b Broker) (*Stored, error) {
+		m, err := a.InLog(ctx, b, physicalOffset)
+		if errors.Is(err, ErrNoMessage) {
+			return nil, nil
+		}
+		return m, err
+	})
+	for _, m := range found {
+		if m != nil && strings.EqualFold(m.OffsetID(), id) {
+			return m, nil
+		}
+	}
+	return nil, cmp.Or(err, unknown)
 }
 
 // ByID returns the messages whose id, of either kind, is the key of the query: an offset id, or the unique id that a client created.

@@ -99,6 +99,10 @@ func (a *Admin) SetGroup(ctx context.Context, t Target, cfg *protocol.Subscripti
 	if err != nil {
 		return nil, err
 	}
+	return a.setGroupAtAll(ctx, masters, cfg)
+}
+
+func (a *Admin) setGroupAtAll(ctx context.Context, masters []Broker, cfg *protocol.SubscriptionGroupConfig) ([]Broker, error) {
 	body := javajson.Append(nil, cfg, javajson.Bare)
 	return changeMasters("set group "+cfg.GroupName, masters, func(b *Broker) error {
 		_, err := a.changeMaster(ctx, b, &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroup, Body: body})

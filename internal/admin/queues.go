@@ -95,7 +95,7 @@ func (a *Admin) Expand(ctx context.Context, topic string, changes []QueueChange)
 		readable := final.Clone()
 		readable.WriteQueueNums = c.From
 		if c.From == 0 {
-			readable.WriteQueueNums, readable.Perm, readable.Attributes = c.To, final.Perm&^protocol.PermWrite, Creation(c.config.Attributes)
+			readable.WriteQueueNums, readable.Perm, readable.Attributes = c.To, final.Perm&^protocol.PermWrite, creation(c.config.Attributes)
 		}
 		if err := a.setTopicAt(ctx, &b, readable); err != nil {
 			return err
@@ -121,8 +121,8 @@ func queueBrokers(changes []QueueChange) []Broker {
 	return brokers
 }
 
-// Creation returns the attributes as changes for a new topic.
-func Creation(attributes map[string]string) map[string]string {
+// creation returns the attributes as changes for a new topic.
+func creation(attributes map[string]string) map[string]string {
 	changes := map[string]string{}
 	for key, value := range attributes {
 		changes["+"+key] = value

@@ -108,7 +108,7 @@ type SettingsChange struct {
 }
 
 // SetBrokerSettings changes settings at all masters of a target, and also at its slaves if slaves is set. A setting that a server
-// does not have, or an invalid value, is an error. So is a slave that does not run, if the cluster has controllers: others are not known.
+// does not have, or an invalid value, is an error. So is a master that does not run, and such a slave if the cluster has controllers: others are not known.
 func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, values map[string]string) ([]SettingsChange, error) {
 	nodes, err := a.Nodes(ctx, t)
 	if err != nil {
@@ -120,12 +120,27 @@ func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, va
 			servers = append(servers, nodeSettings(n))
 		}
 	}
-	if !slaves || slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == t.Broker }) {
+	if slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == t.Broker }) {
 		return a.changeSettings(ctx, servers, values)
 	}
-	others, othersErr := a.unregistered(ctx, nodes)
+	others, othersErr := missingMasters(nodes), error(nil)
+	if slaves {
+		if known, err := a.unregistered(ctx, nodes); !errors.Is(err, ErrNoController) {
+			others, othersErr = known, err
+		}
+	}
 	changes, err := a.changeSettings(ctx, append(servers, others...), values)
 	return changes, errors.Join(err, othersErr)
+}
+
+// missingMasters returns a server without an address for each group of which nodes has only slaves. nodes is sorted.
+func missingMasters(nodes []Node) (missing []settingsServer) {
+	for i, n := range nodes {
+		if n.ID != protocol.MasterID && (i == 0 || nodes[i-1].Name != n.Name) {
+			missing = append(missing, settingsServer{name: n.Name})
+		}
+	}
+	return missing
 }
 
 // errStopped is the error of a change at a broker that does not run.
@@ -138,9 +153,6 @@ func (a *Admin) unregistered(ctx context.Context, nodes []Node) ([]settingsServe
 		groups[n.Name], registered[n.Addr] = n, true
 	}
 	states, err := a.SyncStates(ctx, sortedKeys(groups))
-	if errors.Is(err, ErrNoController) {
-		return nil, nil
-	}
 	var others []settingsServer
 	for _, name := range sortedKeys(states) {
 		for _, r := range slices.Concat(states[name].InSync, states[name].NotInSync) {

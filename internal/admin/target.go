@@ -124,7 +124,7 @@ func (a *Admin) changeMaster(ctx context.Context, b *Broker, req *remoting.Comma
 	notified := false
 	for end := time.Now().Add(electionWait); ; {
 		resp, err := a.ask(ctx, b.Addr, req)
-		if err == nil || ctx.Err() != nil || !needsOtherMaster(err) {
+		if err == nil || ctx.Err() != nil || !needsOtherMaster(err) && a.masterOf(ctx, b) == b.Addr { // slaves refuse in several ways
 			return resp, err
 		}
 		late := time.Now().After(end)
@@ -140,13 +140,19 @@ func (a *Admin) changeMaster(ctx context.Context, b *Broker, req *remoting.Comma
 			}
 		}
 		before := b.Addr
-		if info, err := a.Clusters(ctx); err == nil && info.BrokerAddrTable[b.Name] != nil {
-			b.Addr = info.BrokerAddrTable[b.Name].Master()
-		}
+		b.Addr = a.masterOf(ctx, b)
 		if late && (b.Addr == "" || b.Addr == before) {
 			return nil, err
 		}
 	}
+}
+
+// masterOf returns the address of the present master of a group, "" if it has none, or the address in b if this is not known.
+func (a *Admin) masterOf(ctx context.Context, b *Broker) string {
+	if info, err := a.Clusters(ctx); err == nil && info.BrokerAddrTable[b.Name] != nil {
+		return info.BrokerAddrTable[b.Name].Master()
+	}
+	return b.Addr
 }
 
 // needsOtherMaster reports whether err means that a broker does not answer, stops, or is not the master.

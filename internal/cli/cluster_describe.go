@@ -67,7 +67,7 @@ func newClusterDescribe() *cobra.Command {
 				if infos == nil {
 					return f.explain(err)
 				}
-				infos, inSync, syncErr := addReplicas(ctx, a, infos)
+				infos, inSync, syncErr := addReplicas(ctx, a, f.target, infos)
 				asking.Wait()
 				return errors.Join(printNodes(cmd, f.output.value, servers+controllers, infos, inSync), err, syncErr)
 			})
@@ -134,7 +134,7 @@ func controllersText(c *admin.Controllers, responding map[string]bool) string {
 
 // addReplicas adds the brokers that do not run, but belong to a group with a controller. It also returns by address whether brokers are in
 // sync; nil if there are no controllers, or if this is not known. A group without a master is an error.
-func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([]admin.NodeInfo, map[string]bool, error) {
+func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos []admin.NodeInfo) ([]admin.NodeInfo, map[string]bool, error) {
 	var names []string
 	clusters, addrs := map[string]string{}, map[string]bool{}
 	for _, n := range infos {
@@ -145,7 +145,13 @@ func addReplicas(ctx context.Context, a *admin.Admin, infos []admin.NodeInfo) ([
 	}
 	groups, err := a.SyncStates(ctx, names)
 	if errors.Is(err, admin.ErrNoController) {
-		return infos, nil, nil
+		var errs []error
+		for i, n := range infos { // masters come first
+			if n.ID != protocol.MasterID && (i == 0 || infos[i-1].Name != n.Name) && n.Addr != target.Broker {
+				errs = append(errs, fmt.Errorf("group %s has no master: start it, or see 'goddard broker promote --help'", n.Name))
+			}
+		}
+		return infos, nil, errors.Join(errs...)
 	}
 	if err != nil {
 		return infos, nil, err

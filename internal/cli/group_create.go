@@ -6,9 +6,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -46,38 +43,16 @@ func newGroupCreate() *cobra.Command {
 }
 
 func createGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSettings, group string, ifNotExists bool) error {
-	if err := protocol.CheckGroup(group); err != nil {
-		return err
-	}
 	cfg := protocol.NewSubscriptionGroupConfig(group)
 	if err := s.apply(cmd.Flags(), cfg); err != nil {
 		return err
 	}
-	create := func(t admin.Target) error {
-		brokers, err := a.SetGroup(cmd.Context(), t, cfg)
+	brokers, err := a.CreateGroup(cmd.Context(), f.target, cfg)
+	switch _, exists := errors.AsType[*admin.ExistsError](err); {
+	case !exists:
 		return errors.Join(reportDone(cmd, f.output.value, "created", group, brokers, ": "+groupText(cfg)), err)
-	}
-	there, err := a.Group(cmd.Context(), f.target, group)
-	if errors.Is(err, admin.ErrNoGroup) {
-		return create(f.target)
-	}
-	if err != nil {
-		return err
-	}
-	masters, err := a.Masters(cmd.Context(), f.target)
-	if err != nil {
-		return err
-	}
-	missing := slices.DeleteFunc(masters, func(b admin.Broker) bool { return there[b.Name] != nil })
-	differs := slices.ContainsFunc(slices.Collect(maps.Values(there)), func(old *protocol.SubscriptionGroupConfig) bool {
-		return groupText(old) != groupText(cfg) || old.RetryQueueNums != cfg.RetryQueueNums
-	})
-	switch {
-	case len(missing) > 0 && !differs: // an earlier command has failed at some brokers
-		return atEach(missing, create)
 	case ifNotExists:
 		return nil
 	}
-	return fmt.Errorf("group %s already exists at %s: use 'goddard group update' to change it",
-		group, strings.Join(slices.Sorted(maps.Keys(there)), ", "))
+	return fmt.Errorf("%w: use 'goddard group update' to change it", err)
 }

@@ -51,7 +51,7 @@ func newMessageResend() *cobra.Command {
 			if protocol.IsDeadLetterTopic(string(m.Topic)) {
 				return errors.New("the message is a dead letter: use 'goddard dlq resend'")
 			}
-			masters, err := a.Masters(cmd.Context(), admin.Target{Broker: m.Broker})
+			masters, err := a.Readable(cmd.Context(), admin.Target{Broker: m.Broker})
 			if err != nil {
 				return f.explain(err)
 			}

@@ -4,6 +4,8 @@
 package cli
 
 import (
+	"context"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +25,7 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 	must(t, c, "", "group", "create", "billing")
 	must(t, c, "", "group", "create", "local", "-b", "broker-b")
 	must(t, c, "", "produce", "orders", "one", "two", "three")
+	offsetID := regexp.MustCompile(`"offsetId":"(\w+)"`).FindStringSubmatch(must(t, c, "", "consume", "orders", "--max", "1", "-o", "json"))[1]
 	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning", "--yes")
 	awaitLag(t, c.Slaves[1].Addr, "billing", 3)
 	c.Brokers[1].Stop()
@@ -34,6 +37,10 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 		{"group describe billing", exitOK, "broker-b", slave},
 		{"group update billing --retry-max 3", exitFailed, "billing updated at broker-a", noMaster},
 		{"topic expand orders --queues 4", exitFailed, "", noMaster},
+		{"message get " + offsetID, exitOK, offsetID, slave},
+		{"offset reset billing orders --to latest --yes", exitFailed, "", "has no master now"},
+		{"config set fileReservedTime=50", exitFailed, "broker-a", noMaster},
+		{"cluster describe", exitFailed, "slave 1", "group broker-b has no master"},
 		{"timer list", exitFailed, "", noMaster},
 		{"transaction list", exitFailed, "", noMaster},
 		{"topic create jobs --attribute message.type=FIFO", exitFailed, "jobs created at broker-a", noMaster},
@@ -99,4 +106,22 @@ func awaitLag(t *testing.T, addr, group string, want int64) {
 		}
 	}
 	t.Fatalf("%s does not have the messages and offsets of group %s", addr, group)
+}
+
+// A broker cannot be reached before the first message is printed.
+func TestConsumeFollowsThroughAnOutage(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	(&testcluster.Freezer{Addr: "127.0.0.1:1"}).Register(t, c.NameServers[0].Addr, "DefaultCluster", "second", "quiet", "other")
+	var out, errOut output
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	exit := make(chan int, 1)
+	go func() {
+		exit <- Run(ctx, []string{"consume", "quiet", "-n", c.NameServerText(), "--follow"}, strings.NewReader(""), &out, &errOut)
+	}()
+	errOut.await(t, "; retrying")
+	interrupt()
+	if code := <-exit; code != exitOK {
+		t.Errorf("exit code %d: %s", code, &errOut)
+	}
 }

@@ -56,11 +56,18 @@ func previewTopicDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, top
 	if err != nil {
 		return err
 	}
-	masters, _, err := topicBrokers(cmd, a, f, topic)
+	masters, err := a.Masters(cmd.Context(), f.target)
+	if err != nil {
+		return err
+	}
+	configs, err := a.TopicConfigs(cmd.Context(), f.target, topic)
 	if err != nil {
 		return err
 	}
 	for _, b := range masters {
+		if configs[b.Name] == nil {
+			continue
+		}
 		total := int64(0)
 		for q, n := range unread {
 			if q.BrokerName == b.Name {

@@ -110,19 +110,16 @@ type groupInput struct {
 }
 
 func createGroup(ctx context.Context, c *call, in *groupInput) (*done, error) {
-	there, err := c.admin.Group(ctx, c.target, in.Name)
-	switch {
-	case there != nil:
-		return nil, invalid("group %s exists already", in.Name)
-	case !errors.Is(err, admin.ErrNoGroup): // it may exist, and its settings would be replaced
-		return nil, err
-	}
 	cfg := protocol.NewSubscriptionGroupConfig(in.Name)
 	if in.Retries != nil {
 		cfg.RetryMaxTimes = *in.Retries
 	}
 	cfg.ConsumeMessageOrderly, cfg.ConsumeBroadcastEnable = in.Orderly, in.Broadcast
-	if _, err := c.admin.SetGroup(ctx, c.target, cfg); err != nil {
+	_, err := c.admin.CreateGroup(ctx, c.target, cfg)
+	if _, exists := errors.AsType[*admin.ExistsError](err); exists {
+		return nil, invalid("group %s exists already", in.Name)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &done{c.say("Group %s was created.", in.Name), "/groups/" + url.PathEscape(in.Name)}, nil

@@ -109,6 +109,7 @@ func TestBrokerWithoutResponse(t *testing.T) {
 		r.must("POST", "/topics/jobs/messages", map[string]any{"body": fmt.Sprint(i), "keys": "4711"}, nil)
 	}
 	r.must("PUT", "/groups/workers/offsets", map[string]any{"topic": "jobs", "to": "beginning"}, nil)
+	r.must("POST", "/topics", map[string]any{"name": "%DLQ%workers", "queues": 1}, nil)
 	page := r.page
 	var o overviewPage
 	eventually(t, "unread messages", func() bool {
@@ -118,7 +119,7 @@ func TestBrokerWithoutResponse(t *testing.T) {
 
 	frozen := testcluster.StartFreezer(t)
 	frozen.Freeze(func(int32) bool { return true })
-	fail := frozen.Register(t, r.cluster.NameServers[0].Addr, o.Cluster, "second", "jobs", "other") // it is the only one with other
+	fail := frozen.Register(t, r.cluster.NameServers[0].Addr, o.Cluster, "second", "jobs", "%DLQ%workers", "other") // it is the only one with other
 	eventually(t, "the overview names the broker without response", func() bool {
 		r.must("GET", "/overview", nil, &o)
 		return len(o.Absent) == 1 && o.Topics == 2 && slices.ContainsFunc(o.Problems, func(p problem) bool { return strings.Contains(p.Text, "second at "+frozen.Addr+" does not respond") })
@@ -129,6 +130,7 @@ func TestBrokerWithoutResponse(t *testing.T) {
 	for path, want := range map[string]string{
 		"/topics": ">unknown</td>", "/topics/jobs": "workers", "/groups": ">workers</a>", "/groups/workers": ">3</p>", "/messages?key=4711": "3",
 		"/messages?key=none": "Nothing was found at the brokers that respond", "/dead-letters": "Nothing was found at the brokers that respond", "/search?q=none": "Nothing was found",
+		"/dead-letters/workers": "workers",
 	} {
 		if text := page(path); !strings.Contains(text, "these brokers do not respond: second.") || !strings.Contains(text, want) {
 			t.Errorf("%s without one broker: want %q in\n%s", path, want, text)

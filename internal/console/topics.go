@@ -244,20 +244,17 @@ const defaultQueues = 8
 func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
 	target := c.target
 	target.Broker = in.Broker
-	there, err := c.admin.TopicConfigs(ctx, target, in.Name)
-	switch {
-	case len(there) > 0:
-		return nil, invalid("topic %s exists already", in.Name)
-	case err != nil && !errors.Is(err, admin.ErrNoTopic): // it may exist, and its settings would be replaced
-		return nil, err
-	}
 	cfg := protocol.NewTopicConfig(in.Name)
 	cfg.ReadQueueNums = cmp.Or(in.Queues, defaultQueues)
 	cfg.WriteQueueNums = cfg.ReadQueueNums
 	if in.Type != "" {
 		cfg.Attributes = map[string]string{"+message.type": in.Type}
 	}
-	if _, err := c.admin.SetTopic(ctx, target, cfg); err != nil {
+	_, err := c.admin.CreateTopic(ctx, target, cfg)
+	if _, exists := errors.AsType[*admin.ExistsError](err); exists {
+		return nil, invalid("topic %s exists already", in.Name)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &done{c.say("Topic %s was created.", in.Name), "/topics/" + url.PathEscape(in.Name)}, nil

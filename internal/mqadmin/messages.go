@@ -148,7 +148,7 @@ func (c *call) act(found []*admin.Stored) error {
 
 // again sends a copy of a message to its topic.
 func (c *call) again(m *admin.Stored) error {
-	masters, err := c.admin.Masters(c.ctx, admin.Target{Broker: m.Broker})
+	masters, err := c.admin.Readable(c.ctx, admin.Target{Broker: m.Broker})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
+)
+
+// ExistsError is returned if a topic or consumer group is not created because it exists.
+type ExistsError struct {
+	What, Name  string   // "topic" or "group", and its name
+	At, Missing []string // brokers of the target that have it, and the others
+}
+
+// Error names the brokers that have it.
+func (e *ExistsError) Error() string {
+	return fmt.Sprintf("%s %s already exists at %s", e.What, e.Name, strings.Join(e.At, ", "))
+}
+
+// CreateTopic creates a topic on all masters of the target, and returns those that did. It can be repeated after some of them have failed:
+// a topic with the same settings that never had a message is created where it is missing. Further queues then change neither the order of
+// messages nor where consumers start. Any other existing topic is an *ExistsError.
+func (a *Admin) CreateTopic(ctx context.Context, t Target, cfg *protocol.TopicConfig) ([]Broker, error) {
+	if err := checkTopic(cfg); err != nil {
+		return nil, err
+	}
+	there, err := a.mastersOfTopic(ctx, t, cfg.TopicName)
+	if err != nil && !errors.Is(err, ErrNoTopic) {
+		return nil, err
+	}
+	exists := &ExistsError{What: "topic", Name: cfg.TopicName}
+	for _, b := range there {
+		exists.At = append(exists.At, b.Name)
+	}
+	missing, err := a.whereToCreate(ctx, t, exists, func() (bool, error) { return a.isUnusedWith(ctx, t, cfg) })
+	if err != nil {
+		return nil, err
+	}
+	return a.setTopicAtAll(ctx, missing, cfg)
+}
+
+// isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.
+func (a *Admin) isUnusedWith(ctx context.Context, t Target, cfg *protocol.TopicConfig) (bool, error) {
+	configs, configsErr := a.TopicConfigs(ctx, t, cfg.TopicName)
+	for _, old := range configs {
+		if old.ReadQueueNums != cfg.ReadQueueNums || old.WriteQueueNums != cfg.WriteQueueNums || old.Perm != cfg.Perm || old.Order != cfg.Order ||
+			!maps.Equal(creation(old.Attributes), cfg.Attributes) {
+			return false, nil
+		}
+	}
+	queues, err := a.TopicStats(ctx, t, cfg.TopicName)
+	for _, q := range queues {
+		if q.MaxOffset > 0 {
+			return false, nil
+		}
+	}
+	return true, cmp.Or(configsErr, err)
+}
+
+// CreateGroup is CreateTopic for a consumer group.
+func (a *Admin) CreateGroup(ctx context.Context, t Target, cfg *protocol.SubscriptionGroupConfig) ([]Broker, error) {
+	if err := protocol.CheckGroup(cfg.GroupName); err != nil {
+		return nil, err
+	}
+	there, err := a.Group(ctx, t, cfg.GroupName)
+	if err != nil && !errors.Is(err, ErrNoGroup) {
+		return nil, err
+	}
+	same := true
+	for _, old := range there {
+		same = same && old.RetryMaxTimes == cfg.RetryMaxTimes && old.RetryQueueNums == cfg.RetryQueueNums && old.ConsumeEnable == cfg.ConsumeEnable &&
+			old.ConsumeBroadcastEnable == cfg.ConsumeBroadcastEnable && old.ConsumeMessageOrderly == cfg.ConsumeMessageOrderly
+	}
+	missing, err := a.whereToCreate(ctx, t, &ExistsError{What: "group", Name: cfg.GroupName, At: sortedKeys(there)}, func() (bool, error) { return same, nil })
+	if err != nil {
+		return nil, err
+	}
+	return a.setGroupAtAll(ctx, missing, cfg)
+}
+
+// whereToCreate returns the masters that are not in exists.At. The error is exists if there are none, or if others have the topic or group and
+// mayAdd returns false.
+func (a *Admin) whereToCreate(ctx context.Context, t Target, exists *ExistsError, mayAdd func() (bool, error)) ([]Broker, error) {
+	masters, err := a.Masters(ctx, t)
+	if err != nil || len(exists.At) == 0 {
+		return masters, err
+	}
+	missing := slices.DeleteFunc(masters, func(b Broker) bool { return slices.Contains(exists.At, b.Name) })
+	if len(missing) > 0 {
+		if ok, err := mayAdd(); ok || err != nil {
+			return missing, err
+		}
+	}
+	for _, b := range missing {
+		exists.Missing = append(exists.Missing, b.Name)
+	}
+	return nil, exists
+}
