@@ -181,13 +181,14 @@ func (h *pullHandler) setNoMessage(p *pulling) {
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset changes the result of a read outside the queue at a slave, or at a new or isolated master. The broker may lack messages that
-// the consumer has got from another one. So the consumer must not continue at another offset: the pull is treated like one at the end of the queue.
+// keepOffset changes the result of a read outside the queue if the consumer may have got messages from another broker that this one lacks, or has
+// not made readable yet. So the consumer must not continue at another offset: the pull is treated like one at the end of the queue.
 func (h *pullHandler) keepOffset(p *pulling, cfg *Config) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	if !cfg.Identity.isMaster() && !cfg.Replication.CheckOffsets || h.settling() || h.isolated() {
+	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.store.NextOffset(p.read.Topic, p.read.QueueID) // a slave can have it
+	if unconfirmed || !cfg.Identity.isMaster() && !cfg.Replication.CheckOffsets || h.settling() || h.isolated() {
 		p.result.Status, p.result.Next = store.OffsetOverflowOne, p.read.Offset
 	}
 }

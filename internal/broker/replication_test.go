@@ -318,6 +318,22 @@ func TestSyncMaster(t *testing.T) {
 	}
 }
 
+// A slave has a message before the master makes it readable. A consumer that got it there must not be sent back by the master.
+func TestConsumerIsAheadOfTheMaster(t *testing.T) {
+	master := startMaster(t)
+	topic, group := master.topic(), master.group()
+	master.replicas.setRelease(func() store.Release { return store.Release{Wait: true, Keep: true} }) // as if it waited for the slave
+	defer master.replicas.setRelease(func() store.Release { return store.Release{} })
+	master.dial(nil).Go(&remoting.Command{Code: protocol.SendMessageV2, Fields: sendExt(topic, nil).fields(), Body: []byte("a")}, testTimeout, func(*remoting.Command, error) {})
+	master.until("the message is in the log", func() bool { return master.store.NextOffset(topic, 0) == 1 })
+	if a := master.pull(topic, group, 1, nil); a.Code != protocol.PullNotFound || a.ext("nextBeginOffset") != "1" || a.ext("maxOffset") != "0" {
+		t.Errorf("pull behind the message: %s", status(a))
+	}
+	if a := master.pull(topic, group, 2, nil); a.Code != protocol.PullOffsetMoved {
+		t.Errorf("pull of an offset that no message has: %s", status(a))
+	}
+}
+
 // A slave that is connected, but confirms nothing. The messages are stored and delivered all the same.
 func TestFrozenSlave(t *testing.T) {
 	master := startMaster(t, func(c *Config) { c.Identity.Role, c.Replication.Timeout = SyncMaster, 10*time.Millisecond })
