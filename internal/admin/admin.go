@@ -6,6 +6,7 @@ package admin
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -117,5 +118,8 @@ func read[T any](resp *remoting.Command, what string) (*T, error) {
 	return body, nil
 }
 
-// isCode reports whether err is a response with that code.
-func isCode(err error, code int32) bool { return err != nil && protocol.CodeOf(err) == code }
+// isCode reports whether err is a response with a code. A timeout is none, although protocol.CodeOf returns SystemError for it.
+func isCode(err error, code int32) bool {
+	response, ok := errors.AsType[*protocol.Error](err)
+	return ok && response.Code == code
+}

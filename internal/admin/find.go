@@ -44,12 +44,13 @@ func (a *Admin) ByOffsetID(ctx context.Context, t Target, id string) (*Stored, e
 	}
 	m, err := a.InLog(ctx, b, physicalOffset)
 	if err != nil && !errors.Is(err, ErrNoMessage) {
-		return nil, fmt.Errorf("ask %s for message %s: %w", b, id, err)
+		err = fmt.Errorf("ask %s for message %s: %w", b, id, err)
+		return a.inAnyLog(ctx, Target{Broker: b.Name}, id, physicalOffset, err) // the group may have another master
 	}
 	return m, err
 }
 
-// inAnyLog asks all groups for the message with an offset id. The error is unknown if none has it.
+// inAnyLog asks the groups of a target for the message with an offset id. It returns the error unknown if none has it.
 func (a *Admin) inAnyLog(ctx context.Context, t Target, id string, physicalOffset int64, unknown error) (*Stored, error) {
 	t.all = true
 	brokers, err := a.Readable(ctx, t)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
@@ -86,5 +88,22 @@ func TestChangeWhileTheMasterMoves(t *testing.T) {
 	}
 	if _, err := other.TopicConfigs(ctx, Target{}, "T"); err != nil {
 		t.Error(err)
+	}
+}
+
+// The broker whose address is in an offset id does not respond. That does not mean that the message does not exist.
+func TestOffsetIDOfAFrozenBroker(t *testing.T) {
+	t.Parallel()
+	c, frozen := testcluster.Start(t, testcluster.Config{}), testcluster.StartFreezer(t)
+	frozen.Freeze(func(int32) bool { return true })
+	frozen.Register(t, c.NameServers[0].Addr, "DefaultCluster", "second", "T", "U")
+	a, err := New(Config{NameServers: []string{c.NameServerText()}, Timeout: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Close() })
+	id := string(message.AppendOffsetID(nil, netip.MustParseAddrPort(frozen.Addr), 0))
+	if found, err := a.ByID(t.Context(), Target{}, KeyQuery{Key: id}); err == nil || errors.Is(err, ErrNoMessage) {
+		t.Errorf("found %d messages, error %v, want a timeout", len(found), err)
 	}
 }
