@@ -148,7 +148,7 @@ func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos
 		var errs []error
 		for i, n := range infos { // masters come first
 			if n.ID != protocol.MasterID && (i == 0 || infos[i-1].Name != n.Name) && n.Addr != target.Broker {
-				errs = append(errs, fmt.Errorf("group %s has no master: start it, or see 'goddard broker promote --help'", n.Name))
+				errs = append(errs, fmt.Errorf("group %s has no master: start it, or if it is lost, use 'goddard config set brokerRole=SYNC_MASTER --broker HOST:PORT' for a slave", n.Name))
 			}
 		}
 		return infos, nil, errors.Join(errs...)

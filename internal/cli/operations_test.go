@@ -98,7 +98,7 @@ func TestClusterChanges(t *testing.T) {
 		{"more queues", "topic expand orders -q 3", exitOK, `orders expanded at broker-a .*orders expanded at broker-b .*`, ""},
 		{"again", "topic expand orders -q 3", exitFailed, "", "already has 3 queues or more at each broker"},
 		{"no queues", "topic shrink orders -q 0", exitFailed, "", "at least one must remain"},
-		{"fewer queues", "topic shrink orders -q 1 --settle 1ms", exitOK, `orders shrunk at broker-a \(\S+\): 1 queue instead of 3\n.*broker-b.*`, ""},
+		{"fewer queues", "topic shrink orders -q 1 --settle 1s", exitOK, `orders shrunk at broker-a \(\S+\): 1 queue instead of 3\n.*broker-b.*`, "producers may not know the change yet"},
 		{"the result", "topic list -l", exitOK, `TOPIC .*orders  broker-a  1     1      rw-\norders  broker-b  1     1      rw-\n`, ""},
 		{"a message for a broker", "produce orders x --queue broker-b:0", exitOK, `.*\n`, ""},
 		{"and a group that has it before it", "offset reset billing orders --to beginning --queue broker-b:0", exitOK, `.*`, ""},

@@ -6,6 +6,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -40,7 +41,11 @@ func newTopicShrink() *cobra.Command {
 			if err := a.StopWrites(ctx, topic, changes); err != nil {
 				return f.explain(err)
 			}
+			stopped := time.Now()
 			err = waitWhile(cmd, "waiting, because ", func() error {
+				if time.Since(stopped) < settle.time { // their sends to a removed queue would fail
+					return waiting{errors.New("producers may not know the change yet")}
+				}
 				err := a.RemoveQueues(ctx, topic, changes, settle.time)
 				if notYet := (*admin.NotEmptyError)(nil); errors.As(err, &notYet) {
 					return waiting{notYet}
