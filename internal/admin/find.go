@@ -50,8 +50,8 @@ func (a *Admin) ByOffsetID(ctx context.Context, t Target, id string) (*Stored, e
 	return m, err
 }
 
-// inAnyLog asks the groups of a target for the message with an offset id. It returns the error unknown if none has it.
-func (a *Admin) inAnyLog(ctx context.Context, t Target, id string, physicalOffset int64, unknown error) (*Stored, error) {
+// inAnyLog returns the message with an offset id from whichever group of the target has it. If all respond without it, it returns notFound.
+func (a *Admin) inAnyLog(ctx context.Context, t Target, id string, physicalOffset int64, notFound error) (*Stored, error) {
 	t.all = true
 	brokers, err := a.Readable(ctx, t)
 	if err != nil {
@@ -69,7 +69,7 @@ func (a *Admin) inAnyLog(ctx context.Context, t Target, id string, physicalOffse
 			return m, nil
 		}
 	}
-	return nil, cmp.Or(err, unknown)
+	return nil, cmp.Or(err, notFound)
 }
 
 // ByID returns the messages whose id, of either kind, is the key of the query: an offset id, or the unique id that a client created.
