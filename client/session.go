@@ -36,6 +36,8 @@ type session struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
+	stopHeartbeats func() // ends heartbeatLoop and waits for it
+
 	heartbeatNow chan struct{} // requests a heartbeat
 	peers        sync.Map      // addresses to which there has been a connection
 	refreshes    limiter       // of routes, by topic
@@ -92,7 +94,13 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 		s.requestHeartbeat()
 	}
 	s.work.Go(func() { _ = s.routes.Run(s.ctx) })
-	s.work.Go(s.heartbeatLoop)
+	heartbeats, cancel := context.WithCancel(s.ctx)
+	var loop sync.WaitGroup
+	loop.Go(func() { s.heartbeatLoop(heartbeats) })
+	s.stopHeartbeats = func() {
+		cancel()
+		loop.Wait()
+	}
 	if cfg.dial == nil {
 		s.work.Go(s.followDNS)
 	}
@@ -139,6 +147,7 @@ func (s *session) routeChanged(r *route.Route) {
 
 // close unregisters the client, closes the connections and waits for all goroutines.
 func (s *session) close() {
+	s.stopHeartbeats() // a later one would register the client again
 	s.unregister()
 	s.cancel()
 	_ = s.conns.Close()
@@ -383,7 +392,7 @@ func (s *session) requestHeartbeat() {
 	}
 }
 
-func (s *session) heartbeatLoop() {
+func (s *session) heartbeatLoop(ctx context.Context) {
 	if s.roles.producer == "" && s.roles.consumers == nil {
 		return
 	}
@@ -391,12 +400,12 @@ func (s *session) heartbeatLoop() {
 	defer tick.Stop()
 	for {
 		select {
-		case <-s.ctx.Done():
+		case <-ctx.Done():
 			return
 		case <-tick.C:
 		case <-s.heartbeatNow:
 		}
-		s.sendHeartbeats(s.ctx)
+		s.sendHeartbeats(ctx)
 	}
 }
 

@@ -5,10 +5,15 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
 )
 
 // If a broker cannot be reached, there is one warning and not one for each of its queues.
@@ -28,4 +33,23 @@ func TestUnreachableBrokerIsLoggedOnce(t *testing.T) {
 			t.Errorf("%d warnings about responses, want 8", n)
 		}
 	})
+}
+
+// A heartbeat after UNREGISTER_CLIENT would make the client a member again, until the broker notices that the connection is closed.
+func TestNoHeartbeatAfterUnregistering(t *testing.T) {
+	s := newScripted(t, "a")
+	c := s.consumer(func(context.Context, *Received) error { return nil })
+	broker := s.brokers["a"]
+	before := make(chan int, 1)
+	broker.on(protocol.UnregisterClient, func(x *remoting.Exchange) {
+		before <- len(broker.requests(protocol.HeartBeat))
+		c.s.requestHeartbeat() // as after a change of a route
+		after(100*time.Millisecond, code(protocol.Success))(x)
+	})
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if n := <-before; len(broker.requests(protocol.HeartBeat)) != n {
+		t.Error("a heartbeat was sent after the client had unregistered")
+	}
 }
