@@ -106,7 +106,6 @@ func (h *heartbeatHandler) findGroups(cfg *Config, client *remoting.Conn, hb *pr
 			}
 			continue // the client gets the error when it pulls
 		}
-		settings[i] = g
 		ordered := slices.ContainsFunc(c.SubscriptionDataSet, func(s *protocol.SubscriptionData) bool {
 			if s == nil {
 				return false
@@ -118,7 +117,12 @@ func (h *heartbeatHandler) findGroups(cfg *Config, client *remoting.Conn, hb *pr
 		if c.UnitMode {
 			flag = protocol.TopicFlagUnitSub
 		}
-		if retry := h.topics.EnsureRetry(c.GroupName, g.RetryQueueNums, ordered, flag); !h.topics.Durable(retry) {
+		retry := h.topics.EnsureRetryIf(h.groups.Exists, c.GroupName, g.RetryQueueNums, ordered, flag)
+		if retry == nil {
+			continue
+		}
+		settings[i] = g
+		if !h.topics.Durable(retry) {
 			created = append(created, retry)
 		}
 	}

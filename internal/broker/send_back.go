@@ -40,7 +40,7 @@ func (h *sendBackHandler) serve(x *remoting.Exchange) (*remoting.Command, error)
 	if err := h.admit(); err != nil {
 		return nil, err
 	}
-	g := h.groups.Find(req.Group)
+	g := h.groups.FindFor(x.Conn, []byte(req.Group))
 	if g == nil {
 		return nil, groupMissing(req.Group)
 	}
@@ -134,7 +134,9 @@ func (h *sendBackHandler) retryTopic(g *group.Config, unit bool) (*topic.Config,
 		if unit {
 			flag = protocol.TopicFlagUnitSub
 		}
-		t = h.topics.EnsureRetry(g.GroupName, g.RetryQueueNums, g.ConsumeMessageOrderly, flag)
+		if t = h.topics.EnsureRetryIf(h.groups.Exists, g.GroupName, g.RetryQueueNums, g.ConsumeMessageOrderly, flag); t == nil {
+			return nil, groupMissing(g.GroupName)
+		}
 	}
 	return t, h.topics.WaitDurable(t)
 }

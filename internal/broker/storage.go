@@ -92,6 +92,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	if b.offsets, err = offset.Open(offset.Options{
 		FS: d.FS, Path: offsets, Before: before, LMQ: cfg.Store.LMQ.Enable, Logger: b.log,
 		Sync:     b.syncState,
+		Exists:   func(topic, group string) bool { return b.topics.Get(topic) != nil && b.groups.Exists(group) },
 		Recorded: b.recorded, LogOffset: b.stateLogOffset,
 		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.FlushInterval },
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.VersionStep },

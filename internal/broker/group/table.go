@@ -115,6 +115,9 @@ func (t *Table) Get(name string) *Config {
 	return t.names.Get(name)
 }
 
+// Exists reports whether a group exists.
+func (t *Table) Exists(name string) bool { return t.Get(name) != nil }
+
 // GetBytes is like Get, without allocating a string.
 func (t *Table) GetBytes(name []byte) *Config {
 	if t.o.LMQ && bytes.HasPrefix(name, []byte(protocol.LMQPrefix)) {

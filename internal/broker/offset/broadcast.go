@@ -108,7 +108,7 @@ func (b *Broadcast) Pulled(p *Puller, offset int64) {
 	at := broadcasting{p.Topic, p.Group}
 	c := b.clients[at][p.Client]
 	if c == nil {
-		if b.count >= maxBroadcasters {
+		if b.count >= maxBroadcasters || !b.o.Offsets.exists(p.Topic, p.Group) {
 			return
 		}
 		if b.clients[at] == nil {

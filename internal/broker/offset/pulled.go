@@ -21,7 +21,10 @@ type Pull struct {
 
 // SetPulled stores the last pull of a queue by a group.
 func (t *Table) SetPulled(topic, group []byte, queue int32, p Pull) {
-	for !t.entryForBytes(topic, group).setPulled(t, queue, &p) {
+	for {
+		if e := t.entryForClient(topic, group); e == nil || e.setPulled(t, queue, &p) {
+			return
+		}
 	}
 }
 

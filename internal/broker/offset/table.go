@@ -32,6 +32,10 @@ type Options struct {
 	// retry of a message that the group failed on. With ASYNC_FLUSH a power failure would lose the message. nil: not needed.
 	Sync func() error
 
+	// Exists reports whether both a topic and a group exist. Clients get no new progress in others: their request may have been checked just
+	// before the deletion. It is called with locks held and must not block. nil: all exist.
+	Exists func(topic, group string) bool
+
 	FlushInterval func() time.Duration // between writes of the file (flushConsumerOffsetInterval)
 	VersionStep   func() int64         // commits that make a new data version (consumerOffsetUpdateVersionStep)
 	Recorded      func() bool          // changes are recorded, for TakeChanges; nil: never
@@ -83,9 +87,12 @@ func (t *Table) Commit(topic, group string, queue int32, offset int64) {
 	}
 }
 
-// CommitBytes is like Commit, without allocating strings.
+// CommitBytes is like Commit, for the request of a client: see Options.Exists. It does not allocate strings.
 func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
-	for !t.entryForBytes(topic, group).commit(t, queue, offset) {
+	for {
+		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset) {
+			return
+		}
 	}
 }
 
@@ -97,7 +104,10 @@ const MaxStray = 64
 // false, and nothing changes, if the group has offsets in MaxStray such ids.
 func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int64) (kept bool) {
 	for {
-		e := t.entryForBytes(topic, group)
+		e := t.entryForClient(topic, group)
+		if e == nil {
+			return true // as if it had been committed before the deletion
+		}
 		if kept, gone := e.commitStray(t, queue, queues, offset); !gone {
 			return kept
 		}
@@ -404,11 +414,21 @@ func (t *Table) entryOf(topic, group []byte) *entry {
 	return t.entries.GetBytes(appendKey(key[:0], topic, group))
 }
 
-func (t *Table) entryForBytes(topic, group []byte) *entry {
+// entryForClient is like entryFor, but returns nil instead of adding an entry for a deleted topic or group.
+func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	return t.add(string(topic), string(group))
+	t.mu.Lock() // RemoveGroup and RemoveTopic follow the deletion. So they find the entry, or it is not added
+	defer t.mu.Unlock()
+	if !t.exists(string(topic), string(group)) {
+		return nil
+	}
+	return t.addLocked(string(topic), string(group))
+}
+
+func (t *Table) exists(topic, group string) bool {
+	return t.o.Exists == nil || t.o.Exists(topic, group)
 }
 
 func (t *Table) entryFor(topic, group string) *entry {
@@ -419,9 +439,12 @@ func (t *Table) entryFor(topic, group string) *entry {
 }
 
 func (t *Table) add(topic, group string) *entry {
-	topic, group = strings.Clone(topic), strings.Clone(group)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.addLocked(strings.Clone(topic), strings.Clone(group))
+}
+
+func (t *Table) addLocked(topic, group string) *entry {
 	e, made := t.entries.GetOrPut(topic+string(separator)+group, func() *entry {
 		return &entry{topic: topic, group: group, committed: map[int32]int64{}}
 	})

@@ -74,6 +74,12 @@ func (t *Table) fullLocked() error {
 // WaitDurable before a message is stored in the topic. An existing topic gets the given order and any missing queues,
 // because messages would otherwise be sent to queues that no member reads (as in RocketMQ). Its other settings stay.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
+	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
+}
+
+// EnsureRetryIf is like EnsureRetry, but returns nil instead of creating the topic of a group that was deleted after the caller found it.
+// exists is called with the lock held.
+func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queues int32, order bool, sysFlag int32) *Config {
 	name := protocol.RetryTopic(group)
 	queues = min(queues, protocol.MaxQueues)
 	fits := func(c *Config) bool {
@@ -84,7 +90,7 @@ func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int3
 	}
 	t.mu.Lock()
 	have := t.names.Get(name)
-	if fits(have) {
+	if fits(have) || have == nil && !exists(group) {
 		t.mu.Unlock()
 		return have
 	}

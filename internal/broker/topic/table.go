@@ -277,7 +277,7 @@ func attributesOf(c *Config) map[string]string {
 }
 
 // BeginRemoval blocks the creation of topics of these names until end is called: while the queues of a deleted topic are being
-// removed, the first messages of a new one would go with them. Only EnsureRetry does not wait.
+// removed, the first messages of a new one would go with them. Only retry topics are created without waiting.
 func (t *Table) BeginRemoval(names ...string) (end func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/protocol"
+)
+
+// In these tests, a request has found its group and topic, and one of them is deleted before the request has its effect.
+
+func TestDeletionDuringRequestLeavesNoProgress(t *testing.T) {
+	r := start(t)
+	for what, remove := range map[string]func(topic, group string){
+		"group": func(_, g string) {
+			r.success(protocol.DeleteSubscriptionGroup, ext{"groupName": g, "cleanOffset": true})
+		},
+		"topic": func(topic, _ string) { r.success(protocol.DeleteTopicInBroker, ext{"topic": topic}) },
+	} {
+		topic, g := r.topic(), r.group()
+		remove(topic, g)
+		r.offsets.CommitBytes([]byte(topic), []byte(g), 0, 1)
+		r.offsets.CommitStray([]byte(topic), []byte(g), 99, 4, 1)
+		r.offsets.SetPulled([]byte(topic), []byte(g), 0, offset.Pull{Next: 1})
+		r.broadcast.Pulled(&offset.Puller{Topic: topic, Group: g, Client: "c1"}, 1)
+		r.broadcast.Settle()
+		if all := string(r.offsets.Encode()); strings.Contains(all, topic+"@"+g) {
+			t.Errorf("offsets of a deleted %s: %s", what, all)
+		}
+		if _, ok := r.offsets.Pulled(topic, g, 0); ok {
+			t.Errorf("pulled offset of a deleted %s", what)
+		}
+	}
+}
+
+func TestDeletionDuringSendBackLeavesNoRetryTopic(t *testing.T) {
+	r := start(t)
+	g := r.group()
+	found := r.groups.Get(g)
+	r.success(protocol.DeleteSubscriptionGroup, ext{"groupName": g, "cleanOffset": true})
+	if _, err := r.newHandlers().back.retryTopic(found, false); err == nil || r.topics.Get(protocol.RetryTopic(g)) != nil {
+		t.Errorf("the retry topic exists again, error %v", err)
+	}
+}
+
+func TestDeletionDuringHeartbeatLeavesNoRetryTopic(t *testing.T) {
+	r := start(t)
+	var groups *group.Table
+	groups, err := group.Open(group.Options{
+		Path: filepath.Join(t.TempDir(), "subscriptionGroup.json"), Logger: slog.New(slog.DiscardHandler), AutoCreate: func() bool { return true },
+		Changed: func(c *group.Config) { // the heartbeat has created the group
+			if _, err := groups.Delete(c.GroupName); err != nil {
+				t.Error(err)
+			}
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer groups.Close()
+	h := &heartbeatHandler{topics: r.topics, groups: groups}
+	settings, _, _ := h.findGroups(&r.cfg, r.dial(nil), &protocol.HeartbeatData{ConsumerDataSet: []protocol.ConsumerData{{GroupName: "deleted"}}})
+	if settings[0] != nil {
+		t.Error("the client joins the group")
+	}
+	if r.topics.Get(protocol.RetryTopic("deleted")) != nil {
+		t.Error("the retry topic exists again")
+	}
+}
