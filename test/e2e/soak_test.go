@@ -76,6 +76,16 @@ type soak struct {
 	topics  atomic.Int64             // topics that were created and deleted, each with a group
 	pulls   atomic.Int64             // held pulls whose client disconnected
 	box     inbox                    // messages that soakGroup received
+
+	firstError sync.Once
+	failure    string
+}
+
+// Errorf also keeps the first error. It is repeated after the server's log, because CI shows only the end of the output.
+func (s *soak) Errorf(format string, args ...any) {
+	s.Helper()
+	s.firstError.Do(func() { s.failure = fmt.Sprintf(format, args...) })
+	s.T.Errorf(format, args...)
 }
 
 func (s *soak) String() string {
@@ -88,10 +98,16 @@ func (s *soak) String() string {
 }
 
 func newSoak(t *testing.T) *soak {
-	s := &soak{T: t, server: start(t, setup{command: "server", set: []string{
+	s := &soak{T: t}
+	t.Cleanup(func() {
+		if s.failure != "" {
+			t.Log("first error:", s.failure)
+		}
+	})
+	s.server = start(t, setup{command: "server", set: []string{
 		"messageDelayLevel=" + strings.TrimSpace(strings.Repeat("1s ", 18)), // also the pause before a retry
 		"tailCacheBytes=1048576", "mappedFileSizeCommitLog=67108864", "maxHashSlotNum=10000",
-	}})}
+	}})
 	s.pages.Transport = &http.Transport{DisableKeepAlives: true}
 	s.box.answer = func(m *client.Received) error {
 		if m.Attempt == 1 && failsFirst(string(m.Body)) {
