@@ -27,7 +27,7 @@ race: ## run the tests with the race detector, with fewer random cases, and with
 	$(GO) test -race -short $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
 
 lint: ## run gofmt, go vet and the linters in tools/ (see tools/README.md)
-	@test -z "$$(gofmt -l . | tee /dev/stderr)"
+	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted" >&2; exit 1; }
 	$(GO) vet $(PACKAGES)
 	GOOS=windows $(GO) vet ./client/... ./cmd/goddard
 	$(GO) tool -modfile=tools/go.mod staticcheck -checks inherit,-SA5008,-ST1005 $(PACKAGES)
