@@ -64,15 +64,7 @@ func TestChangeWhileTheMasterMoves(t *testing.T) {
 		},
 		Notice: func(text string) {
 			waits = append(waits, text)
-			if _, err := other.SetBrokerSettings(ctx, Target{Broker: slave.Addr}, false, map[string]string{"brokerRole": "ASYNC_MASTER"}); err != nil {
-				t.Errorf("make the slave the master: %v", err)
-			}
-			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-				if masters, err := other.Masters(ctx, Target{}); err == nil && masters[0].Addr == slave.Addr {
-					return
-				}
-			}
-			t.Error("the slave is not registered as the master")
+			promote(t, other, slave.Addr)
 		},
 	})
 	if err != nil {
@@ -106,4 +98,65 @@ func TestOffsetIDOfAFrozenBroker(t *testing.T) {
 	if found, err := a.ByID(t.Context(), Target{}, KeyQuery{Key: id}); err == nil || errors.Is(err, ErrNoMessage) {
 		t.Errorf("found %d messages, error %v, want a timeout", len(found), err)
 	}
+}
+
+// The master whose address is in an offset id is frozen, and its slave becomes the master while the request waits.
+func TestOffsetIDAtTheNextMaster(t *testing.T) {
+	t.Parallel()
+	c, frozen := testcluster.Start(t, testcluster.Config{Slaves: 1}), testcluster.StartFreezer(t)
+	frozen.Freeze(func(int32) bool { return true })
+	master, slave := c.Brokers[0], c.Slaves[0]
+	ctx, other := t.Context(), open(t, c.NameServerText())
+	if _, err := other.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T")); err != nil {
+		t.Fatal(err)
+	}
+	sent, err := other.Send(ctx, &Note{Topic: "T", Body: []byte("one")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var found []*Stored
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		if found, err = other.ByID(ctx, Target{}, KeyQuery{Topic: "T", Key: sent.ID}); len(found) > 0 {
+			if _, err = other.InLog(ctx, Broker{Addr: slave.Addr}, found[0].PhysicalOffset); err == nil {
+				break
+			}
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the slave does not have the message: %v", err)
+		}
+	}
+	replace := sync.OnceFunc(func() {
+		master.Stop()
+		promote(t, other, slave.Addr)
+	})
+	a, err := New(Config{
+		NameServers: []string{c.NameServerText()}, Timeout: 15 * time.Second, // the master is replaced within this time
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr == master.Addr {
+				replace()
+				addr = frozen.Addr
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Close() })
+	if m, err := a.ByOffsetID(ctx, Target{}, found[0].OffsetID()); err != nil || string(m.Body) != "one" {
+		t.Errorf("found %v, error %v", m, err)
+	}
+}
+
+// promote makes the slave of the only group its master, and waits until the name server knows it.
+func promote(t *testing.T, a *Admin, slave string) {
+	if _, err := a.SetBrokerSettings(t.Context(), Target{Broker: slave}, false, map[string]string{"brokerRole": "ASYNC_MASTER"}); err != nil {
+		t.Errorf("make the slave the master: %v", err)
+	}
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		if masters, err := a.Masters(t.Context(), Target{}); err == nil && masters[0].Addr == slave {
+			return
+		}
+	}
+	t.Error("the slave is not registered as the master")
 }
