@@ -53,6 +53,16 @@ func (a *Admin) Nodes(ctx context.Context, t Target) ([]Node, error) {
 	return nodes, nil
 }
 
+// WithoutMaster returns the first slave of each group of which nodes has only slaves. nodes is sorted like the result of Nodes.
+func WithoutMaster(nodes []Node) (slaves []Node) {
+	for i, n := range nodes {
+		if n.ID != protocol.MasterID && (i == 0 || nodes[i-1].Name != n.Name) {
+			slaves = append(slaves, n)
+		}
+	}
+	return slaves
+}
+
 // NodeInfo is the state of a node. Table has the names and texts of GET_BROKER_RUNTIME_INFO; it is nil if the node did not respond.
 type NodeInfo struct {
 	Node

@@ -123,7 +123,11 @@ func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, va
 	if slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == t.Broker }) {
 		return a.changeSettings(ctx, servers, values)
 	}
-	others, othersErr := missingMasters(nodes), error(nil)
+	var others []settingsServer
+	var othersErr error
+	for _, slave := range WithoutMaster(nodes) {
+		others = append(others, settingsServer{name: slave.Name}) // the master, which has no address
+	}
 	if slaves {
 		if known, err := a.unregistered(ctx, nodes); !errors.Is(err, ErrNoController) {
 			others, othersErr = known, err
@@ -131,16 +135,6 @@ func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, va
 	}
 	changes, err := a.changeSettings(ctx, append(servers, others...), values)
 	return changes, errors.Join(err, othersErr)
-}
-
-// missingMasters returns a server without an address for each group of which nodes has only slaves. nodes is sorted.
-func missingMasters(nodes []Node) (missing []settingsServer) {
-	for i, n := range nodes {
-		if n.ID != protocol.MasterID && (i == 0 || nodes[i-1].Name != n.Name) {
-			missing = append(missing, settingsServer{name: n.Name})
-		}
-	}
-	return missing
 }
 
 // errStopped is the error of a change at a broker that does not run.

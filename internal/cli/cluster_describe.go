@@ -136,18 +136,20 @@ func controllersText(c *admin.Controllers, responding map[string]bool) string {
 // sync; nil if there are no controllers, or if this is not known. A group without a master is an error.
 func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos []admin.NodeInfo) ([]admin.NodeInfo, map[string]bool, error) {
 	var names []string
+	var nodes []admin.Node
 	clusters, addrs := map[string]string{}, map[string]bool{}
 	for _, n := range infos {
 		if !slices.Contains(names, n.Name) {
 			names = append(names, n.Name)
 		}
+		nodes = append(nodes, n.Node)
 		clusters[n.Name], addrs[n.Addr] = n.Cluster, true
 	}
 	groups, err := a.SyncStates(ctx, names)
 	if errors.Is(err, admin.ErrNoController) {
 		var errs []error
-		for i, n := range infos { // masters come first
-			if n.ID != protocol.MasterID && (i == 0 || infos[i-1].Name != n.Name) && n.Addr != target.Broker {
+		for _, n := range admin.WithoutMaster(nodes) {
+			if n.Addr != target.Broker {
 				errs = append(errs, fmt.Errorf("group %s has no master: start it, or if it is lost, use 'goddard config set brokerRole=SYNC_MASTER --broker HOST:PORT' for a slave", n.Name))
 			}
 		}
