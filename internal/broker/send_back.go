@@ -62,7 +62,7 @@ func (h *sendBackHandler) serve(x *remoting.Exchange) (*remoting.Command, error)
 	if err != nil {
 		return nil, protocol.Errorf(protocol.SystemError, "look message by offset failed, %d", req.Offset)
 	}
-	to, err := h.target(&req, original, g, retry, x.Request.Version)
+	to, since, err := h.target(&req, original, g, retry, x.Request.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (h *sendBackHandler) serve(x *remoting.Exchange) (*remoting.Command, error)
 		return nil, err
 	}
 	request := &redelivery.Request{
-		ID: redelivery.RequestID{Group: g.GroupName, PhysicalOffset: req.Offset}, Reply: x.ReplyTo(),
+		ID: redelivery.RequestID{Topic: to.Topic, TopicSince: since, PhysicalOffset: req.Offset}, Reply: x.ReplyTo(),
 		CopyExists: h.copyExists(to), Answer: func(a *store.Appended) *remoting.Command { return h.answer(m, a) },
 	}
 	if !h.requests.Begin(request) {
@@ -142,9 +142,9 @@ func (h *sendBackHandler) retryTopic(g *group.Config, unit bool) (*topic.Config,
 }
 
 // target returns where the copy of a message goes: to the retry topic after a delay, or to the dead-letter topic after too
-// many attempts or if the client asks for that.
-func (h *sendBackHandler) target(req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32) (redelivery.Target, error) {
-	to := redelivery.Target{StoreHost: h.storeHost, Reason: message.CleanFailureReason(req.FailureReason)}
+// many attempts or if the client asks for that. since is topic.Config.Since of that topic.
+func (h *sendBackHandler) target(req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32) (to redelivery.Target, since int64, err error) {
+	to = redelivery.Target{StoreHost: h.storeHost, Reason: message.CleanFailureReason(req.FailureReason)}
 	limit := g.RetryMaxTimes
 	if version >= protocol.V3_4_9 && req.MaxReconsumeTimes != nil {
 		limit = *req.MaxReconsumeTimes
@@ -152,15 +152,15 @@ func (h *sendBackHandler) target(req *protocol.SendBackRequest, r *message.Recor
 	if r.ReconsumeTimes >= limit || req.DelayLevel < 0 {
 		dead, err := h.topics.EnsureDLQ(g.GroupName)
 		if err != nil {
-			return to, err
+			return to, 0, err
 		}
 		to.Topic = dead.TopicName
-		return to, nil
+		return to, dead.Since, nil
 	}
 	to.Topic, to.QueueID, to.Level = retry.TopicName, rand.Int32N(max(g.RetryQueueNums, 1)), int(req.DelayLevel)
 	if to.Level == 0 {
 		to.Level = firstRetryLevel + int(r.ReconsumeTimes)
 	}
 	to.Level = h.levels().Clamp(to.Level)
-	return to, nil
+	return to, retry.Since, nil
 }

@@ -226,6 +226,25 @@ func TestDuplicateSendBacks(t *testing.T) {
 	}
 }
 
+// A send-back is no duplicate if the first copy was deleted with its topic.
+func TestSendBackAfterItsCopyWasDeleted(t *testing.T) {
+	r := start(t, func(c *Config) { c.Send.DelayLevels = "1h" })
+	topic, group := r.topic(), r.group()
+	r.send(topic, "x", nil)
+	m := r.first(topic, 0)
+	for round := range int64(2) {
+		for _, level := range []int32{1, -1} {
+			if a := r.sendBack(&m, group, level, protocol.CurrentVersion, nil); a.Code != protocol.Success {
+				t.Fatalf("answer %d %s", a.Code, a.Remark)
+			}
+		}
+		r.readable(protocol.TopicSchedule, 0, round+1)
+		r.readable("%DLQ%"+group, 0, 1)
+		r.success(protocol.DeleteTopicInBroker, ext{"topic": "%RETRY%" + group})
+		r.success(protocol.DeleteTopicInBroker, ext{"topic": "%DLQ%" + group})
+	}
+}
+
 // A SYNC_MASTER without a slave stores one copy and reports success: clients would send another one after an error.
 func TestSendBackWithoutSlave(t *testing.T) {
 	r := startMaster(t, func(c *Config) { c.Identity.Role = SyncMaster })

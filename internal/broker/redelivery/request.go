@@ -14,8 +14,9 @@ import (
 
 // RequestID identifies the copy that a request asks for. Requests with equal ids are duplicates.
 type RequestID struct {
-	Group          string
-	PhysicalOffset int64 // of the original
+	Topic          string // retry topic or dead-letter topic of a group
+	TopicSince     int64  // physical offset at which it was created: the copies in a deleted topic of that name are gone
+	PhysicalOffset int64  // of the original
 }
 
 // Request is a client's request to append a stored message again. It is the store.Waiter of that append.

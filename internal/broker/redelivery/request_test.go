@@ -14,7 +14,7 @@ func TestDuplicateRequests(t *testing.T) {
 	var q Requests
 	now := time.Now()
 	for i := range int64(maxStored) * 3 {
-		id := RequestID{"G", i}
+		id := RequestID{"%RETRY%G", 0, i}
 		if exists, storing := q.find(id, now, remoting.ReplyTo{}); exists || storing {
 			t.Fatalf("message %d is a duplicate", i)
 		}
@@ -23,7 +23,7 @@ func TestDuplicateRequests(t *testing.T) {
 	if n := len(q.stored); n > maxStored {
 		t.Errorf("%d copies are remembered, want at most %d", n, maxStored)
 	}
-	last := RequestID{"G", maxStored*3 - 1}
+	last := RequestID{"%RETRY%G", 0, maxStored*3 - 1}
 	if exists, _ := q.find(last, now, remoting.ReplyTo{}); !exists {
 		t.Error("the last copy is forgotten")
 	}
@@ -47,13 +47,13 @@ func TestExpiredRequestsAreForgotten(t *testing.T) {
 	q, now := &Requests{}, time.Now()
 	for i := range int64(20 * minStored) {
 		now = now.Add(time.Millisecond)
-		q.find(RequestID{"G", i}, now, remoting.ReplyTo{})
-		q.end(RequestID{"G", i}, now, now.Add(100*time.Millisecond))
+		q.find(RequestID{"%RETRY%G", 0, i}, now, remoting.ReplyTo{})
+		q.end(RequestID{"%RETRY%G", 0, i}, now, now.Add(100*time.Millisecond))
 	}
 	if n := len(q.stored); n > minStored {
 		t.Errorf("%d copies are remembered, 100 exist", n)
 	}
-	if exists, _ := q.find(RequestID{"G", 20*minStored - 100}, now, remoting.ReplyTo{}); !exists {
+	if exists, _ := q.find(RequestID{"%RETRY%G", 0, 20*minStored - 100}, now, remoting.ReplyTo{}); !exists {
 		t.Error("a copy that exists is forgotten")
 	}
 }
