@@ -45,10 +45,10 @@ func (h *queryHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, fmt.Errorf("query topic %s by key: %w", req.Topic, err)
 	}
 	answer := &remoting.Command{
-		Code: protocol.Success, Body: found.Records,
+		Code: protocol.Success, Body: h.withoutReplaced(found.Records),
 		Header: header.Of(protocol.QueryResponse{IndexLastUpdateTimestamp: found.LastTimestamp, IndexLastUpdateOffset: found.LastPhysicalOffset}),
 	}
-	if found.Count == 0 {
+	if len(answer.Body) == 0 {
 		answer.Code, answer.Remark = protocol.QueryNotFound, "can not find message, maybe time range not correct"
 	}
 	return answer, nil
@@ -74,9 +74,27 @@ func (h *queryHandler) queryAll(x *remoting.Exchange) (*remoting.Command, error)
 		return nil, fmt.Errorf("query all topics by key: %w", err)
 	}
 	return &remoting.Command{
-		Code: protocol.Success, Body: found.Records,
+		Code: protocol.Success, Body: h.withoutReplaced(found.Records),
 		Header: header.Of(protocol.QueryAllTopicsResponse{Topics: int32(len(topics)), Searched: int32(found.Topics)}),
 	}, nil
+}
+
+// withoutReplaced removes the records of topics that were deleted and created again. They would look like messages of the new topic, at queue
+// offsets that other messages have now. It overwrites records.
+func (h *queryHandler) withoutReplaced(records []byte) []byte {
+	kept := records[:0]
+	var r message.Record
+	for len(records) > 0 {
+		n, err := message.DecodeRecord(records, &r, false)
+		if err != nil { // the store has decoded them before
+			return append(kept, records...)
+		}
+		if t := h.topics.GetBytes(r.Topic); t == nil || r.PhysicalOffset >= t.Since || h.topics.IsSystem(t.TopicName) {
+			kept = append(kept, records[:n]...)
+		}
+		records = records[n:]
+	}
+	return kept
 }
 
 // whileConnected returns a context that is canceled when a client's connection closes.
@@ -101,7 +119,7 @@ func (h *queryHandler) view(x *remoting.Exchange) (*remoting.Command, error) {
 	record, err := h.store.View(req.Offset)
 	var broken *message.RecordError
 	switch {
-	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken):
+	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken), err == nil && len(h.withoutReplaced(record)) == 0:
 		return nil, protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", req.Offset)
 	case err != nil:
 		return nil, fmt.Errorf("view message at %d: %w", req.Offset, err)

@@ -122,3 +122,34 @@ func TestView(t *testing.T) {
 		}
 	}
 }
+
+func TestQueriesOfARecreatedTopic(t *testing.T) {
+	r := start(t)
+	topic, other := r.topic(), r.topic()
+	r.send(other, "before", props("KEYS=k"))
+	r.send(topic, "old", ext{"i": "KEYS\x01k old\x02"})
+	old := r.first(topic, 0).PhysicalOffset
+	r.success(protocol.DeleteTopicInBroker, ext{"topic": topic})
+	r.send(topic, "new", props("KEYS=k")) // creates the topic
+	check := func() {
+		t.Helper()
+		r.until("the index has the new message", func() bool { return strings.HasSuffix(r.query(topic, "k", nil).bodies(), "new") })
+		if got := r.query(topic, "k", nil).bodies(); got != "new" {
+			t.Errorf("the topic has %q", got)
+		}
+		if a := r.query(topic, "old", nil); a.Code != protocol.QueryNotFound {
+			t.Errorf("a key of the deleted topic: %d %q", a.Code, a.bodies())
+		}
+		all := r.success(protocol.QueryAllTopics, ext{"key": "k", "maxNum": 32, "beginTimestamp": 0, "endTimestamp": int64(1) << 62})
+		if got := all.bodies(); got != "before new" {
+			t.Errorf("all topics have %q", got)
+		}
+		if a := r.call(protocol.ViewMessageByID, ext{"offset": old}); a.Code != protocol.SystemError {
+			t.Errorf("an offset id of the deleted topic: %d %q", a.Code, a.bodies())
+		}
+	}
+	check()
+	r.stop()
+	r = startWith(t, r.cfg)
+	check()
+}
