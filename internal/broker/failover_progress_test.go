@@ -237,7 +237,8 @@ func TestOffsetFromSlaveIsBeyondTheQueue(t *testing.T) {
 	master, slave := g.replicas[0], g.replicas[1]
 	g.accepts(master, "1")
 	g.has(slave, "1")
-	slave.server.Broker().slave.kept.add([]byte(g.topic), []byte(protocol.GroupTools), 0, 5)
+	b := slave.server.Broker()
+	b.slave.kept.add(b.topics.Get(g.topic), []byte(protocol.GroupTools), 0, 5)
 	var at int64
 	master.until("the master has the offset", func() (ok bool) {
 		at, ok = master.server.Broker().offsets.Query(g.topic, protocol.GroupTools, 0)

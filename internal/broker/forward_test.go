@@ -79,6 +79,55 @@ func TestOffsetsCommittedAtSlave(t *testing.T) {
 	}
 }
 
+// A group reads a topic that was created again at the slave. The master does not send it back to the start.
+func TestRecreatedTopicIsReadAtSlave(t *testing.T) {
+	master, slave := startGroup(t)
+	topic, group := master.topic(), master.group()
+	master.fill(topic, 5, "")
+	master.commit(topic, group, 0, 5)
+	master.success(protocol.DeleteTopicInBroker, ext{"topic": topic})
+	master.fill(topic, 3, "") // creates the topic
+	pending := func(r *running) bool { return r.offsets.PendingReset([]byte(topic), []byte(group), 0) }
+	slave.until("the slave has the reset and the messages", func() bool {
+		_, end := slave.store.QueueRange(topic, 0)
+		return end == 3 && pending(slave)
+	})
+	slave.until("the master knows that the group has pulled at the start", func() bool {
+		slave.pull(topic, group, 0, nil)
+		return !pending(master)
+	})
+	master.until("the master has the offset", func() bool {
+		slave.commit(topic, group, 0, 2)
+		at, _ := master.offsets.Query(topic, group, 0)
+		return at == 2
+	})
+}
+
+// A slave passes on an offset late, when its topic was deleted and created again and the group has begun to read the new one.
+func TestKeptOffsetOfDeletedTopic(t *testing.T) {
+	master, slave := startGroup(t)
+	other, group := master.topic(), master.group()
+	master.fill(other, 3, "")
+	topic := master.topic()
+	old := master.topics.Get(topic)
+	master.fill(topic, 5, "")
+	master.success(protocol.DeleteTopicInBroker, ext{"topic": topic})
+	master.fill(topic, 5, "")
+	master.commit(topic, group, 0, 1)
+
+	slave.slave.kept.add(old, []byte(group), 0, 4)
+	for offset := range int64(2) { // the second one is sent after all earlier ones
+		slave.slave.kept.add(master.topics.Get(other), []byte(group), 0, offset+1)
+		master.until("the master has the offset in the other topic", func() bool {
+			at, _ := master.offsets.Query(other, group, 0)
+			return at == offset+1
+		})
+	}
+	if at, _ := master.offsets.Query(topic, group, 0); at != 1 {
+		t.Errorf("the group continues at %d, and it has consumed 1 message", at)
+	}
+}
+
 // Large messages that wait for a master must not fill the memory.
 func TestForwardedBytesAreLimited(t *testing.T) {
 	f := &forwarder{Broker: &Broker{background: newBackground()}}

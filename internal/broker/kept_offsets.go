@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/faultlog"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/protocol"
@@ -26,7 +27,12 @@ type keptOffsets struct {
 type keptOffset struct {
 	topic, group string
 	queue        int32
+	since        int64 // topic.Config.Since
 }
+
+// ofDeletedTopic reports whether an offset that a slave has kept for a topic with this Since belongs to an earlier topic with the name of t. The
+// group would skip messages with it.
+func ofDeletedTopic(since int64, t *topic.Config) bool { return since != 0 && since < t.Since }
 
 // maxKeptOffsets is the number of queues whose offsets are kept. Further ones are lost, and consumers receive some messages again.
 const maxKeptOffsets = 1_000_000
@@ -35,11 +41,11 @@ func newKeptOffsets() *keptOffsets {
 	return &keptOffsets{offsets: map[keptOffset]int64{}, wake: make(chan struct{}, 1)}
 }
 
-func (k *keptOffsets) add(topic, group []byte, queue int32, offset int64) {
+func (k *keptOffsets) add(t *topic.Config, group []byte, queue int32, offset int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.offsets) < maxKeptOffsets {
-		k.offsets[keptOffset{string(topic), string(group), queue}] = offset
+		k.offsets[keptOffset{t.TopicName, string(group), queue, t.Since}] = offset
 		notify(k.wake)
 	}
 }
@@ -95,7 +101,7 @@ func (s *slave) sendOffsets(ctx context.Context) error {
 
 func (s *slave) sendOffset(ctx context.Context, q *keptOffset, offset int64) error {
 	_, err := s.call(ctx, &remoting.Command{Code: protocol.UpdateConsumerOffset, Header: header.Of(&protocol.KeptOffsetHeader{
-		ConsumerGroup: q.group, Topic: q.topic, QueueID: q.queue, CommitOffset: offset, Kept: true,
+		ConsumerGroup: q.group, Topic: q.topic, QueueID: q.queue, CommitOffset: offset, Kept: true, TopicSince: q.since,
 	})})
 	if refusedWith(err, protocol.TopicNotExist, protocol.SubscriptionGroupNotExist, protocol.InvalidParameter) {
 		return nil // deleted meanwhile

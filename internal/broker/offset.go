@@ -91,6 +91,10 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 		return refusal(protocol.InvalidParameter, "QueueId is null, topic is "+string(req.Topic)), nil
 	case !req.HasOffset:
 		return refusal(protocol.InvalidParameter, "Offset is null, topic is "+string(req.Topic)), nil
+	case req.Kept && ofDeletedTopic(req.TopicSince, t):
+		return okEmpty, nil
+	case req.Kept && req.TopicSince == t.Since && req.CommitOffset == 0 && h.offsets.PulledAtStart(req.Topic, req.ConsumerGroup, req.QueueID):
+		return okEmpty, nil
 	case h.cfg.Load().Groups.ServerSideReset && h.offsets.PendingReset(req.Topic, req.ConsumerGroup, req.QueueID):
 		return resetPending, nil
 	}
@@ -108,7 +112,7 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 			req.QueueID, queues, req.Topic, offset.MaxStray)), nil
 	}
 	if !h.cfg.Load().Identity.isMaster() {
-		h.state.slave.kept.add(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset)
+		h.state.slave.kept.add(t, req.ConsumerGroup, req.QueueID, req.CommitOffset)
 	}
 	if !h.state.recorder.On() {
 		return okEmpty, nil

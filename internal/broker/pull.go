@@ -47,6 +47,7 @@ type pullHandler struct {
 	metrics      *metrics
 	stats        *stats.Set
 	broadcast    *offset.Broadcast
+	slave        *slave // nil if the broker is always the master
 }
 
 // pulling is the state of one pull while it is served. It is reused.
@@ -99,6 +100,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	cfg := h.cfg.Load()
 	if refusal := h.check(p, cfg, x); refusal != nil {
 		return refusal.command(), nil
+	}
+	if p.req.QueueOffset == 0 && !cfg.Identity.isMaster() && h.offsets.PulledAtStart(p.req.Topic, p.req.Group, p.req.QueueID) {
+		h.slave.kept.add(p.topic, p.req.Group, p.req.QueueID, 0) // ends the reset at the master, too
 	}
 	later := false
 	if !inline && x.Conn.Backlogged() {

@@ -49,7 +49,7 @@ func (b *Broker) newHandlers() *handlers {
 		reply: &replyHandler{sendHandler: send, producers: b.members},
 		pull: &pullHandler{
 			cfg: b.cfg, settling: b.failover.settling, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, pendingPulls: b.pendingPulls,
-			metrics: b.metrics, stats: b.stats, filters: b.filters, expressions: b.expressions, broadcast: b.broadcast,
+			metrics: b.metrics, stats: b.stats, filters: b.filters, expressions: b.expressions, broadcast: b.broadcast, slave: b.slave,
 			isolated: func() bool { return b.sender.refusal.Load() == errIsolated },
 			faults:   &filterFaults{log: b.log, count: b.metrics.filterFaults},
 		},

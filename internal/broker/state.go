@@ -133,6 +133,9 @@ func (s *groupState) saveFirst() error {
 // commitKept commits the offsets that the last master has not received.
 func (s *groupState) commitKept() {
 	for q, offset := range s.slave.kept.take() {
+		if t := s.topics.Get(q.topic); t == nil || ofDeletedTopic(q.since, t) {
+			continue
+		}
 		if at, ok := s.offsets.Query(q.topic, q.group, q.queue); !ok || at < offset {
 			s.offsets.Commit(q.topic, q.group, q.queue, offset)
 		}

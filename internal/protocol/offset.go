@@ -57,7 +57,8 @@ type UpdateOffsetHeader struct {
 	CommitOffset  int64
 	HasQueueID    bool
 	HasOffset     bool
-	Kept          bool // see KeptOffsetHeader
+	Kept          bool  // see KeptOffsetHeader
+	TopicSince    int64 // likewise
 }
 
 // Decode reads the fields, which the slices alias. The error is a *header.FieldError.
@@ -79,6 +80,9 @@ func (h *UpdateOffsetHeader) Decode(f header.Fields) error {
 			h.CommitOffset = r.int64(v)
 		case "kept":
 			h.Kept = string(v) == "true"
+		case "createdAtLogOffset":
+			r.field = "createdAtLogOffset"
+			h.TopicSince = r.int64(v)
 		}
 	}
 	requireNames(&r, h.ConsumerGroup, h.Topic)

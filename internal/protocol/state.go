@@ -35,7 +35,8 @@ type KeptOffsetHeader struct {
 	Topic         string `header:"topic"`
 	QueueID       int32  `header:"queueId"`
 	CommitOffset  int64  `header:"commitOffset"`
-	Kept          bool   `header:"kept"` // a higher offset at the master stays; Goddard only
+	Kept          bool   `header:"kept"`               // a higher offset at the master stays; Goddard only
+	TopicSince    int64  `header:"createdAtLogOffset"` // of the topic at the slave: see TopicConfigWrapper.CreatedAt; Goddard only
 }
 
 // AllOffsetsHeader is the header of GET_ALL_CONSUMER_OFFSET (43).

@@ -151,6 +151,26 @@ func (t *Table) TopicCreated(topic string, queues int32) {
 	t.advance()
 }
 
+// PulledAtStart ends the pending reset of a queue to the start of a topic that was created again. It reports whether there was one.
+func (t *Table) PulledAtStart(topic, group []byte, queue int32) bool {
+	if t.pending.Load() == 0 {
+		return false
+	}
+	e := t.entryOf(topic, group)
+	if e == nil {
+		return false
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.gone || e.reset[queue] != fromStart {
+		return false
+	}
+	delete(e.reset, queue)
+	t.pending.Add(-1)
+	t.changedLocked(e)
+	return true
+}
+
 // CheckDeleted compares the deleted topics of the file with those that exist, after a start. createdAt returns the end of the log
 // when a topic was created and its number of queues; ok is false if there is no such topic.
 func (t *Table) CheckDeleted(createdAt func(topic string) (logEnd int64, queues int32, ok bool)) {
