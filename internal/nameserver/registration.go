@@ -224,6 +224,7 @@ func (t *routeTable) dropOtherIDsLocked(g *brokerGroup, r *registration) (ids []
 func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, complete bool) (changed bool) {
 	topics := &r.body.Topics
 	if complete && len(topics.TopicQueueMappingInfoMap) == 0 {
+		g.complete = true
 		for name := range g.topics {
 			if topics.TopicConfigTable[name] == nil {
 				t.removeQueuesLocked(name, r.name)
@@ -334,7 +335,7 @@ func (t *routeTable) touch(cluster, addr string, now time.Time) {
 }
 
 // dataVersion returns the data version of a broker's last registration and counts as a heartbeat. It returns false if the
-// broker is not registered.
+// broker is not registered, or if routes lack topics of that registration.
 func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.DataVersion, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -343,7 +344,7 @@ func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.
 		return protocol.DataVersion{}, false
 	}
 	l.lastUpdate = now
-	return l.version, true
+	return l.version, !l.lacksTopics
 }
 
 // minID returns the smallest broker id. addrs must not be empty.

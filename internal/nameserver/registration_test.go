@@ -71,7 +71,7 @@ func TestRegistrations(t *testing.T) {
 			situation: "a topic deleted by request is added again at the same data version",
 			do: func(w *testTable) {
 				w.register(broker{topics: both})
-				w.table.deleteTopic("T", "")
+				w.table.deleteTopic("T", "", false)
 				w.register(broker{topics: both})
 			},
 			want: "a 4/4 perm 6 0=a:0",
@@ -227,7 +227,7 @@ func TestRegistrations(t *testing.T) {
 			do: func(w *testTable) {
 				w.register(broker{topics: both})
 				w.register(broker{name: "b", cluster: "D", topics: both})
-				w.table.deleteTopic("T", "C")
+				w.table.deleteTopic("T", "C", false)
 			},
 			want: "b 4/4 perm 6 0=b:0",
 		},
@@ -348,7 +348,7 @@ func TestRouteContainsFilterServersAndMappings(t *testing.T) {
 	if r := route(); len(r.FilterServerTable) != 0 {
 		t.Errorf("after they were removed: %+v", r)
 	}
-	w.table.deleteTopic("T", "")
+	w.table.deleteTopic("T", "", false)
 	w.register(broker{topics: []string{"T", "U"}, mapping: mapping})
 	if r := route(); r.TopicQueueMappingByBroker["a"] == nil {
 		t.Error("a deleted static topic came back without its mapping")

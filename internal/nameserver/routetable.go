@@ -62,6 +62,7 @@ type brokerGroup struct {
 	touched  time.Time         // last registration under this name
 	changed  uint64            // routeTable.changes at the last change of the data that routes contain
 	replaced replacementLog
+	complete bool // the registrations of the master remove the topics that it no longer has
 }
 
 // brokerKey identifies one broker process.
@@ -78,6 +79,7 @@ type liveBroker struct {
 	haAddr        string
 	filterServers []string
 	seq           uint64 // routeTable.seq when it registered
+	lacksTopics   bool   // a request has deleted topics of this registration
 }
 
 func newRouteTable() *routeTable {
@@ -212,7 +214,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 
 // deleteTopic removes a topic from the routes to the brokers of a cluster, or to all brokers if cluster is "". If a broker
 // still has the topic, its next registration adds it again.
-func (t *routeTable) deleteTopic(name, cluster string) {
+//
+// An abandoned request may have waited while this process was paused, and the topic may have been created again since. So it is ignored
+// for brokers whose registrations remove topics anyway.
+func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
 	p := t.topics[name]
@@ -220,8 +225,13 @@ func (t *routeTable) deleteTopic(name, cluster string) {
 		return
 	}
 	for _, q := range slices.Clone(p.queues) {
-		if _, in := t.clusters[cluster][q.BrokerName]; in || cluster == "" {
-			t.removeQueuesLocked(name, q.BrokerName)
+		g := t.brokers[q.BrokerName]
+		if _, in := t.clusters[cluster][q.BrokerName]; !in && cluster != "" || abandoned && g.complete {
+			continue
+		}
+		t.removeQueuesLocked(name, q.BrokerName)
+		if master := t.live[brokerKey{g.data.Cluster, g.data.Master()}]; master != nil {
+			master.lacksTopics = true
 		}
 	}
 }

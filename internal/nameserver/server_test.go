@@ -488,3 +488,35 @@ func TestRouteWaitsForMasterAfterTheStart(t *testing.T) {
 		t.Errorf("route %q when the master has registered", got)
 	}
 }
+
+// A deletion is executed late, because the name server was paused. Its sender has given up, and the topic exists again.
+func TestAbandonedDeletion(t *testing.T) {
+	r := start(t, nil)
+	p := r.dial()
+	p.register(protocol.RegisterBrokerRequest{BrokerName: "a", Complete: true}, 1, "T", "U")
+	want := p.route("T")
+	p.register(protocol.RegisterBrokerRequest{BrokerName: "b"}, 1, "T", "U") // nothing else would remove its topic
+	r.table.deleteTopic("T", "C", true)
+	if got := p.route("T"); got != want {
+		t.Errorf("route %q, want %q", got, want)
+	}
+}
+
+// Brokers ask before they send the same topics again.
+func TestBrokerRegistersAgainAfterDeletion(t *testing.T) {
+	p := start(t, nil).dial()
+	changed := func() string {
+		version := javajson.Marshal(&bodyOf(nil, 1).Topics.DataVersion, javajson.Bare)
+		return p.must(protocol.QueryDataVersion, version, "brokerName", "a", "brokerAddr", "a:0", "clusterName", "C", "brokerId", "0").Fields.Text("changed")
+	}
+	for range 2 {
+		p.register(protocol.RegisterBrokerRequest{}, 1, "T", "U")
+		if got := changed(); got != "false" {
+			t.Errorf("changed=%s after the registration", got)
+		}
+		p.must(protocol.DeleteTopicInNameServer, nil, "topic", "T")
+		if got := changed(); got != "true" {
+			t.Errorf("changed=%s, and the route is missing", got)
+		}
+	}
+}

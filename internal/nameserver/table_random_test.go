@@ -58,7 +58,7 @@ func TestTableStaysConsistent(t *testing.T) {
 				w.pass(time.Duration(rapid.Int64Range(0, 200).Draw(t, "seconds")) * time.Second)
 			},
 			"delete topic": func(t *rapid.T) {
-				w.table.deleteTopic(topics.Draw(t, "topic"), rapid.SampledFrom([]string{"", "C", "D"}).Draw(t, "cluster"))
+				w.table.deleteTopic(topics.Draw(t, "topic"), rapid.SampledFrom([]string{"", "C", "D"}).Draw(t, "cluster"), false)
 			},
 			"register topic": func(t *rapid.T) {
 				w.table.registerTopic(topics.Draw(t, "topic"), []protocol.QueueData{{BrokerName: names.Draw(t, "name"), Perm: 6}})

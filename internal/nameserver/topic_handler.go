@@ -123,8 +123,12 @@ func (h *topicHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := checkNames(q.Topic, q.ClusterName); err != nil {
 		return nil, err
 	}
-	h.table.deleteTopic(q.Topic, q.ClusterName)
-	h.log.Info("topic deleted by request", "topic", q.Topic, "cluster", q.ClusterName, "addr", x.Conn.RemoteAddr())
+	abandoned, text := x.Conn.PeerClosed(), "topic deleted by request"
+	if abandoned {
+		text += ", except at elected masters: the sender has disconnected, so the request may be outdated"
+	}
+	h.table.deleteTopic(q.Topic, q.ClusterName, abandoned)
+	h.log.Info(text, "topic", q.Topic, "cluster", q.ClusterName, "addr", x.Conn.RemoteAddr())
 	return &remoting.Command{}, nil
 }
 
