@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -261,8 +262,18 @@ func (a *Admin) RemoveQueues(ctx context.Context, topic string, changes []QueueC
 	if err != nil {
 		return err
 	}
+	configs, err := a.TopicConfigs(ctx, Target{Cluster: changes[0].Broker.Cluster}, topic) // the wait may have taken hours
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if now := configs[c.Broker.Name]; now == nil || now.WriteQueueNums != c.To || now.ReadQueueNums > c.From {
+			return fmt.Errorf("the queues of topic %s at %s were changed meanwhile, so none are removed: see 'goddard topic describe %[1]s'", topic, c.Broker.Name)
+		}
+	}
 	_, err = change("remove queues of topic "+topic, queueBrokers(changes), func(b Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c QueueChange) bool { return c.Broker == b })]
+		c.config = configs[b.Name]
 		if err := a.setQueues(ctx, c, c.To, c.To); err != nil {
 			return err
 		}
@@ -320,9 +331,12 @@ func (a *Admin) removable(ctx context.Context, topic string, changes []QueueChan
 		if err != nil {
 			return nil, err
 		}
-		for q, p := range progress {
-			if from := max(p.ConsumerOffset, stats[q].MinOffset); removed(q) && from < ends[QueueRef{q.BrokerName, q.QueueID}] {
-				e.Unread[g] += ends[QueueRef{q.BrokerName, q.QueueID}] - from
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(progress)), func(q protocol.MessageQueue) bool { return q.Topic == topic }) {
+			continue // no broker has its offsets, as in broadcasting mode
+		}
+		for q, s := range stats { // also those of brokers at which the group has no offsets yet
+			if from := max(progress[q].ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
+				e.Unread[g] += s.MaxOffset - from
 			}
 		}
 	}

@@ -163,3 +163,60 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	sent := tr.stop()
 	f.until("every message is consumed", func() bool { return tr.count() >= sent })
 }
+
+// shrinking stops the writes to all queues of topic T but one.
+func (f *field) shrinking() []QueueChange {
+	f.Helper()
+	changes, err := f.PlanShrink(f.Context(), Target{}, "T", 1)
+	if err == nil {
+		err = f.StopWrites(f.Context(), "T", changes)
+	}
+	if err != nil {
+		f.Fatal(err)
+	}
+	return changes
+}
+
+func TestShrinkWaitsForGroupWithoutOffsetsAtTheBroker(t *testing.T) {
+	f := newField(t, testcluster.Config{Brokers: 2}, "T", 2, "G")
+	plan, err := f.PlanReset(t.Context(), Target{}, "G", "T", nil, Position{})
+	if err == nil {
+		_, err = f.SetOffsets(t.Context(), plan)
+	}
+	if err == nil {
+		_, err = f.SetTopic(t.Context(), Target{Broker: "broker-b"}, protocol.NewTopicConfig("T"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.send("T", QueueRef{"broker-b", 1}, "a", "b")
+	err = f.RemoveQueues(t.Context(), "T", f.shrinking(), 0)
+	if notYet, ok := errors.AsType[*NotEmptyError](err); !ok || notYet.Unread["G"] != 2 {
+		t.Errorf("%v, want that the group has 2 messages to consume", err)
+	}
+}
+
+// Somebody changes the topic while the removal of its queues waits.
+func TestShrinkKeepsOtherChanges(t *testing.T) {
+	f := newField(t, testcluster.Config{}, "T", 2)
+	changes := f.shrinking()
+	shrinkAfter := func(read, write, perm int32) (*protocol.TopicConfig, error) {
+		c := protocol.NewTopicConfig("T")
+		c.ReadQueueNums, c.WriteQueueNums, c.Perm = read, write, perm
+		if _, err := f.SetTopic(t.Context(), Target{}, c); err != nil {
+			t.Fatal(err)
+		}
+		failure := f.RemoveQueues(t.Context(), "T", changes, 0)
+		configs, err := f.TopicConfigs(t.Context(), Target{}, "T")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return configs["broker-a"], failure
+	}
+	if c, err := shrinkAfter(8, 8, protocol.PermReadWrite); err == nil || !strings.Contains(err.Error(), "changed meanwhile") || c.WriteQueueNums != 8 {
+		t.Errorf("after the topic got 8 queues: %d queues, %v", c.WriteQueueNums, err)
+	}
+	if c, err := shrinkAfter(2, 1, protocol.PermRead); err != nil || c.ReadQueueNums != 1 || c.Perm != protocol.PermRead {
+		t.Errorf("after the topic was made read-only: %d queues, permission %d, %v", c.ReadQueueNums, c.Perm, err)
+	}
+}
