@@ -213,7 +213,8 @@ func (a *Admin) PlanClone(ctx context.Context, t Target, from, to string, topics
 	return plan, nil
 }
 
-// SetOffsets applies a plan and returns the brokers that applied it completely. Running members continue at the new offsets.
+// SetOffsets applies a plan and returns the brokers that applied it completely. Running members continue at the new offsets. Brokers
+// that lack the group get it, with its settings at another one.
 func (a *Admin) SetOffsets(ctx context.Context, plan *OffsetPlan) ([]Broker, error) {
 	var brokers []Broker
 	for i := range plan.Changes {
@@ -227,6 +228,17 @@ func (a *Admin) SetOffsets(ctx context.Context, plan *OffsetPlan) ([]Broker, err
 			if plan.Changes[i].Broker == b {
 				changes = append(changes, &plan.Changes[i])
 			}
+		}
+		err := a.setOffsetsAt(ctx, b, plan, changes)
+		if !isCode(err, protocol.SubscriptionGroupNotExist) {
+			return err
+		}
+		settings, err := a.Group(ctx, Target{Cluster: b.Cluster}, plan.Group)
+		if len(settings) == 0 {
+			return err
+		}
+		if _, err := a.setGroupAtAll(ctx, []Broker{b}, settings[sortedKeys(settings)[0]]); err != nil {
+			return err
 		}
 		return a.setOffsetsAt(ctx, b, plan, changes)
 	})

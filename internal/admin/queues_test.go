@@ -177,22 +177,31 @@ func (f *field) shrinking() []QueueChange {
 	return changes
 }
 
+// A second broker gets a topic, and has neither the group nor its offsets.
 func TestShrinkWaitsForGroupWithoutOffsetsAtTheBroker(t *testing.T) {
 	f := newField(t, testcluster.Config{Brokers: 2}, "T", 2, "G")
-	plan, err := f.PlanReset(t.Context(), Target{}, "G", "T", nil, Position{})
-	if err == nil {
-		_, err = f.SetOffsets(t.Context(), plan)
+	skipAll := func() {
+		plan, err := f.PlanReset(t.Context(), Target{}, "G", "T", nil, Position{Latest: true})
+		if err == nil {
+			_, err = f.SetOffsets(t.Context(), plan)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err == nil {
-		_, err = f.SetTopic(t.Context(), Target{Broker: "broker-b"}, protocol.NewTopicConfig("T"))
-	}
-	if err != nil {
+	skipAll()
+	if _, err := f.SetTopic(t.Context(), Target{Broker: "broker-b"}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
 	f.send("T", QueueRef{"broker-b", 1}, "a", "b")
-	err = f.RemoveQueues(t.Context(), "T", f.shrinking(), 0)
+	changes := f.shrinking()
+	err := f.RemoveQueues(t.Context(), "T", changes, 0)
 	if notYet, ok := errors.AsType[*NotEmptyError](err); !ok || notYet.Unread["G"] != 2 {
-		t.Errorf("%v, want that the group has 2 messages to consume", err)
+		t.Fatalf("%v, want that the group has 2 messages to consume", err)
+	}
+	skipAll()
+	if err := f.RemoveQueues(t.Context(), "T", changes, 0); err != nil {
+		t.Errorf("after the group has skipped them: %v", err)
 	}
 }
 
