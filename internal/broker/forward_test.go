@@ -79,26 +79,31 @@ func TestOffsetsCommittedAtSlave(t *testing.T) {
 	}
 }
 
-// A group reads a topic that was created again at the slave. The master does not send it back to the start.
+// A group reads a topic that was created again at the slave, while the master is down. The master does not send it back to the start.
 func TestRecreatedTopicIsReadAtSlave(t *testing.T) {
 	master, slave := startGroup(t)
 	topic, group := master.topic(), master.group()
 	master.fill(topic, 5, "")
 	master.commit(topic, group, 0, 5)
 	master.success(protocol.DeleteTopicInBroker, ext{"topic": topic})
-	master.fill(topic, 3, "") // creates the topic
-	pending := func(r *running) bool { return r.offsets.PendingReset([]byte(topic), []byte(group), 0) }
+	master.fill(topic, 3, "")                          // creates the topic
+	if err := master.state.saveOffsets(); err != nil { // no later record brings the reset to the slave again
+		t.Fatal(err)
+	}
+	slave.copied(master)
+	slave.until("the slave has applied the records", func() bool { return slave.state.applier.Applied() >= master.store.LogEnd() })
 	slave.until("the slave has the reset and the messages", func() bool {
 		_, end := slave.store.QueueRange(topic, 0)
-		return end == 3 && pending(slave)
+		return end == 3 && slave.offsets.PendingReset([]byte(topic), []byte(group), 0)
 	})
-	slave.until("the master knows that the group has pulled at the start", func() bool {
-		slave.pull(topic, group, 0, nil)
-		return !pending(master)
-	})
-	master.until("the master has the offset", func() bool {
-		slave.commit(topic, group, 0, 2)
-		at, _ := master.offsets.Query(topic, group, 0)
+	master.stop()
+	slave.pull(topic, group, 0, nil)
+	slave.commit(topic, group, 0, 2)
+
+	again := startWith(t, master.cfg, func(d *Deps) { d.Slaves = testport.Listen(t) })
+	slave.follow(again)
+	again.until("the master has the offset", func() bool {
+		at, _ := again.offsets.Query(topic, group, 0)
 		return at == 2
 	})
 }

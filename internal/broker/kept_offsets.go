@@ -4,8 +4,11 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +31,7 @@ type keptOffset struct {
 	topic, group string
 	queue        int32
 	since        int64 // topic.Config.Since
+	start        bool  // the offset is 0, and later commits do not replace it: see addStart
 }
 
 // ofDeletedTopic reports whether an offset that a slave has kept for a topic with this Since belongs to an earlier topic with the name of t. The
@@ -42,10 +46,19 @@ func newKeptOffsets() *keptOffsets {
 }
 
 func (k *keptOffsets) add(t *topic.Config, group []byte, queue int32, offset int64) {
+	k.put(keptOffset{t.TopicName, string(group), queue, t.Since, false}, offset)
+}
+
+// addStart notes that a group has pulled at the start of a topic that was created again. The master ignores its commits until it knows that.
+func (k *keptOffsets) addStart(t *topic.Config, group []byte, queue int32) {
+	k.put(keptOffset{t.TopicName, string(group), queue, t.Since, true}, 0)
+}
+
+func (k *keptOffsets) put(q keptOffset, offset int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.offsets) < maxKeptOffsets {
-		k.offsets[keptOffset{t.TopicName, string(group), queue, t.Since}] = offset
+		k.offsets[q] = offset
 		notify(k.wake)
 	}
 }
@@ -83,8 +96,9 @@ func (s *slave) sendOffsets(ctx context.Context) error {
 		case <-s.kept.wake:
 		}
 		left := s.kept.take()
-		for q, offset := range left {
-			if err := s.sendOffset(ctx, &q, offset); err != nil {
+		ascending := func(a, b keptOffset) int { return cmp.Compare(left[a], left[b]) } // a start is before the commits of its queue
+		for _, q := range slices.SortedFunc(maps.Keys(left), ascending) {
+			if err := s.sendOffset(ctx, &q, left[q]); err != nil {
 				failed.Failed(s.log, slog.LevelInfo, "consumer offsets are kept until they can be sent to the master", "offsets", len(left), "reason", err)
 				break
 			}

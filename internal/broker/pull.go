@@ -102,7 +102,7 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		return refusal.command(), nil
 	}
 	if p.req.QueueOffset == 0 && !cfg.Identity.isMaster() && h.offsets.PulledAtStart(p.req.Topic, p.req.Group, p.req.QueueID) {
-		h.slave.kept.add(p.topic, p.req.Group, p.req.QueueID, 0) // ends the reset at the master, too
+		h.slave.kept.addStart(p.topic, p.req.Group, p.req.QueueID)
 	}
 	later := false
 	if !inline && x.Conn.Backlogged() {
