@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -102,7 +101,7 @@ func (a *Admin) Expand(ctx context.Context, topic string, changes []QueueChange)
 			return err
 		}
 		for g, cfg := range settings {
-			if err := a.startAt(ctx, b, cfg, topic, c.From, c.To); err != nil {
+			if err := a.startAt(ctx, c, cfg, topic); err != nil {
 				return fmt.Errorf("the new queues can be read, but not written yet: set the offsets of group %s: %w", g, err)
 			}
 		}
@@ -131,11 +130,11 @@ func creation(attributes map[string]string) map[string]string {
 	return changes
 }
 
-// startAt sets the offset of a group in the queues from first to end-1 of a topic to the end of the queue, unless it has one. It
-// creates the group if the broker does not have it.
-func (a *Admin) startAt(ctx context.Context, b Broker, group *protocol.SubscriptionGroupConfig, topic string, first, end int32) error {
-	for q := first; q < end; q++ {
-		at, err := a.startOf(ctx, b, group.GroupName, topic, q)
+// startAt sets the offset of a group in the new queues of a topic, unless it has one. It creates the group if the broker does not have it.
+func (a *Admin) startAt(ctx context.Context, c QueueChange, group *protocol.SubscriptionGroupConfig, topic string) error {
+	b := c.Broker
+	for q := c.From; q < c.To; q++ {
+		at, err := a.startOf(ctx, c, group.GroupName, topic, q)
 		if err != nil {
 			return err
 		}
@@ -152,13 +151,17 @@ func (a *Admin) startAt(ctx context.Context, b Broker, group *protocol.Subscript
 	return nil
 }
 
-// startOf returns where the group would continue in a queue.
-func (a *Admin) startOf(ctx context.Context, b Broker, group, topic string, queue int32) (int64, error) {
-	resp, err := a.ask(ctx, b.Addr, &remoting.Command{Code: protocol.QueryConsumerOffset, Header: &protocol.QueryOffsetHeader{
+// startOf returns where the group continues in a new queue. If the queue was removed earlier, its messages were consumed. If it can still be
+// read, as after an interrupted removal, they may not be.
+func (a *Admin) startOf(ctx context.Context, c QueueChange, group, topic string, queue int32) (int64, error) {
+	resp, err := a.ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.QueryConsumerOffset, Header: &protocol.QueryOffsetHeader{
 		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: queue,
 	}})
 	if isCode(err, protocol.QueryNotFound) {
-		return a.endOf(ctx, b, topic, queue)
+		if queue >= c.config.ReadQueueNums {
+			return a.endOf(ctx, c.Broker, topic, queue)
+		}
+		resp, err = a.ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.GetMinOffset, Header: header.Of(&protocol.QueueHeader{Topic: topic, QueueID: queue})})
 	}
 	if err != nil {
 		return 0, err
@@ -331,11 +334,16 @@ func (a *Admin) removable(ctx context.Context, topic string, changes []QueueChan
 		if err != nil {
 			return nil, err
 		}
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(progress)), func(q protocol.MessageQueue) bool { return q.Topic == topic }) {
-			continue // no broker has its offsets, as in broadcasting mode
+		members, err := a.Members(ctx, cluster, g)
+		if err != nil {
+			return nil, err
 		}
-		for q, s := range stats { // also those of brokers at which the group has no offsets yet
-			if from := max(progress[q].ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
+		for q, s := range stats { // also those in which the group has no offset yet
+			p, known := progress[q]
+			if !known && members.Model == protocol.Broadcasting {
+				continue // only its members know their offsets
+			}
+			if from := max(p.ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
 				e.Unread[g] += s.MaxOffset - from
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	. "github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -227,5 +228,49 @@ func TestShrinkKeepsOtherChanges(t *testing.T) {
 	}
 	if c, err := shrinkAfter(2, 1, protocol.PermRead); err != nil || c.ReadQueueNums != 1 || c.Perm != protocol.PermRead {
 		t.Errorf("after the topic was made read-only: %d queues, permission %d, %v", c.ReadQueueNums, c.Perm, err)
+	}
+}
+
+// A group has joined, but has not committed yet.
+func TestShrinkWaitsForNewGroup(t *testing.T) {
+	for model, want := range map[protocol.MessageModel]int64{protocol.Clustering: 2, protocol.Broadcasting: 0} {
+		f := newField(t, testcluster.Config{}, "T", 2, "G")
+		f.send("T", QueueRef{"broker-a", 1}, "a", "b")
+		member := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+		t.Cleanup(func() { _ = member.Close() })
+		heartbeat := fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":"G","consumeType":"CONSUME_PASSIVELY","messageModel":%q,`+
+			`"consumeFromWhere":"CONSUME_FROM_FIRST_OFFSET","subscriptionDataSet":[{"topic":"T","subString":"*","expressionType":"TAG"}]}]}`, model)
+		if resp, err := member.Call(t.Context(), f.cluster.Brokers[0].Addr, &remoting.Command{Code: protocol.HeartBeat, Body: heartbeat}); err != nil || resp.Code != protocol.Success {
+			t.Fatal(resp, err)
+		}
+		err := f.RemoveQueues(t.Context(), "T", f.shrinking(), 0)
+		if notYet, ok := errors.AsType[*NotEmptyError](err); want == 0 && err != nil || want > 0 && (!ok || notYet.Unread["G"] != want) {
+			t.Errorf("%s: %v, want to wait for %d messages", model, err, want)
+		}
+	}
+}
+
+// The removal of queues is interrupted and undone. A group that has no offset in them still gets their messages.
+func TestExpandAfterInterruptedShrink(t *testing.T) {
+	f := newField(t, testcluster.Config{}, "T", 2, "G")
+	f.send("T", QueueRef{"broker-a", 1}, "a", "b")
+	plan, err := f.PlanReset(t.Context(), Target{}, "G", "T", &QueueRef{"broker-a", 0}, Position{})
+	if err == nil {
+		_, err = f.SetOffsets(t.Context(), plan)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.shrinking()
+	changes, err := f.PlanExpand(t.Context(), Target{}, "T", 2)
+	if err == nil {
+		_, err = f.Expand(t.Context(), "T", changes)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	progress, err := f.Progress(t.Context(), Target{}, "G")
+	if p := progress[protocol.MessageQueue{Topic: "T", BrokerName: "broker-a", QueueID: 1}]; err != nil || p.BrokerOffset-p.ConsumerOffset != 2 {
+		t.Errorf("%+v, %v; want 2 messages to consume", p, err)
 	}
 }
