@@ -30,6 +30,10 @@ final class Load {
     int routes = words.length > 5 ? Integer.parseInt(words[5]) : 30_000;
     try (Clients clients = new Clients(nameServers)) {
       DefaultMQProducer p = clients.producer(routes);
+      if (keys > 0) {
+        // If the first query of the route fails, a producer uses that of the default topic, with 4 queues. Keys would change their queues later.
+        p.setCreateTopicKey("NoDefaultTopic");
+      }
       Thread sender = new Thread(() -> {
         for (int i = 0; !stop.get(); i++) {
           String key = words[1] + (keys == 0 ? "" : Integer.toString(i % keys));
