@@ -153,10 +153,7 @@ func (t *Table) TopicCreated(topic string, queues int32) {
 
 // PulledAtStart ends the pending reset of a queue to the start of a topic that was created again. It reports whether there was one.
 func (t *Table) PulledAtStart(topic, group []byte, queue int32) bool {
-	if t.pending.Load() == 0 {
-		return false
-	}
-	e := t.entryOf(topic, group)
+	e := t.entryIfResets(topic, group)
 	if e == nil {
 		return false
 	}

@@ -224,12 +224,17 @@ func (t *Table) setReset(topic, group string, queue int32, offset int64) {
 	}
 }
 
+// entryIfResets is like entryOf, but returns nil without a look-up if the table has no pending reset.
+func (t *Table) entryIfResets(topic, group []byte) *entry {
+	if t.pending.Load() == 0 {
+		return nil
+	}
+	return t.entryOf(topic, group)
+}
+
 // PendingReset reports whether a reset of the queue waits for the group's next pull.
 func (t *Table) PendingReset(topic, group []byte, queue int32) bool {
-	if t.pending.Load() == 0 {
-		return false
-	}
-	e := t.entryOf(topic, group)
+	e := t.entryIfResets(topic, group)
 	if e == nil {
 		return false
 	}
@@ -243,10 +248,7 @@ func (t *Table) PendingReset(topic, group []byte, queue int32) bool {
 // a topic that was created again ends when the group pulls there; then ok is false, because the pull is right. Without any pending
 // reset the call costs next to nothing.
 func (t *Table) TakeReset(topic, group []byte, queue int32, asked int64) (offset int64, ok bool) {
-	if t.pending.Load() == 0 {
-		return 0, false
-	}
-	e := t.entryOf(topic, group)
+	e := t.entryIfResets(topic, group)
 	if e == nil {
 		return 0, false
 	}
