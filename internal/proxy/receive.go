@@ -56,10 +56,12 @@ func (s *service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream grpc.Serv
 
 	status := statusOf(err)
 	s.responses.WithLabelValues("ReceiveMessage", status.Code.String()).Inc()
-	if err = r.write(stream, status, req.MessageQueue.GetTopic(), taken); err == nil {
+	written, err := r.write(stream, status, req.MessageQueue.GetTopic(), taken)
+	if err == nil {
 		return nil
 	}
-	// Clients drop all messages of an incomplete response.
+	// Clients drop all messages of an incomplete response. The attempt counts for those that were written: a message that the client
+	// refuses, for example for its size, would otherwise return for ever.
 	undelivered := make([]delivery, len(taken))
 	for i := range taken {
 		undelivered[i] = r.delivery(&taken[i])
@@ -68,15 +70,17 @@ func (s *service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream grpc.Serv
 		}
 	}
 	if len(undelivered) > 0 {
-		s.release(context.WithoutCancel(ctx), r.from, undelivered, true)
+		ctx = context.WithoutCancel(ctx)
+		s.release(ctx, r.from, undelivered[:written], false)
+		s.release(ctx, r.from, undelivered[written:], true)
 	}
 	return err
 }
 
-// write writes the response, and begins the renewals. r may be nil if there are no messages.
-func (r *receiving) write(stream grpc.ServerStreamingServer[pb.ReceiveMessageResponse], status *pb.Status, topic *pb.Resource, taken []popped) error {
+// write writes the response, begins the renewals, and returns the number of written messages. r may be nil if there are no messages.
+func (r *receiving) write(stream grpc.ServerStreamingServer[pb.ReceiveMessageResponse], status *pb.Status, topic *pb.Resource, taken []popped) (int, error) {
 	if err := stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Status{Status: status}}); err != nil {
-		return err
+		return 0, err
 	}
 	topic = repeated(topic)
 	for i := range taken {
@@ -86,10 +90,10 @@ func (r *receiving) write(stream grpc.ServerStreamingServer[pb.ReceiveMessageRes
 			r.renewing.handles.add(m.handle, r.delivery(&taken[i]))
 		}
 		if err := stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Message{Message: &m.Message}}); err != nil {
-			return err
+			return i, err
 		}
 	}
-	return stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_DeliveryTimestamp{DeliveryTimestamp: timestamppb.Now()}})
+	return len(taken), stream.Send(&pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_DeliveryTimestamp{DeliveryTimestamp: timestamppb.Now()}})
 }
 
 func (r *receiving) delivery(p *popped) delivery {

@@ -328,7 +328,7 @@ func TestReceiveThatIsNeverReadReleasesItsMessages(t *testing.T) {
 	stream, err := deaf.ReceiveMessage(deaf.ctx, receiveOf("T", time.Hour))
 	must(t, err)
 	expect(t, pb.Code_OK, answered(stream.Recv()))
-	if m := c.take(1, receiveOf("T", time.Hour))[0]; attemptOf(m) != 1 {
-		t.Errorf("attempt %d", attemptOf(m))
+	if m := c.take(1, receiveOf("T", time.Hour))[0]; attemptOf(m) != 2 {
+		t.Errorf("attempt %d: a message that its client never reads must become a dead letter at last", attemptOf(m))
 	}
 }
