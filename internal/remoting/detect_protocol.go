@@ -61,7 +61,10 @@ func (c *Conn) detectProtocol() (known bool, err error) {
 
 // describe names the protocol of bytes that are not a frame.
 func describe(b []byte) string {
-	for _, method := range []string{"GET ", "POST ", "HEAD ", "PUT ", "DELETE ", "OPTIONS ", "CONNECT ", "PRI * HTTP/2"} {
+	if bytes.HasPrefix(b, []byte("PRI * HTTP/2")) {
+		return "HTTP/2 (clients of RocketMQ 5 need the address of --grpc-listen, by default port 8081)"
+	}
+	for _, method := range []string{"GET ", "POST ", "HEAD ", "PUT ", "DELETE ", "OPTIONS ", "CONNECT "} {
 		if bytes.HasPrefix(b, []byte(method)) {
 			return "HTTP"
 		}

@@ -36,7 +36,7 @@ func badStreams() map[string]struct{ bytes, why string } {
 		"length 1.3 GB":           {"PUTS\n", "PUTS"},
 		"HTTP":                    {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP"},
 		"HTTP POST":               {"POST / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP"},
-		"HTTP/2":                  {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP"},
+		"HTTP/2":                  {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "--grpc-listen"},
 		"SSH":                     {"SSH-2.0-OpenSSH_9.9\r\n", "SSH"},
 		"blank line":              {"\r\nEHLO\r\n", "not RocketMQ"},
 		"PROXY without addresses": {"PROXY TCP4\r\n", "PROXY"},
