@@ -39,6 +39,9 @@ func newOffsetSkip() *cobra.Command {
 				if given {
 					return a.PlanSkip(cmd.Context(), f.target, args[0], args[1], *q, count)
 				}
+				if q == nil {
+					return a.PlanSkipAll(cmd.Context(), f.target, args[0], args[1])
+				}
 				return a.PlanReset(cmd.Context(), f.target, args[0], args[1], q, admin.Position{Latest: true})
 			})
 		},

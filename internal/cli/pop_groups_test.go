@@ -125,3 +125,14 @@ func TestDrainAndShrinkWaitForPopGroup(t *testing.T) {
 	g.must(g.Ack(g.ctx, again))
 	remains("all acknowledged", 0)
 }
+
+func TestSkipIncludesRetriesOfPopGroup(t *testing.T) {
+	g := startPopGroup(t)
+	g.must(g.ChangeInvisible(g.ctx, g.a, time.Millisecond))
+	g.until("group describe workers", "%RETRY%workers_jobs")
+	g.until("offset skip workers jobs --dry-run", " 2 messages skipped")
+	must(t, g.cluster, "", "offset", "skip", "workers", "jobs")
+	g.until("group describe workers", " 0 messages behind")
+	must(t, g.cluster, "", "produce", "jobs", "e")
+	g.receives("e")
+}
