@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,9 +59,14 @@ type signedConns struct {
 	credentials signing.Credentials
 }
 
-// Call sends a request to a server and waits for the response.
+// Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
+// and later ones do not, so such a query may be sent twice.
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
-	return c.Client.Call(ctx, addr, c.credentials.Sign(req))
+	resp, err := c.Client.Call(ctx, addr, c.credentials.Sign(req))
+	if err == nil && req.Code == protocol.QueryMessage && strings.Contains(resp.Remark, "Check signature failed") { // the text of RocketMQ 4
+		return c.Client.Call(ctx, addr, c.credentials.SignExcept(req, protocol.UniqueKeyQuery))
+	}
+	return resp, err
 }
 
 // New returns an Admin. It connects to no server yet. An invalid address is an error.

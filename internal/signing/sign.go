@@ -33,3 +33,14 @@ func (c *Credentials) Sign(req *remoting.Command) *remoting.Command {
 	signed.Fields.Add(protocol.FieldSignature, protocol.Signature(c.SecretKey, signed.Fields, req.Body))
 	return &signed
 }
+
+// SignExcept is Sign with a signature that does not cover one field.
+func (c *Credentials) SignExcept(req *remoting.Command, name string) *remoting.Command {
+	signed := c.Sign(req)
+	if signed == req {
+		return req
+	}
+	covered := slices.DeleteFunc(slices.Clone(signed.Fields), func(f header.Field) bool { return string(f.Key) == name })
+	signed.Fields[len(signed.Fields)-1].Value = []byte(protocol.Signature(c.SecretKey, covered, req.Body))
+	return signed
+}
