@@ -55,10 +55,16 @@ func (h *settingsHandler) get(*remoting.Exchange) (*remoting.Command, error) {
 	h.mu.Lock()
 	version := h.version
 	h.mu.Unlock()
+	settings := config.List(h.cfg.Configured())
+	if h.gate.Guard != nil { // without access control, scripts can read secrets as in earlier releases
+		for i, kv := range settings {
+			settings[i].Value = config.Shown(kv.Key, kv.Value)
+		}
+	}
 	return &remoting.Command{
 		Code:   protocol.Success,
 		Header: header.Of(protocol.BrokerConfigResponse{Version: string(javajson.Marshal(version, javajson.Bare))}),
-		Body:   []byte(config.FormatProperties(config.List(h.cfg.Configured()))),
+		Body:   []byte(config.FormatProperties(settings)),
 	}, nil
 }
 
@@ -156,6 +162,9 @@ func (u *settingsUpdate) remark() string {
 
 func (h *settingsHandler) setLocked(properties []config.Property, addr string) (u settingsUpdate) {
 	for _, p := range properties {
+		if config.IsHidden(p.Key, p.Value) { // a tool has sent back what it has read
+			continue
+		}
 		known, changed, err := h.cfg.Set(p.Key, p.Value)
 		switch {
 		case err != nil:

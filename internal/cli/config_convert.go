@@ -192,7 +192,11 @@ func (c *conversion) write(out io.Writer, path string) error {
 		_, err := io.WriteString(out, text)
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	mode := os.FileMode(0o644)
+	if slices.ContainsFunc(c.given, func(kv config.KV) bool { return config.Shown(kv.Key, kv.Value) != kv.Value }) {
+		mode = 0o600
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

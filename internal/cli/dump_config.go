@@ -25,7 +25,7 @@ func newDumpConfig() *cobra.Command {
 		Short: "Print the state files of a server: topics, groups, offsets, settings",
 		Long: "Print the state files of a server: topics, groups, offsets of groups and delay levels, and changed\n" +
 			"settings. For each file the command also shows its backup and journals, and which of them a server would\n" +
-			"use. The entries include the changes in the journals.",
+			"use. The entries include the changes in the journals. Passwords and secret keys are not shown.",
 		Example: "  goddard dump config goddard-data\n" +
 			"  goddard dump config store/config/consumerOffset.json --key orders@\n" +
 			"  goddard dump config goddard-data/namesrv",
@@ -47,6 +47,10 @@ func (d *dump) config(path string) error {
 	for _, s := range files {
 		if s.Err != nil && !errors.Is(s.Err, fs.ErrNotExist) {
 			d.damage++
+		}
+		hideSecrets("", s.Table)
+		for _, c := range s.Changes {
+			hideSecrets("", c.Value)
 		}
 		if err := d.generations(s); err != nil {
 			return err

@@ -21,10 +21,15 @@ var secrets = regexp.MustCompile(`(?i)password|secret|credential|authenticationU
 // Shown returns the value of a setting for logs, and for users who only may look: "***" for a password or key.
 func Shown(key, value string) string {
 	if value != "" && secrets.MatchString(key) {
-		return "***"
+		return hidden
 	}
 	return value
 }
+
+const hidden = "***"
+
+// IsHidden reports whether a value is what Shown returns for a secret.
+func IsHidden(key, value string) bool { return value == hidden && secrets.MatchString(key) }
 
 // Entry describes a setting for users.
 type Entry struct {

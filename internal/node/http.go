@@ -4,17 +4,21 @@
 package node
 
 import (
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/pprof"
 	"net/netip"
+	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/metrics"
 )
 
@@ -26,7 +30,7 @@ func newHTTP(h *health, registry prometheus.Gatherer, remotePprof bool, logger *
 	mux.HandleFunc("GET /readyz", h.serveReady)
 	mux.Handle("GET /metrics", metrics.Handler(registry, logger))
 	for path, serve := range map[string]http.HandlerFunc{
-		"/debug/pprof/": pprof.Index, "/debug/pprof/cmdline": pprof.Cmdline, "/debug/pprof/profile": pprof.Profile,
+		"/debug/pprof/": pprof.Index, "/debug/pprof/cmdline": serveCommandLine, "/debug/pprof/profile": pprof.Profile,
 		"/debug/pprof/symbol": pprof.Symbol, "/debug/pprof/trace": pprof.Trace,
 	} {
 		if !remotePprof {
@@ -44,6 +48,23 @@ func newHTTP(h *health, registry prometheus.Gatherer, remotePprof bool, logger *
 		MaxHeaderBytes:    16 << 10,                                             // slow clients can make the server keep this for all of its connections
 		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelDebug), // peers that speak something else
 	}
+}
+
+// serveCommandLine is pprof.Cmdline without the passwords and keys in settings.
+func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, strings.Join(withoutSecrets(os.Args), "\x00"))
+}
+
+func withoutSecrets(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if key, value, ok := strings.Cut(strings.TrimPrefix(arg, "--set="), "="); ok {
+			args[i] = strings.TrimSuffix(arg, value) + config.Shown(key, value)
+		}
+	}
+	return args
 }
 
 // logPanics logs the panic of a handler as an error. The HTTP server would write it to its ErrorLog, which has the debug level.
