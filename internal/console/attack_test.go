@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/audit"
 )
 
 // A login of one user does not allow more guesses of the password of another.
@@ -63,22 +65,22 @@ func TestFloodOfAuditLog(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.must("POST", "/users", map[string]any{"name": "eve", "password": "long enough", "role": "viewer"}, nil)
-	const requests = 5 * maxPerMinute
+	const requests = 5 * audit.MaxPerMinute
 	for range requests {
 		if status, _ := r.callAs("eve", "long enough", "DELETE", "/topics/"+strings.Repeat("x", 20_000)+"%0A%7B%7D", nil, nil); status != http.StatusForbidden {
 			t.Fatalf("deleting a topic as viewer: status %d", status)
 		}
 	}
 	r.must("POST", "/topics", map[string]any{"name": "orders"}, nil)
-	data, err := os.ReadFile(filepath.Join(r.dir, auditFile))
+	data, err := os.ReadFile(filepath.Join(r.dir, audit.File))
 	if err != nil {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSpace(string(data)), "\n")
-	if n := strings.Count(string(data), `"delete a topic"`); n < maxPerMinute || n > 2*maxPerMinute { // a new minute may begin
+	if n := strings.Count(string(data), `"delete a topic"`); n < audit.MaxPerMinute || n > 2*audit.MaxPerMinute { // a new minute may begin
 		t.Errorf("%d of %d refused requests are in the log", n, requests)
 	}
-	if len(data) > len(lines)*2*maxReason || !strings.Contains(lines[len(lines)-1], `"orders"`) {
+	if len(data) > len(lines)*2*audit.MaxReason || !strings.Contains(lines[len(lines)-1], `"orders"`) {
 		t.Errorf("%d lines with %d bytes, the last is %.300s", len(lines), len(data), lines[len(lines)-1])
 	}
 }
@@ -234,7 +236,7 @@ func TestSecretSettings(t *testing.T) {
 	if _, text := r.callAs("eve", "long enough", "GET", path, nil, nil); strings.Contains(text, secret) || !strings.Contains(text, key) {
 		t.Errorf("a viewer sees %s", text)
 	}
-	if data, err := os.ReadFile(filepath.Join(r.dir, auditFile)); err != nil || strings.Contains(string(data), secret) || !strings.Contains(string(data), key) {
+	if data, err := os.ReadFile(filepath.Join(r.dir, audit.File)); err != nil || strings.Contains(string(data), secret) || !strings.Contains(string(data), key) {
 		t.Errorf("the audit log has %s, %v", data, err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/signing"
@@ -28,6 +29,8 @@ type Config struct {
 	Dir         string         // for users, audit log and history; it is created if it does not exist
 	Settings    []config.Entry // describes the settings of Goddard's brokers
 	Logger      *slog.Logger   // nil: discards
+	// Audit is the audit log of the process. nil: the console has its own in Dir.
+	Audit *audit.Log
 	// Dial connects to a server. nil: plain TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Credentials sign all requests, for brokers with access control.
@@ -59,7 +62,7 @@ type Console struct {
 	users     *users
 	sessions  *sessions
 	guard     *guard
-	audit     *auditLog
+	audit     *audit.Log
 	history   *history
 	known     *knownBrokers
 	watcher   *watcher
@@ -94,8 +97,8 @@ func New(cfg Config) (c *Console, err error) {
 	if c.users, c.password, err = openUsers(&cfg); err != nil {
 		return nil, err
 	}
-	if c.audit, err = openAuditLog(cfg.Dir); err != nil {
-		return nil, err
+	if c.audit = cfg.Audit; c.audit == nil {
+		c.audit = audit.New(cfg.Dir, cfg.Logger)
 	}
 	if c.history, err = openHistory(cfg.Dir, cfg.Logger); err != nil {
 		return nil, err
@@ -159,8 +162,8 @@ func (c *Console) Close() error {
 	if c.history != nil {
 		errs = append(errs, c.history.close())
 	}
-	if c.audit != nil {
-		errs = append(errs, c.audit.close())
+	if c.audit != nil && c.cfg.Audit == nil {
+		errs = append(errs, c.audit.Close())
 	}
 	return errors.Join(errs...)
 }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/protocol"
@@ -463,7 +464,7 @@ func TestRolesAndPasswords(t *testing.T) {
 	if status, _ := r.callAs("admin", password, "GET", "/topics", nil, nil); status != http.StatusOK {
 		t.Errorf("the new password of the command: status %d", status)
 	}
-	for _, name := range []string{usersFile, auditFile} {
+	for _, name := range []string{usersFile, audit.File} {
 		info, err := os.Stat(filepath.Join(r.dir, name))
 		if err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: %v, %v: want a file for its owner only", name, info, err)

@@ -18,6 +18,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/textfile"
 	"github.com/goddard-mq/goddard/internal/textvalue"
 )
@@ -180,7 +181,7 @@ func set(field reflect.Value, texts []string, parseTime func(string) (time.Time,
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%q: %w", shortened(text, 100), err)
+		return fmt.Errorf("%q: %w", audit.Shortened(text, 100), err)
 	}
 	field.Set(reflect.ValueOf(value).Convert(field.Type()))
 	return nil

@@ -19,6 +19,7 @@ import (
 	_ "time/tzdata" // times are shown in the time zone of the browser, also in a container without this database
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/audit"
 )
 
 const apiPath = "/api/v1"
@@ -145,8 +146,8 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, o *operation, u us
 	}
 	if o.changes() {
 		entry := auditEntry{Time: time.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in), Details: detailsOf(in, call.notes)}
-		if _, _, program := r.BasicAuth(); program {
-			entry.often = o.frequent
+		if _, _, program := r.BasicAuth(); program && o.frequent {
+			entry.Repeats = audit.Constantly
 		}
 		if err != nil {
 			entry.Error = err.Error()
@@ -219,9 +220,9 @@ func detailsOf(in any, notes map[string]any) json.RawMessage {
 		}
 		fields[nameOf(f)] = value.Interface()
 		if value.Kind() == reflect.String {
-			fields[nameOf(f)] = shortened(value.String(), maxDetail)
-		} else if data, err := json.Marshal(value.Interface()); err != nil || len(data) > maxDetail {
-			fields[nameOf(f)] = shortened(string(data), maxDetail)
+			fields[nameOf(f)] = audit.Shortened(value.String(), audit.MaxDetail)
+		} else if data, err := json.Marshal(value.Interface()); err != nil || len(data) > audit.MaxDetail {
+			fields[nameOf(f)] = audit.Shortened(string(data), audit.MaxDetail)
 		}
 	}
 	if len(fields) == 0 {

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package audit
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"os"
+	"time"
+)
+
+// Filter selects entries. The zero value selects all.
+type Filter struct {
+	Text    string    `json:"q" doc:"entries must contain this text"`
+	Since   time.Time `json:"since" doc:"entries of then or later"`
+	Until   time.Time `json:"until" doc:"entries before"`
+	User    string    `json:"user" doc:"entries of this user"`
+	Via     string    `json:"via" doc:"entries of this entry point: console, remoting, grpc, tls or server"`
+	Refused bool      `json:"refused" doc:"only what was refused or has failed"`
+}
+
+func (f *Filter) has(e *Entry) bool {
+	return !e.Time.Before(f.Since) && (f.Until.IsZero() || e.Time.Before(f.Until)) && (f.User == "" || e.User == f.User) &&
+		(f.Via == "" || cmp.Or(e.Via, ViaConsole) == f.Via) && (!f.Refused || e.Error != "")
+}
+
+// cursor reads the entries of a series that match a filter, the newest first.
+type cursor struct {
+	backward
+	entry *Entry // nil at the end
+}
+
+func (l *Log) advance(c *cursor, f *Filter) error {
+	text := bytes.ToLower([]byte(f.Text))
+	for {
+		line, err := c.line(l.readFile)
+		if c.entry = nil; line == nil {
+			return err
+		}
+		var e Entry
+		// The last line before a crash may be incomplete.
+		if (len(text) == 0 || bytes.Contains(bytes.ToLower(line), text)) && json.Unmarshal(line, &e) == nil && f.has(&e) {
+			c.entry = &e
+			return nil
+		}
+	}
+}
+
+func (l *Log) readFile(path string) ([]byte, error) {
+	l.files.Lock()
+	defer l.files.Unlock()
+	return os.ReadFile(path)
+}
+
+// Newest returns entries that match a filter, the newest first, after skipping some. more reports whether there are others.
+func (l *Log) Newest(f Filter, skip, limit int) (entries []Entry, more bool, err error) {
+	l.Flush()
+	changes, refusals := &cursor{backward: backward{series: &l.changes}}, &cursor{backward: backward{series: &l.refusals}}
+	for err = cmp.Or(l.advance(changes, &f), l.advance(refusals, &f)); err == nil; {
+		newer := changes
+		if changes.entry == nil || refusals.entry != nil && refusals.entry.Time.After(changes.entry.Time) {
+			newer = refusals
+		}
+		switch {
+		case newer.entry == nil:
+			return entries, false, nil
+		case skip > 0:
+			skip--
+		case len(entries) == limit:
+			return entries, true, nil
+		default:
+			entries = append(entries, *newer.entry)
+		}
+		err = l.advance(newer, &f)
+	}
+	return nil, false, err
+}
+
+// Query is the body of READ_AUDIT_LOG.
+type Query struct {
+	Filter
+	Limit int `json:"limit"` // from 1 to MaxLimit
+}
+
+// MaxLimit is the largest Query.Limit.
+const MaxLimit = 10_000
+
+// Page is the body of the response to READ_AUDIT_LOG.
+type Page struct {
+	Process string  `json:"process"` // the same at all ports of a process
+	Entries []Entry `json:"entries"` // the newest first
+	More    bool    `json:"more"`
+}
