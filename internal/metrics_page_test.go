@@ -15,12 +15,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/proxy"
+	"github.com/goddard-mq/goddard/internal/quota"
 	"github.com/goddard-mq/goddard/internal/tlsconfig"
 )
 
@@ -103,6 +106,8 @@ func allMetrics(t *testing.T) map[string]metric {
 		t.Error(err)
 	}
 	all.add(t, new(tlsconfig.Endpoint))
+	all.add(t, audit.New(t.TempDir(), nil))
+	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
 	all.add(t, new(auth.Guard))
 	return all.metrics
 }

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,6 +81,7 @@ type Deps struct {
 	Gate    router.Gate      // access control; the broker sets its Key
 	Users   *auth.Directory  // needed with Gate.Guard
 	Archive *archive.Archive // of tiered topics; nil: the one at tieredStoreURL
+	Routes  []router.Route   // of the process, which the broker serves, too
 
 	Version string       // of the binary, for the runtime info
 	Timings role.Timings // zero: role.DefaultTimings
@@ -316,6 +318,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	b.settings = &settingsHandler{cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes()
+	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
 	b.main, b.fast = router.New(rc, main), router.New(rc, fast)
 	for _, r := range []*router.Router{b.main, b.fast} {

@@ -71,6 +71,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		s.node.Console = &node.ConsoleConfig{Dir: filepath.Join(s.data, "console")}
 	}
 	if r.console && !r.broker {
+		s.node.AuditDir = s.node.Console.Dir
 		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata") // a server may use the same data directory
 		return s, f.loadConsole(s, flags, environ)
 	}
@@ -128,7 +129,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 			s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 		}
 	}
-	s.node.Exporter = s.exporterAddr(f)
+	s.node.Exporter, s.node.AuditDir = s.exporterAddr(f), s.auditDir()
 	if err := f.completeTLS(s); err != nil {
 		return nil, err
 	}
@@ -153,6 +154,20 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		s.warnings = append(s.warnings, s.otherStore()...)
 	}
 	return s, nil
+}
+
+// auditDir returns the directory of the audit log. The console had its log in its own directory before other entry points had one.
+// Processes with different roles may have the same data directory.
+func (s *settings) auditDir() string {
+	switch {
+	case s.node.Console != nil:
+		return s.node.Console.Dir
+	case s.node.Broker != nil:
+		return filepath.Join(filepath.Dir(s.node.MetadataDir), "audit")
+	case s.node.NameServer != nil:
+		return filepath.Join(s.data, "audit", "namesrv")
+	}
+	return filepath.Join(s.data, "audit", "controller")
 }
 
 // loadConsole completes the settings of a process that runs only the console.

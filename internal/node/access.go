@@ -46,6 +46,7 @@ func (n *node) openAccess() error {
 		if b := n.cfg.Broker; b != nil {
 			cfg.Cluster = b.Identity.Cluster
 		}
+		cfg.OnRefusal = n.auditRefusal
 		guard = auth.NewGuard(cfg)
 		if err := n.readPlain(guard); err != nil {
 			return err
@@ -54,7 +55,7 @@ func (n *node) openAccess() error {
 		n.background("access control", guard.Run)
 		n.closeReplication()
 	}
-	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log})
+	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log, OnChange: n.auditUser})
 	n.background("users", n.users.Run)
 	if n.cfg.Cluster == nil { // clients may come as soon as the ports are served
 		return n.createInitial(context.Background())
@@ -105,7 +106,7 @@ func ReadPlain(files auth.PlainFiles) (auth.Plain, error) {
 
 // gate returns the gate of the roles, without the cluster key. A process without a broker may not know the users of the brokers.
 func (n *node) gate() router.Gate {
-	return router.Gate{Guard: n.users.Guard(), CertUser: n.tls.User, OpenQueries: n.cfg.Broker == nil}
+	return router.Gate{Guard: n.users.Guard(), CertUser: n.tls.User, Decorate: n.decorate, OpenQueries: n.cfg.Broker == nil}
 }
 
 // dialAsServer connects the console or the gRPC endpoint to a server. With access control, they check their own callers, and need the rights

@@ -118,6 +118,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Metadata: n.metadata,
 		Gate:     n.gate(),
 		Users:    n.users,
+		Routes:   n.brokerRoutes(),
 
 		Metrics: metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		Recovering: func(offset, end int64) {

@@ -27,6 +27,8 @@ type Config struct {
 	ControllerDir string
 	// MetadataDir is where the process keeps its metadata.Store. "": in memory.
 	MetadataDir string
+	// AuditDir is where the process keeps its audit log. "": it has none, except that of the console.
+	AuditDir string
 	// Rack is the same for servers that can fail together; "": none is known.
 	Rack string
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/clusterkey"
@@ -31,6 +32,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/proxy"
+	"github.com/goddard-mq/goddard/internal/quota"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/router"
 	"github.com/goddard-mq/goddard/internal/tlsconfig"
@@ -92,7 +94,10 @@ type node struct {
 	console  atomic.Pointer[console.Console] // nil until it has started
 
 	tls        *tlsconfig.Endpoint
-	key        *clusterkey.Key       // see Key.Shared
+	key        *clusterkey.Key // see Key.Shared
+	audit      *audit.Log      // nil: none
+	process    uint64          // random; identifies the audit log at all ports
+	quotas     *quota.Limiter
 	memory     *remoting.MemoryLimit // of all ports
 	metadata   *metadata.Store
 	users      *auth.Directory
@@ -144,6 +149,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if cfg.Cluster != nil && cfg.Broker != nil {
 		cfg.Broker.Replication.Controller = true
 	}
+	n.openAudit()
 	if err := n.startTLS(); err != nil {
 		return err
 	}
@@ -157,6 +163,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := n.openAccess(); err != nil {
 		return err
 	}
+	n.openQuotas()
 	if err := n.newProxy(); err != nil {
 		return err
 	}
@@ -207,6 +214,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 
 // change passes changed settings to the roles.
 func (n *node) change(c Changes) {
+	n.auditSettings(c)
 	if n.cfg.NameServer != nil {
 		n.changeRole(RoleNameServer, c.NameServer)
 	}
@@ -229,7 +237,7 @@ func (n *node) changeRole(name string, changes []config.KV) {
 }
 
 func newNode(cfg Config) *node {
-	n := &node{cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), members: make(chan struct{}, 1), grow: make(chan protocol.ControllerJoinRequest, 1), ownID: rand.Int64N(1<<62) + 1, memory: remoting.NewMemoryLimit(0), roles: map[string]role{}, drain: drainTime, registry: metrics.NewRegistry(cfg.Version, cfg.Revision)}
+	n := &node{cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), members: make(chan struct{}, 1), grow: make(chan protocol.ControllerJoinRequest, 1), process: rand.Uint64(), ownID: rand.Int64N(1<<62) + 1, memory: remoting.NewMemoryLimit(0), roles: map[string]role{}, drain: drainTime, registry: metrics.NewRegistry(cfg.Version, cfg.Revision)}
 	if b := cfg.Broker; b != nil {
 		n.brokerPort, n.slavesPort = b.Identity.Port, b.Identity.HAPort
 	}
@@ -308,7 +316,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: routes, HTTP2: n.adoptGRPC()})
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}

@@ -42,6 +42,7 @@ func (n *node) newProxy() (err error) {
 		return nil
 	}
 	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialAsServer, Guard: n.users.Guard()}
+	deps.Quotas = n.quotas
 	if c.Timings != nil {
 		cfg.Timings = *c.Timings
 	}

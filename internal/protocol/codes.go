@@ -202,6 +202,9 @@ const (
 	ChangeUser                           int32 = 900251 // admin to broker; Goddard only
 	ExplainAccess                        int32 = 900252 // admin to broker; Goddard only
 	ListRefusals                         int32 = 900253 // admin to broker; Goddard only
+	ListQuotas                           int32 = 900300 // admin to broker; Goddard only
+	ChangeQuota                          int32 = 900301 // admin to broker; Goddard only
+	ReadAuditLog                         int32 = 900310 // admin to broker or name server; Goddard only
 	RelayConsumers                       int32 = 900020 // proxy to broker; Goddard only
 )
 

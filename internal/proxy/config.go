@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/quota"
 	"github.com/goddard-mq/goddard/internal/route"
 	"github.com/goddard-mq/goddard/internal/tlsconfig"
 )
@@ -52,6 +53,7 @@ type Deps struct {
 	Local func(name string) Broker
 	// NameServers returns the current addresses of the name servers, in place of Config.NameServers.
 	NameServers func() []string
+	Quotas      *quota.Limiter // nil: none
 	// TLS has the certificate, and decides which connections are accepted. nil: all, and a certificate is generated.
 	TLS *tlsconfig.Endpoint
 	// Dial connects to a broker or a name server.

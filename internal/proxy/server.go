@@ -32,6 +32,7 @@ type service struct {
 	pb.UnimplementedMessagingServiceServer
 	cfg       Config
 	guard     *auth.Guard // nil: access control is off
+	limits    limits
 	tasks     *tasks
 	cluster   *cluster
 	sessions  *sessions
@@ -84,6 +85,10 @@ func New(cfg Config, d Deps) (*Server, error) {
 	}
 	if d.Guard != nil {
 		options = append(options, grpc.ChainUnaryInterceptor(s.guardUnary), grpc.ChainStreamInterceptor(s.guardStream))
+	}
+	if d.Quotas != nil {
+		s.limits = limits{d.Quotas, d.Guard}
+		options = append(options, grpc.ChainStreamInterceptor(s.limits.stream))
 	}
 	server := grpc.NewServer(options...)
 	pb.RegisterMessagingServiceServer(server, s)

@@ -33,6 +33,8 @@ type Gate struct {
 	Guard *auth.Guard // nil: access control is off
 	// CertUser returns the user whom the verified certificates of a client stand for, or "". It may be nil.
 	CertUser func([]*x509.Certificate) string
+	// Decorate, if set, is applied to each route when a Router is made. Its handlers run after the gate, at the broker that serves the request.
+	Decorate func(Gate, Route) Route
 	// OpenQueries lets everybody make the requests Known, Get and List. It is for a process that does not know the users of the brokers.
 	OpenQueries bool
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -52,6 +53,12 @@ func New(cfg Config, routes []Route) *Router {
 	}
 	if cfg.Role != "" {
 		log = log.With("role", cfg.Role)
+	}
+	if decorate := cfg.Gate.Decorate; decorate != nil {
+		routes = slices.Clone(routes)
+		for i := range routes {
+			routes[i] = decorate(cfg.Gate, routes[i])
+		}
 	}
 	r := &Router{routes: routes, log: log, gate: cfg.Gate, table: newTable(routes, cfg.Observer, cfg.Forwarder, cfg.Gate.Guard)}
 	seen := make(map[*Lane]bool)

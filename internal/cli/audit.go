@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/audit"
+	"github.com/goddard-mq/goddard/internal/textvalue"
+)
+
+func newAudit() *cobra.Command {
+	var f clusterFlags
+	var q audit.Query
+	var since, until string
+	via := outputFormat{allowed: []string{audit.ViaConsole, audit.ViaRemoting, audit.ViaGRPC, audit.ViaTLS, audit.ViaServer}}
+	cmd := &cobra.Command{
+		Use:   "audit [TEXT]",
+		Short: "Show who has changed what, and who was refused",
+		Long: "Show the newest entries in the audit logs of all servers, the oldest first. With TEXT, only entries that contain it are shown.\n\n" +
+			"With access control, this needs the role admin. Without it, run the command on the machine of a server, or with the cluster key.",
+		Example: "  goddard audit orders --from 24h\n  goddard audit --refused --user shop\n  goddard audit --max 10000 -o json",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if q.Limit < 1 || q.Limit > audit.MaxLimit {
+				return fmt.Errorf("--max %d: want 1 to %d", q.Limit, audit.MaxLimit)
+			}
+			if q.Since, q.Until, err = parseBounds(since, until, textvalue.Clock{Now: time.Now()}); err != nil {
+				return err
+			}
+			q.Text, q.Via = strings.Join(args, ""), via.value
+			a, done, err := f.open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			entries, more, err := a.AuditLog(cmd.Context(), f.target, q)
+			if more {
+				cmd.PrintErrln("goddard: there are older entries: use --max or --until")
+			}
+			if len(entries) == 0 && err == nil {
+				reportNone(cmd, f.output.value, "entries")
+			}
+			return errors.Join(printAudit(cmd, f.output.value, entries), f.explain(err))
+		},
+	}
+	f.addTo(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&q.User, "user", "", "only entries of the user with this `name`")
+	flags.Var(&via, "via", "only entries of this entry point")
+	flags.BoolVar(&q.Refused, "refused", false, "only what was refused or has failed")
+	flags.StringVar(&since, "from", "", "only entries from this `time` on, or of the last duration, such as 2h")
+	flags.StringVar(&until, "until", "", "only entries before this `time`")
+	flags.IntVar(&q.Limit, "max", 50, "maximum number of entries")
+	return cmd
+}
+
+func printAudit(cmd *cobra.Command, format string, entries []admin.AuditEntry) error {
+	rows := table{head: []string{"TIME", "SERVER", "VIA", "USER", "ADDRESS", "ACTION", "OBJECT", "RESULT"}}
+	for _, e := range slices.Backward(entries) {
+		if e.Time, e.Via = e.Time.UTC(), cmp.Or(e.Via, audit.ViaConsole); format == "json" {
+			if err := printJSON(cmd.OutOrStdout(), e); err != nil {
+				return err
+			}
+			continue
+		}
+		result := "done"
+		switch {
+		case e.Refused:
+			result = "refused: " + e.Error
+		case e.Error != "":
+			result = "failed: " + e.Error
+		case e.Object == "":
+			var settings []string
+			for _, f := range e.Fields() {
+				settings = append(settings, f.Name+"="+f.Value)
+			}
+			e.Object = audit.Shortened(strings.Join(settings, " "), 60)
+		}
+		rows.add(moment(e.Time.UnixMilli()).String(), e.Server, e.Via, cmp.Or(e.User, "-"), cmp.Or(e.Address, "-"), e.Action, cmp.Or(e.Object, "-"), result)
+	}
+	return rows.print(cmd.OutOrStdout())
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package node
+
+import (
+	"github.com/goddard-mq/goddard/internal/audit/auditroute"
+	"github.com/goddard-mq/goddard/internal/quota"
+	"github.com/goddard-mq/goddard/internal/quota/quotaroute"
+	"github.com/goddard-mq/goddard/internal/router"
+)
+
+// openQuotas reads the quotas, which the brokers and the gRPC endpoint of the process share.
+func (n *node) openQuotas() {
+	n.quotas = quota.NewLimiter(n.metadata, n.log)
+	n.registry.MustRegister(n.quotas)
+	n.background("quotas", n.quotas.Run)
+}
+
+// decorate adds the quotas and the audit log to a route.
+func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
+	r = quotaroute.Limit(n.quotas, gate, r)
+	if n.audit == nil {
+		return r
+	}
+	return auditroute.Record(n.audit, gate, r)
+}
+
+// brokerRoutes returns the routes that a broker serves for its process.
+func (n *node) brokerRoutes() []router.Route {
+	return append(quotaroute.Routes(n.quotas, n.cfg.Access != nil), n.auditRoutes()...)
+}
