@@ -26,7 +26,7 @@ var (
 )
 
 // commands lists all commands, sorted by what they are about, as 'mqadmin' prints them.
-var commands = []command{
+var commands = append([]command{
 	{"updateTopic", "Create a topic, or replace its settings.", []option{
 		brokerOption, clusterOption, topicOption,
 		{short: "r", long: "readQueueNums", about: "number of queues for reading (default 8)"},
@@ -203,7 +203,7 @@ var commands = []command{
 		{short: "b", long: "broker", about: "name of a broker, with -i"}, {short: "i", long: "qid", about: "queue id"}, {short: "m", long: "msgTraceEnable", about: "accepted; there is no trace"},
 	}, sendMessage},
 	{"checkMsgSendRT", "Measure how long sends take.", []option{topicOption, amountOption, messageSizeOption}, checkMsgSendRT},
-}
+}, userCommands...)
 
 func required(o option) option {
 	o.required = true

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+// RocketMQ's requests about users and ACLs, 3001 to 3010. Each Java broker has its own users, so a change goes to masters and slaves.
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
+)
+
+// JavaAuth is one of these requests.
+type JavaAuth struct {
+	Code   int32
+	Fields map[string]string // empty ones are left out
+	Body   any               // may be nil
+}
+
+func (q *JavaAuth) command() *remoting.Command {
+	req := &remoting.Command{Code: q.Code}
+	for name, value := range q.Fields {
+		if value != "" {
+			req.Fields.Add(name, value)
+		}
+	}
+	return req
+}
+
+// authBrokers returns the brokers of a target. An address is used as it is: the broker may belong to other name servers.
+func (a *Admin) authBrokers(ctx context.Context, t Target, withSlaves bool) ([]Broker, error) {
+	if _, _, err := net.SplitHostPort(t.Broker); err == nil {
+		return []Broker{{Name: "broker", Addr: t.Broker}}, nil
+	}
+	masters, err := a.Readable(ctx, t)
+	if err != nil || !withSlaves {
+		return masters, err
+	}
+	return a.allBrokers(ctx, t)
+}
+
+// ChangeJavaAuth sends a change to all brokers of a target, one after the other, and returns those that have made it.
+func (a *Admin) ChangeJavaAuth(ctx context.Context, t Target, q JavaAuth) (done []Broker, err error) {
+	brokers, err := a.authBrokers(ctx, t, true)
+	if err != nil {
+		return nil, err
+	}
+	failure := &PartialError{Op: protocol.CodeName(q.Code)}
+	for _, b := range brokers {
+		if _, err := askAuth[any](ctx, a, b, q.command(), q.Body); err != nil {
+			failure.Failed, failure.Errs = append(failure.Failed, b.String()), append(failure.Errs, err)
+			continue
+		}
+		done, failure.Done = append(done, b), append(failure.Done, b.String())
+	}
+	if len(failure.Failed) > 0 {
+		return done, failure
+	}
+	return done, nil
+}
+
+// ReadJavaAuth sends a query to the masters of a target, and calls f with each result. It is the zero value if the broker has found nothing.
+func ReadJavaAuth[T any](ctx context.Context, a *Admin, t Target, q JavaAuth, f func(Broker, T)) error {
+	brokers, err := a.authBrokers(ctx, t, false)
+	if err != nil {
+		return err
+	}
+	for _, b := range brokers {
+		result, err := askAuth[T](ctx, a, b, q.command(), nil)
+		if err != nil {
+			return fmt.Errorf("%s: %w", b, err)
+		}
+		f(b, result)
+	}
+	return nil
+}
