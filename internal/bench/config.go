@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/signing"
 )
 
 // Target defines the broker and topic of a load, and its duration.
@@ -15,10 +17,11 @@ type Target struct {
 	NameServers []string // HOST:PORT
 	Broker      string   // HOST:PORT; if set, all load goes to this broker, and NameServers is ignored
 	Topic       string
-	Queues      int         // queues per broker, if the topic must be created
-	Connections int         // total number, distributed over the brokers
-	Binary      bool        // use binary headers instead of JSON
-	TLS         *tls.Config // nil: plain
+	Queues      int                 // queues per broker, if the topic must be created
+	Connections int                 // total number, distributed over the brokers
+	Binary      bool                // use binary headers instead of JSON
+	TLS         *tls.Config         // nil: plain
+	Credentials signing.Credentials // sign all requests
 
 	Duration time.Duration // of the measurement; 0: until the context ends
 	WarmUp   time.Duration // load before the measurement

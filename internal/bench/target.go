@@ -34,13 +34,16 @@ type finder struct {
 }
 
 func newFinder(t *Target) *finder {
-	return &finder{target: t, client: remoting.NewClient(nil, tlsconfig.Dialer(t.TLS), clientConfig())}
+	return &finder{target: t, client: remoting.NewClient(nil, tlsconfig.Dialer(t.TLS), clientConfig(t))}
 }
 
 func (f *finder) close() { _ = f.client.Close() }
 
-func clientConfig() remoting.Config {
+func clientConfig(t *Target) remoting.Config {
 	c := remoting.DefaultConfig()
+	if t.Credentials.AccessKey != "" {
+		c.Sign = t.Credentials.Sign
+	}
 	c.Language = remoting.LanguageGo
 	return c
 }

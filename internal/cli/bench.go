@@ -47,7 +47,7 @@ func newBenchProduce() *cobra.Command {
 			"  goddard bench produce --broker 127.0.0.1:10911 --batch 16",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
-			c.NameServers, c.TLS = to.nameServers, to.tls
+			c.NameServers, c.TLS, c.Credentials = to.nameServers, to.tls, to.credentials
 			r, err := bench.RunProduce(cmd.Context(), c, cmd.ErrOrStderr())
 			return printBench(cmd, &output, &r, to.explain(err))
 		},
@@ -84,7 +84,7 @@ func newBenchConsume() *cobra.Command {
 			"  goddard bench consume orders --follow --duration 1m --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
-			c.NameServers, c.TLS = to.nameServers, to.tls
+			c.NameServers, c.TLS, c.Credentials = to.nameServers, to.tls, to.credentials
 			r, err := bench.RunConsume(cmd.Context(), c, cmd.ErrOrStderr())
 			return printBench(cmd, &output, &r, to.explain(err))
 		},
