@@ -111,7 +111,17 @@ func (a *Admin) Refusals(ctx context.Context, t Target) ([]auth.RefusalCount, er
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b auth.RefusalCount) int { return b.Last.Compare(a.Last) })
 	// The brokers of a server have the same list.
-	return slices.CompactFunc(all, func(a, b auth.RefusalCount) bool { return a.Refusal == b.Refusal && a.Last.Equal(b.Last) }), err
+	all = slices.CompactFunc(all, func(a, b auth.RefusalCount) bool { return a.Refusal == b.Refusal && a.Last.Equal(b.Last) })
+	var sums []auth.RefusalCount
+	at := map[auth.Refusal]int{}
+	for _, r := range all {
+		if i, seen := at[r.OfHost()]; seen {
+			sums[i].Count += r.Count
+		} else {
+			at[r.OfHost()], sums = len(sums), append(sums, r)
+		}
+	}
+	return sums, err
 }
 
 // UsersWithSecrets returns the users of a broker of Goddard or of RocketMQ 5. skipped reports the users of a Java broker that are left out.

@@ -23,6 +23,12 @@ type Refusal struct {
 	LogOnly  bool           `json:"logOnly,omitempty"`
 }
 
+// OfHost returns the refusal without the port of the caller.
+func (r Refusal) OfHost() Refusal {
+	r.Addr = netip.AddrPortFrom(r.Addr.Addr(), 0)
+	return r
+}
+
 // RefusalCount counts equal refusals from one host.
 type RefusalCount struct {
 	Refusal
@@ -47,8 +53,7 @@ type refusals struct {
 
 // add counts a refusal. It returns the count, and whether the refusal should be logged.
 func (t *refusals) add(r *Refusal, now time.Time) (count int64, log bool) {
-	key := *r
-	key.Addr = netip.AddrPortFrom(r.Addr.Addr(), 0)
+	key := r.OfHost()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.counts[key]

@@ -80,6 +80,8 @@ func (c *connection) explain(err error) error {
 			err, accessKeyVariable, secretKeyVariable)
 	case strings.Contains(err.Error(), "has no permission to access"):
 		return fmt.Errorf("%w An administrator can give the right with 'goddard acl grant'", err)
+	case c.credentials.AccessKey != "" && strings.Contains(err.Error(), "User:"+c.credentials.AccessKey+" is not found"):
+		return fmt.Errorf("%w The access key is the name of a user: correct %s, or the key in the context", err, accessKeyVariable)
 	case strings.Contains(err.Error(), "check signature failed"):
 		return fmt.Errorf("%w The secret key is wrong or has been replaced: correct %s, or the key in the context", err, secretKeyVariable)
 	case strings.Contains(err.Error(), "does not support consumer to filter"):
