@@ -7,6 +7,8 @@ package broker
 // request names. The gate cannot read the disk, so this check runs with the handler.
 
 import (
+	"errors"
+
 	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/header"
@@ -19,7 +21,7 @@ import (
 
 // storedAccess says how a request refers to a message.
 type storedAccess struct {
-	actions auth.Actions
+	actions auth.Actions                       // with Sub, the request returns or copies the record
 	offset  func(header.Fields) (int64, error) // decodes as the handler does
 }
 
@@ -92,24 +94,34 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard, caller := c.gate.Guard, auth.Caller(c.gate.Caller(x))
-	if guard.Unrestricted(caller) {
+	// The body of a message can look like a record that extends over the following messages. The gRPC endpoint asks as a server, so no caller
+	// gets such a record.
+	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
+	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
 	}
 	offset, err := c.offset(x.Request.Fields)
-	if err == nil && inline && !c.store.RecordInMemory(offset) {
+	if err != nil {
+		return err
+	}
+	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
+	logBegin, _ := c.store.LogRange() // the tiered store has the records before it, and only real ones
+	encoded, err := c.store.View(offset)
 	var record message.Record
 	if err == nil {
-		_, err = c.store.ViewRecord(nil, offset, &record)
+		_, err = message.DecodeRecord(encoded, &record, false)
 	}
 	switch {
-	case err == nil:
+	case err == nil && (!mustBeQueued || offset < logBegin || c.store.IsQueued(encoded)):
 		k := guard.Begin(caller, c.request)
 		k.Message(c.actions, &record)
 		return k.End()
-	case guard.May(caller, c.actions, auth.Topic, ""):
-		return nil
+	case err != nil && guard.May(caller, c.actions, auth.Topic, ""):
+		return nil // the handler has the better error
+	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage): // it can name the archive, or another topic
+		return protocol.Errorf(protocol.SystemError, "cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
 	// The handler must not run: a message of any topic could be there by then.
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)

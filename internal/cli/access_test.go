@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +23,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/signing"
@@ -481,4 +483,28 @@ func TestUsersAreCopied(t *testing.T) {
 	eventually(t, "both have the user", func() bool { atSlave, atProxy := allowed(); return atSlave && atProxy })
 	master.do("user delete billing")
 	eventually(t, "both refuse the deleted user", func() bool { atSlave, atProxy := allowed(); return !atSlave && !atProxy })
+}
+
+// A body can look like a record whose properties extend over the messages behind it.
+func TestBodyThatLooksLikeARecord(t *testing.T) {
+	t.Parallel()
+	for mode, wantShown := range map[string]bool{"--auth": false, "--auth=log": true} {
+		g := startGuarded(t, mode, "--console=false")
+		_, other, _ := g.prepareSweep()
+		const beyond, bodyAt = 1000, 88 // bytes
+		host, c := netip.MustParseAddrPort("127.0.0.1:1"), dialAs(t, g.says["broker"], other)
+		send := func(claimed int64) int64 {
+			record := message.AppendRecord(nil, &message.Record{Topic: []byte(own.topic), PhysicalOffset: claimed, BornHost: host, StoreHost: host, Properties: make([]byte, beyond)})
+			_, offset, _ := message.ParseOffsetID(c.send(own.topic, "", string(record[:len(record)-beyond])).Fields.Text("msgId"))
+			return offset
+		}
+		first, second := send(0), send(0)
+		planted := 2*second - first + bodyAt
+		send(planted)
+		dialAs(t, g.says["broker"], g.admin).send(ofOthers.topic, "", secretBody+strings.Repeat(".", beyond))
+		resp := c.call(anyRequest(protocol.ViewMessageByID, own, own, string(message.AppendOffsetID(nil, host, planted))))
+		if shown := strings.Contains(string(resp.Body), secretBody); shown != wantShown {
+			t.Errorf("%s: the message of another topic is shown=%v: %d %s", mode, shown, resp.Code, resp.Remark)
+		}
+	}
 }

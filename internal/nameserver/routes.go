@@ -5,7 +5,9 @@ package nameserver
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/router"
@@ -26,9 +28,9 @@ func (s *Server) routes() []router.Route {
 	settings := &settingsHandler{config: s.config, log: s.log}
 	named := router.Rights{Topic: []string{"topic"}}
 	return []router.Route{
-		{Code: protocol.PutKVConfig, Name: "PUT_KV_CONFIG", Access: router.Update.On(router.Cluster), Handle: kv.put, Lane: disk},
-		{Code: protocol.GetKVConfig, Name: "GET_KV_CONFIG", Access: router.Get.On(router.Cluster), Handle: kv.get},
-		{Code: protocol.DeleteKVConfig, Name: "DELETE_KV_CONFIG", Access: router.Update.On(router.Cluster), Handle: kv.remove, Lane: disk},
+		{Code: protocol.PutKVConfig, Name: "PUT_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create), Handle: kv.put, Lane: disk},
+		{Code: protocol.GetKVConfig, Name: "GET_KV_CONFIG", Access: router.Get.On(router.Cluster), Rights: orderRights(auth.Get | auth.Create | auth.Delete), Handle: kv.get},
+		{Code: protocol.DeleteKVConfig, Name: "DELETE_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create | auth.Delete), Handle: kv.remove, Lane: disk},
 		{Code: protocol.GetKVListByNamespace, Name: "GET_KVLIST_BY_NAMESPACE", Access: router.Get.On(router.Cluster), Handle: kv.list},
 
 		{Code: protocol.RegisterBroker, Name: "REGISTER_BROKER", Access: router.Internal.On(router.Cluster), Handle: broker.register},
@@ -52,6 +54,20 @@ func (s *Server) routes() []router.Route {
 
 		{Code: protocol.UpdateNameServerConfig, Name: "UPDATE_NAMESRV_CONFIG", Access: router.Update.On(router.Cluster), Handle: settings.update, Lane: disk},
 		{Code: protocol.GetNameServerConfig, Name: "GET_NAMESRV_CONFIG", Access: router.Get.On(router.Cluster), Handle: settings.get},
+	}
+}
+
+// orderRights returns the rights of a request about a key-value setting. The order of a topic's queues belongs to the topic.
+func orderRights(onTopic auth.Actions) router.Rights {
+	return router.Rights{
+		Note: "for " + protocol.NamespaceOrderTopics + ", " + strings.Join(onTopic.Names(), " or ") + " on the topic",
+		Find: func(k *auth.Check, onCluster auth.Actions, req *remoting.Command) {
+			if req.Fields.Text("namespace") == protocol.NamespaceOrderTopics {
+				router.NeedFields(k, onTopic, auth.Topic, req, "key")
+			} else {
+				k.Need(onCluster, auth.Cluster, nil)
+			}
+		},
 	}
 }
 

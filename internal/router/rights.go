@@ -16,7 +16,7 @@ import (
 type Rights struct {
 	// Topic and Group list the fields of the header with a name. Those of a kind that the Access lacks are not read.
 	Topic, Group []string
-	// Find, if set, requires the rights in place of Topic and Group.
+	// Find, if set, requires the rights in place of Topic and Group, or of the right to the cluster.
 	Find func(k *auth.Check, actions auth.Actions, req *remoting.Command)
 	// Or lists further actions, of which each suffices.
 	Or auth.Actions
@@ -42,15 +42,15 @@ func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
 		return
 	}
 	actions := a.Action.rights() | r.Or
-	if a.Resource&Cluster != 0 {
-		k.Need(actions, auth.Cluster, nil)
-	}
 	if a.Resource&Message != 0 && !r.Stored {
 		k.Need(actions, auth.Topic, nil)
 	}
 	if r.Find != nil {
 		r.Find(k, actions, req)
 		return
+	}
+	if a.Resource&Cluster != 0 {
+		k.Need(actions, auth.Cluster, nil)
 	}
 	if a.Resource&Topic != 0 {
 		NeedFields(k, actions, auth.Topic, req, r.Topic...)

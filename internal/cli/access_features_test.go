@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+// Access control together with tiered storage, placement and deduplication.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/signing"
+)
+
+func TestTieredMessagesKeepTheirRights(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	args := []string{"--auth", "--console=false", "--data", data}
+	for setting := range strings.FieldsSeq("tieredUploadDelay=200 mappedFileSizeCommitLog=65536 cleanResourceInterval=100 deleteCommitLogFilesInterval=0") {
+		args = append(args, "--set", setting)
+	}
+	g := startGuarded(t, append(args, "--set", "tieredStoreURL=file://"+t.TempDir())...)
+	g.do("topic create --queues 1 -a tiered.local.time=0 " + own.topic + " " + ofOthers.topic)
+	g.do("group create " + own.group)
+	admin := dialAs(t, g.says["broker"], g.admin)
+	allowed := admin.send(own.topic, "", "an old order").Fields.Text("msgId")
+	secret := admin.send(ofOthers.topic, "KEYS\x01k\x02", secretBody).Fields.Text("msgId")
+	for range 4 {
+		admin.send(own.topic, "", strings.Repeat(".", 40_000))
+	}
+	eventually(t, "the first log file is removed", func() bool {
+		files, err := os.ReadDir(filepath.Join(data, "store", "commitlog"))
+		return err == nil && len(files) > 0 && strings.Trim(files[0].Name(), "0") != ""
+	})
+
+	c := dialAs(t, g.says["broker"], g.keys(fmt.Sprintf("acl grant billing --consume %s --group %s", own.topic, own.group)))
+	if resp := c.call(anyRequest(protocol.ViewMessageByID, own, own, allowed)); !strings.Contains(string(resp.Body), "an old order") {
+		t.Errorf("view a tiered message of the own topic: %d %s", resp.Code, resp.Remark)
+	}
+	if resp := c.call(anyRequest(protocol.ConsumerSendMsgBack, own, own, allowed)); resp.Code != protocol.Success {
+		t.Errorf("retry a tiered message of the own topic: %d %s", resp.Code, resp.Remark)
+	}
+	if got := admitted(t, g.says["broker"], c.keys, byOffset, own, own, secret); len(got) > 0 {
+		t.Errorf("admitted for a tiered message of another topic: %v", got)
+	}
+	search := anyRequest(protocol.QueryAllTopics, own, own, secret)
+	if resp := c.call(search); strings.Contains(string(resp.Body), secretBody) {
+		t.Error("the search in all topics returns a tiered message of another topic")
+	}
+	eventually(t, "an administrator finds it", func() bool { return strings.Contains(string(admin.call(search).Body), secretBody) })
+}
+
+// A repeated send is answered with the place of the first message, which may be that of another user.
+func TestDeduplicationNeedsTheRightToSend(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("topic create --queues 1 --dedup-window 10m orders salaries")
+	const sameID = "UNIQ_KEY\x01one\x02"
+	secret := dialAs(t, g.says["broker"], g.admin).send("salaries", sameID, secretBody).Fields.Text("msgId")
+	shop := dialAs(t, g.says["broker"], g.keys("acl grant shop --produce orders"))
+	first, again := shop.send("orders", sameID, "x").Fields.Text("msgId"), shop.send("orders", sameID, "x").Fields.Text("msgId")
+	if first == "" || first == secret || again != first {
+		t.Errorf("the ids are %q and %q; that of the other topic is %q", first, again, secret)
+	}
+	if resp := shop.send("salaries", sameID, "x"); !refusedByGate(resp) {
+		t.Errorf("a repeated send to another topic: %d %s", resp.Code, resp.Remark)
+	}
+}
+
+// Groups that are added or moved while the servers run have the same users, and copy their logs, with each kind of proof between servers.
+func TestRebalanceWithAccessControl(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(key, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, row := range map[string]struct{ flags, environ []string }{
+		"cluster key": {[]string{"--cluster-key-file", key}, []string{"GODDARD_CLUSTER_KEY_FILE=" + key}},
+		"credentials": {[]string{"--set", `innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"between the servers"}`}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			flags := append([]string{"--auth", "--console=false"}, row.flags...)
+			g := startGuarded(t, flags...)
+			g.do("topic create --queues 1 orders")
+			shop, operator := g.keys("acl grant shop --produce orders"), g.keys("user create op --role operator")
+			g.expect(shop, "produce orders before", true, "")
+			start(t, quiet(t, slices.Concat([]string{"server", "--join", g.says["name server"]}, flags)...)...)
+			eventually(t, "both brokers are in sync", func() bool {
+				_, text := g.as(operator, "cluster describe --output json")
+				return strings.Count(text, `"inSync":true`) == 2
+			})
+
+			const rebalance = "cluster rebalance --replicas 1"
+			g.expect(operator, rebalance, false, "")
+			g.expect(shop, "cluster placement", false, "has no permission")
+			if _, text := g.as(operator, "cluster placement"); strings.Contains(text, "broker-b") {
+				t.Fatalf("an operator has added a group:\n%s", text)
+			}
+			if code, out, errOut := command(t, append(environOf(g.admin), row.environ...), append(strings.Fields(rebalance), "-n", g.says["name server"])...); code != 0 {
+				t.Fatal(out, errOut)
+			}
+			g.expect(operator, "cluster placement", true, "broker-b")
+			g.expect(shop, "produce orders after --queue broker-b:0", true, "")
+			g.expect(signing.Credentials{}, "produce orders x --queue broker-b:0", false, accessKeyVariable)
+			for _, body := range []string{"before", "after"} {
+				g.expect(operator, "consume orders --from beginning --max 2", true, body)
+			}
+			g.expect(g.admin, "acl refusals", true, "SEND_MESSAGE")
+			if text := g.do("acl refusals"); strings.Contains(text, "REGISTER_BROKER") || strings.Contains(text, "GET_STATE") {
+				t.Errorf("a server was refused:\n%s", text)
+			}
+		})
+	}
+}
