@@ -218,15 +218,33 @@ func (a *account) decideOne(n need, action Actions, from netip.Addr) (*rule, nee
 	default:
 		return own, n
 	}
+	reads := action == Sub
 	if owner.kind == Group && action == Pub { // only members store retries and dead letters
 		action = Sub
 	}
 	general, _ := a.decideOne(owner, action, from)
 	names := own != nil && (prefix != "" && strings.HasPrefix(own.Resource.Name, prefix) || own.Deny && own.Resource.Name != "")
+	decisive, about := general, owner
 	if names && (general == nil || own.tier <= general.tier) {
-		return own, n
+		decisive, about = own, n
 	}
-	return general, owner
+	// Some group has messages of a topic that is denied. But a consumer with the right to all groups needs its retries.
+	if reads && owner.kind == Group && decisive.allows() && (decisive.tier == roleTier || decisive.Resource.Name == "" && prefix == protocol.DeadLetterPrefix) {
+		if denial := a.deniedTopic(from); denial != nil {
+			return denial, n
+		}
+	}
+	return decisive, about
+}
+
+// deniedTopic returns a rule that denies reading a topic to which producers send, or nil.
+func (a *account) deniedTopic(from netip.Addr) *rule {
+	for _, r := range a.denials {
+		if r.applies(Topic, Sub, from) && !strings.HasPrefix(r.Resource.Name, "%") {
+			return r
+		}
+	}
+	return nil
 }
 
 // liteParent returns the topic to which the queue of a lite topic belongs.

@@ -66,7 +66,7 @@ func (p *groupPage) setBlocked(ctx context.Context, c *call, consumers []admin.C
 		}
 		place := placeText(q.Broker, int(q.Queue), offset)
 		row := messageRow{Topic: q.Topic, Place: place} // a message that cannot be read can still be skipped
-		if m, err := c.messageAt(ctx, q.Topic, place); err == nil {
+		if m, err := c.messageAt(ctx, q.Topic, place); err == nil && c.mayRead(q.Topic) {
 			row = rowOf(m)
 		}
 		p.Blocked = append(p.Blocked, blockedQueue{Message: row, Member: q.Member, Waiting: max(q.End-offset-1, 0)})

@@ -24,6 +24,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/audit"
+	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/protocol"
@@ -55,6 +56,7 @@ type options struct {
 	brokers     int           // 0: one
 	nameServers []string      // in addition to that of the cluster
 	broker      func(*broker.Config)
+	users       *auth.Directory // nil: the console's own
 }
 
 func startWith(t *testing.T, o options) *rig {
@@ -64,7 +66,7 @@ func startWith(t *testing.T, o options) *rig {
 	var err error
 	r.console, err = New(Config{
 		NameServers: append(o.nameServers, r.cluster.NameServerText()), Dir: r.dir, Interval: cmp.Or(o.interval, 50*time.Millisecond), Settings: config.Reference(&defaults),
-		Patience: cmp.Or(o.patience, deadline), passwordRounds: generatedRounds, maxRead: o.maxRead,
+		Patience: cmp.Or(o.patience, deadline), passwordRounds: generatedRounds, maxRead: o.maxRead, Users: o.users,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -53,13 +53,17 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "POST /groups/{group}/receive":
 		topic(auth.Sub, n.Topic)
 		group(auth.Sub, n.Group)
+		topic(auth.Sub, protocol.RetryTopic(n.Group))
 	case "POST /groups/{group}/acknowledge":
 		group(auth.Sub, n.Group)
 	case "GET /dead-letters/{group}", "GET /dead-letters/{group}/export":
 		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 	case "POST /dead-letters/{group}/resend":
 		group(auth.Sub, n.Group)
+		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 		topic(auth.Pub, "")
+	case "GET /timers", "GET /transactions": // they have the keys of messages
+		topic(auth.Get, n.Topic)
 	case "GET /transactions/{transaction}":
 		topic(auth.Sub, "")
 	case "POST /transactions/{transaction}/end":
