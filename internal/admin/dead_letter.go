@@ -126,12 +126,17 @@ func (a *Admin) Narrow(ctx context.Context, d *DeadLetters, sel *Selection) ([]Q
 	default:
 		spans = slices.Clone(d.Spans)
 	}
+	return a.Since(ctx, spans, sel.Since)
+}
+
+// Since changes spans to begin with their first message that was stored at a time or later, and returns them. The zero time changes nothing.
+func (a *Admin) Since(ctx context.Context, spans []QueueSpan, at time.Time) ([]QueueSpan, error) {
 	for i := range spans {
 		s := &spans[i]
-		if sel.Since.IsZero() || s.Count() == 0 {
+		if at.IsZero() || s.Count() == 0 {
 			continue
 		}
-		first, err := a.offsetAt(ctx, s, sel.Since)
+		first, err := a.offsetAt(ctx, s, at)
 		if err != nil {
 			return nil, err
 		}

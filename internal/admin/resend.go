@@ -313,10 +313,15 @@ var staysBehind = []string{
 	message.PropCRC32, message.PropTopicSysFlag, message.PropGroupSysFlag, message.PropDLQOriginTopic, message.PropDLQOriginID,
 }
 
+// copiedProperties returns the properties with which a stored message is sent again.
+func copiedProperties(stored []byte) []byte {
+	p := message.NormalizeProperties(nil, stored, staysBehind...)
+	return message.AppendProperty(p, message.PropCluster, "resend") // passes a deduplication window; the broker replaces the value
+}
+
 // properties returns the properties of the copy.
 func (r *resending) properties(m *Stored) []byte {
-	p := message.NormalizeProperties(nil, m.Properties, staysBehind...)
-	p = message.AppendProperty(p, message.PropCluster, "resend") // passes a deduplication window; the broker replaces the value
+	p := copiedProperties(m.Properties)
 	if protocol.IsDeadLetterTopic(string(m.Topic)) {
 		p = message.AppendProperty(p, message.PropDLQOriginTopic, m.Origin())
 		p = message.AppendProperty(p, message.PropDLQOriginID, originIDOf(m))

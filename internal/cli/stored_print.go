@@ -21,6 +21,9 @@ type storedLine struct {
 	OriginalID    string            `json:"originalId,omitempty"`
 	Reason        string            `json:"reason,omitempty"`
 	Fault         string            `json:"fault,omitempty"` // why the body is as it was stored
+	Flag          int32             `json:"flag,omitempty"`
+	// Binary has the properties that are not UTF-8, in RocketMQ's encoding. JSON strings cannot hold them unchanged.
+	Binary []byte `json:"propertiesBase64,omitempty"`
 }
 
 func storedLineOf(m *admin.Stored) storedLine {
@@ -30,10 +33,13 @@ func storedLineOf(m *admin.Stored) storedLine {
 			Tag: m.Property(message.PropTags), Keys: m.Keys(), Attempts: int(m.ReconsumeTimes),
 			BornAt: msJSON(m.BornTimestamp), StoredAt: msJSON(m.StoreTimestamp), BornHost: hostText(m.BornHost),
 		},
-		OriginalTopic: m.OriginalTopic(), OriginalID: m.OriginID(), Reason: m.FailureReason(),
+		OriginalTopic: m.OriginalTopic(), OriginalID: m.OriginID(), Reason: m.FailureReason(), Flag: m.Flag,
 	}
 	line.Properties, line.System = map[string]string{}, map[string]string{}
 	for name, value := range message.ParseProperties(m.Properties) {
+		if !utf8.ValidString(name) || !utf8.ValidString(value) {
+			line.Binary = message.AppendProperty(line.Binary, name, value)
+		}
 		if message.IsReserved(name) {
 			line.System[name] = value
 		} else {

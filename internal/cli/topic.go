@@ -15,8 +15,9 @@ import (
 )
 
 func newTopic() *cobra.Command {
-	cmd := &cobra.Command{Use: "topic", Short: "Create, list, describe, change and delete topics"}
-	cmd.AddCommand(newTopicCreate(), newTopicUpdate(), newTopicExpand(), newTopicShrink(), newTopicList(), newTopicDescribe(), newTopicDelete())
+	cmd := &cobra.Command{Use: "topic", Short: "Create, list, describe, change and delete topics; export and import their messages"}
+	cmd.AddCommand(newTopicCreate(), newTopicUpdate(), newTopicExpand(), newTopicShrink(), newTopicList(), newTopicDescribe(), newTopicDelete(),
+		newTopicExport(), newTopicImport())
 	return cmd
 }
 

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/messagefile"
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/route"
+)
+
+const (
+	importPatience = 30 * time.Second // for a broker group that refuses messages, as during a failover
+	importPause    = 250 * time.Millisecond
+	compressAbove  = 4 << 10 // bytes, as in RocketMQ's clients
+)
+
+// Errors of Importer.Send.
+var (
+	ErrRefused     = errors.New("the broker refuses this message")
+	ErrMaybeStored = errors.New("the broker did not respond, so the message may be stored")
+)
+
+// Importer sends messages of a file to one topic. It sends one at a time, so the stored messages are always the beginning of the file. It is
+// not safe for concurrent use.
+type Importer struct {
+	a      *Admin
+	layout *route.Route // from the start, so that the queue of a key does not change during a failover
+	latest *route.Route // for addresses
+	moved  map[protocol.MessageQueue]protocol.MessageQueue
+	turn   int
+}
+
+// NewImporter returns an Importer for an existing topic.
+func (a *Admin) NewImporter(ctx context.Context, topic string) (*Importer, error) {
+	if protocol.IsSystemTopic(topic) || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
+		return nil, invalid("only brokers write to topic %s: name a topic of an application", topic)
+	}
+	data, err := a.TopicRoute(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	rt := route.New(topic, data)
+	if len(rt.Write) == 0 {
+		return nil, fmt.Errorf("topic %s: %w", topic, ErrNotWritable)
+	}
+	return &Importer{a: a, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
+}
+
+// Send stores a message for immediate delivery, also if a deduplication window has its id or keys. confirmed is false if the message is stored,
+// but not yet on disk or on replicas. The end of ctx does not interrupt a request.
+//
+// After ErrRefused, other messages can be sent. After any error but ErrMaybeStored, the message is not stored.
+func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed bool, err error) {
+	properties := maps.Clone(m.Properties)
+	if properties[message.PropUniqueKey] == "" {
+		properties[message.PropUniqueKey] = message.NewUniqueID()
+	}
+	if properties[message.PropLiteTopic] != "" {
+		delete(properties, message.PropMultiDispatch) // names the lite queue below the old topic
+	}
+	q := im.queueOf(m, properties)
+	o, err := outgoingOf(m, properties)
+	if err != nil {
+		return false, err
+	}
+	for deadline := time.Now().Add(importPatience); ; {
+		code, err := im.sendTo(context.WithoutCancel(ctx), q, o)
+		switch {
+		case err == nil:
+			return code == protocol.Success, nil
+		case errors.As(err, new(unanswered)):
+			return false, fmt.Errorf("%w: %w", ErrMaybeStored, err)
+		case isCode(err, protocol.MessageIllegal):
+			return false, fmt.Errorf("%w: %w", ErrRefused, err)
+		case !passes(err) || time.Now().After(deadline):
+			return false, err
+		}
+		select {
+		case <-ctx.Done():
+			return false, ctx.Err()
+		case <-time.After(importPause):
+		}
+		if data, err := im.a.TopicRoute(ctx, q.Topic); err == nil {
+			im.latest = route.New(q.Topic, data)
+		}
+	}
+}
+
+// passes reports whether the cause of a failed send usually ends by itself.
+func passes(err error) bool {
+	response, ok := errors.AsType[*protocol.Error](err)
+	return !ok || slices.Contains([]int32{protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.FlowControl}, response.Code)
+}
+
+func (im *Importer) sendTo(ctx context.Context, q protocol.MessageQueue, o *outgoing) (code int32, err error) {
+	b, _ := im.latest.Broker(q.BrokerName)
+	if b.Master() == "" {
+		return 0, fmt.Errorf("%s has no master", q.BrokerName)
+	}
+	_, code, _, err = im.a.store(ctx, Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, o)
+	return code, err
+}
+
+func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing, error) {
+	o := &outgoing{flag: m.Flag, born: time.Now().UnixMilli(), body: m.Body, properties: copiedProperties(message.AppendProperties(nil, properties))}
+	if !m.Born.IsZero() {
+		o.born = m.Born.UnixMilli()
+	}
+	if len(m.Body) > compressAbove { // the original may have fitted into the broker's limit only this way
+		packed, err := message.Compress(m.Body, message.CompressionZlib)
+		if err != nil {
+			return nil, err
+		}
+		if len(packed) < len(m.Body) {
+			o.body, o.sysFlag = packed, message.FlagCompressed|message.CompressionZlib
+		}
+	}
+	return o, nil
+}
+
+// queueOf selects a queue. Messages with the same sharding key, or else from the same queue, stay in one queue. In a topic with a deduplication
+// window, other messages go to the group at which a producer would repeat them.
+func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string) protocol.MessageQueue {
+	rt := im.layout
+	if key := properties[message.PropShardingKey]; key != "" {
+		return rt.Write[message.QueueOfKey(key, len(rt.Write))]
+	}
+	if m.Queue >= 0 {
+		return im.successor(protocol.MessageQueue{Topic: rt.Topic, BrokerName: m.Broker, QueueID: m.Queue})
+	}
+	queues := rt.Write
+	if rt.Dedup {
+		identity := properties[message.PropUniqueKey]
+		if keys := properties[message.PropKeys]; rt.DedupByKey && strings.TrimSpace(keys) != "" {
+			identity = keys
+		}
+		home := route.Home(rt.Homes, identity)
+		if at := slices.DeleteFunc(slices.Clone(queues), func(q protocol.MessageQueue) bool { return q.BrokerName != home }); len(at) > 0 {
+			queues = at
+		}
+	}
+	return im.next(queues)
+}
+
+// successor returns the queue for the messages of an exported queue: the one with the same name if the topic has it.
+func (im *Importer) successor(old protocol.MessageQueue) protocol.MessageQueue {
+	queues := im.layout.Write
+	q, ok := im.moved[old]
+	if ok {
+		return q
+	}
+	if i := slices.IndexFunc(queues, func(q protocol.MessageQueue) bool {
+		return q.QueueID == old.QueueID && (q.BrokerName == old.BrokerName || old.BrokerName == "")
+	}); i >= 0 {
+		q = queues[i]
+	} else { // not by turns, so that an import that is continued chooses the same
+		q = queues[(message.QueueOfKey(old.BrokerName, len(queues))+int(old.QueueID))%len(queues)]
+	}
+	if len(im.moved) < protocol.MaxQueues {
+		im.moved[old] = q
+	}
+	return q
+}
+
+func (im *Importer) next(queues []protocol.MessageQueue) protocol.MessageQueue {
+	im.turn++
+	return queues[(im.turn-1)%len(queues)]
+}

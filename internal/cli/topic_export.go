@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/message"
+)
+
+// exportFlags holds the flags of the command topic export.
+type exportFlags struct {
+	clusterFlags
+	file, from string
+	choice     choiceFlags
+	queues     []string
+}
+
+func newTopicExport() *cobra.Command {
+	var f exportFlags
+	cmd := &cobra.Command{
+		Use:   "export TOPIC",
+		Short: "Write the messages of a topic as JSON Lines",
+		Long: "Write the messages that a topic has now, one JSON object per line, with id, tag, keys, properties and body. A body that is not\n" +
+			"UTF-8 is in base64. Queues follow each other, each with its oldest message first. Offsets of consumer groups do not change.\n\n" +
+			"'goddard topic import' reads the result.",
+		Example: "  goddard topic export orders --file orders.jsonl\n" +
+			"  goddard topic export orders --from 2h | gzip > orders.jsonl.gz\n" +
+			"  goddard topic export %DLQ%billing",
+		RunE: func(cmd *cobra.Command, args []string) error { return f.explain(f.run(cmd, args[0])) },
+	}
+	f.addWith(cmd, "json")
+	flags := cmd.Flags()
+	flags.StringVarP(&f.file, "file", "f", "", "write to this file, which appears when it is complete (default: standard output)")
+	flags.StringVar(&f.from, "from", "", "only messages stored since this time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
+	flags.StringVar(&f.choice.until, "until", "", "only messages stored up to this time")
+	flags.StringVarP(&f.choice.key, "key", "k", "", "only messages with this key")
+	flags.StringArrayVar(&f.queues, "queue", nil, "only this queue, BROKER:NUMBER; can be repeated")
+	return cmd
+}
+
+func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
+	if f.from != "" {
+		if _, err := parseTime(f.from, time.Now()); err != nil {
+			return fmt.Errorf("--from %s: %w", f.from, err)
+		}
+		f.choice.from = []string{f.from}
+	}
+	sel, err := f.choice.selection(time.Now())
+	if err != nil {
+		return err
+	}
+	a, done, err := f.open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	spans, err := f.spans(cmd.Context(), a, topic, &sel)
+	if err != nil {
+		return err
+	}
+	masters, _ := a.EveryGroup(cmd.Context(), spans[0].Broker.Cluster) // only for the warning
+	for _, b := range masters {
+		if b.Addr == "" && f.target.Broker == "" && !slices.ContainsFunc(spans, func(s admin.QueueSpan) bool { return s.Broker.Name == b.Name }) {
+			cmd.PrintErrf("goddard: %s is down: if it has messages of topic %s, the export lacks them\n", b.Name, topic)
+		}
+	}
+	var count int64
+	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
+		for _, s := range spans {
+			for m, err := range a.Chosen(cmd.Context(), s, &sel) {
+				if cmd.Context().Err() != nil {
+					return errors.New("interrupted")
+				}
+				if err != nil {
+					return err
+				}
+				line := exportLineOf(m)
+				if line.Fault != "" {
+					cmd.PrintErrf("goddard: the body at %s is exported as it is stored: %s\n", m.Place(), line.Fault)
+				}
+				if err := printJSON(w, line); err != nil {
+					return err
+				}
+				count++
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("the export is incomplete: %w", err)
+	}
+	var groups []string
+	for _, s := range spans {
+		groups = append(groups, s.Broker.Name)
+	}
+	cmd.PrintErrf("exported %s of topic %s at %s\n", counted(count, "message"), topic, strings.Join(slices.Compact(groups), ", "))
+	return nil
+}
+
+// spans returns the parts of the queues that the flags select.
+func (f *exportFlags) spans(ctx context.Context, a *admin.Admin, topic string, sel *admin.Selection) ([]admin.QueueSpan, error) {
+	all, err := a.Spans(ctx, f.target, topic)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("topic %s has no queues", topic)
+	}
+	chosen := map[int]bool{}
+	for _, text := range f.queues {
+		q, err := parseQueue(topic, text)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(all, func(s admin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID })
+		if i < 0 {
+			return nil, fmt.Errorf("--queue %s: there is no such queue, see 'goddard topic describe %s'", text, topic)
+		}
+		chosen[i] = true
+	}
+	var spans []admin.QueueSpan
+	for i, s := range all {
+		if chosen[i] || len(chosen) == 0 {
+			spans = append(spans, s)
+		}
+	}
+	return a.Since(ctx, spans, sel.Since)
+}
+
+// exportLineOf returns the JSON form of a message with each value in one place, so that a script can change or remove it.
+func exportLineOf(m *admin.Stored) storedLine {
+	line := storedLineOf(m)
+	delete(line.System, message.PropUniqueKey)
+	delete(line.System, message.PropTags)
+	if line.System[message.PropKeys] == strings.Join(line.Keys, message.KeySeparator) {
+		delete(line.System, message.PropKeys)
+	}
+	maps.DeleteFunc(line.Properties, func(name, value string) bool { return !utf8.ValidString(name) || !utf8.ValidString(value) })
+	return line
+}
+
+// writeWhole calls write for a file, which gets its name only if write succeeds. Without a name it writes to standard output, and a device or
+// a pipe is written directly.
+func writeWhole(name string, stdout io.Writer, write func(io.Writer) error) error {
+	buffered := func(w io.Writer) error {
+		buffer := bufio.NewWriterSize(w, 64<<10)
+		if err := write(buffer); err != nil {
+			_ = buffer.Flush() // ends the last line
+			return err
+		}
+		return buffer.Flush()
+	}
+	if name == "" || name == "-" {
+		return buffered(stdout)
+	}
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		if err != nil {
+			return fmt.Errorf("--file: %w", err)
+		}
+		return errors.Join(buffered(file), file.Close())
+	}
+	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
+	if err != nil {
+		return fmt.Errorf("--file %s: %w", name, cause(err))
+	}
+	if err = errors.Join(buffered(file), file.Sync(), file.Close()); err == nil {
+		err = os.Rename(file.Name(), name)
+	}
+	if err != nil {
+		_ = os.Remove(file.Name())
+	}
+	return err
+}

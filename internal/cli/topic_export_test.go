@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster"
+)
+
+// exportedLines returns the export of a topic.
+func exportedLines(t *testing.T, c *testcluster.Cluster, args ...string) (lines []storedLine) {
+	t.Helper()
+	s := run(t, c, "", append([]string{"topic", "export"}, args...)...)
+	for text := range strings.Lines(s.out) {
+		var line storedLine
+		if err := json.Unmarshal([]byte(text), &line); err != nil {
+			t.Fatal(err)
+		}
+		lines = append(lines, line)
+	}
+	if s.code != exitOK || !strings.HasPrefix(s.err, "exported "+counted(int64(len(lines)), "message")) {
+		t.Fatalf("export: exit %d, said %q", s.code, s.err)
+	}
+	return lines
+}
+
+func TestImportOfAnExportIsEqual(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+	for _, topic := range []string{"old", "new"} {
+		must(t, c, "", "topic", "create", topic, "--queues", "2")
+	}
+	p, err := client.NewProducer(client.NameServers(c.NameServerText()), client.SendTimeout(patience), client.MaxMessageBytes(8<<20))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = p.Close() }()
+	noise := make([]byte, 10_000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	sent := []*client.Message{
+		{Body: []byte("line\r\n<中>\x00\u2028"), Tag: "A", Keys: []string{"k", "a\tb"}, Properties: map[string]string{"region": "eu \"x\""}, Flag: -7},
+		{Body: noise, Tag: "\xd6\xd0", Keys: []string{"\xff"}, Properties: map[string]string{"\xfe": "\xfd"}},
+		{Body: bytes.Repeat([]byte("larger than a broker accepts "), 150_000)},
+	}
+	for i := range 40 {
+		sent = append(sent, &client.Message{Body: fmt.Append(nil, i), ShardingKey: strings.Repeat("s", i%4)})
+	}
+	for _, m := range sent {
+		m.Topic = "old"
+		if _, err := p.Send(t.Context(), m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "old.jsonl")
+	if s := run(t, c, "", "topic", "export", "old", "-f", file); s.out != "" || s.err != "exported 43 messages of topic old at broker-a, broker-b\n" {
+		t.Fatalf("export: %+v", s)
+	}
+	if out := must(t, c, "", "topic", "import", "new", file); out != "imported 43 messages into topic new\n" {
+		t.Errorf("import: %s", out)
+	}
+	copies := exportedLines(t, c, "new")
+	differ := cmpopts.IgnoreFields(storedLine{}, "Topic", "OffsetID", "StoredAt", "BornHost")
+	byClient := cmpopts.IgnoreMapEntries(func(name, _ string) bool { return name == "WAIT" })
+	if diff := cmp.Diff(exportedLines(t, c, "old"), copies, differ, byClient, cmp.AllowUnexported(storedLine{})); diff != "" {
+		t.Errorf("%.3000s", diff)
+	}
+	for _, line := range copies {
+		if line.BodyBase64 != nil && (!bytes.Equal(line.BodyBase64, noise) || !bytes.Contains(line.Binary, []byte("\xfe\x01\xfd"))) {
+			t.Errorf("the binary message has the properties %q", line.Binary)
+		}
+	}
+	if got := exportedLines(t, c, "new", "--key", "k"); len(got) != 1 || *got[0].Body != string(sent[0].Body) || got[0].Flag != -7 || got[0].Tag != "A" {
+		t.Errorf("by key: %+v", got)
+	}
+	if got := exportedLines(t, c, "new", "--queue", "broker-b:1"); len(got) == 0 || got[0].Broker != "broker-b" || got[0].Queue != 1 || got[len(got)-1].Offset != int64(len(got)-1) {
+		t.Errorf("one queue has %d messages", len(got))
+	}
+	if n := len(exportedLines(t, c, "new", "--from", "+1h")) + len(exportedLines(t, c, "new", "--until", "1h")); n != 0 {
+		t.Errorf("%d messages outside of their time", n)
+	}
+	if s := run(t, c, "", "topic", "export", "olt", "-f", file+"2"); s.code == exitOK || !strings.Contains(s.err, "did you mean old") {
+		t.Errorf("no topic: %+v", s)
+	}
+	if files, _ := os.ReadDir(filepath.Dir(file)); len(files) != 1 {
+		t.Errorf("files: %v", files)
+	}
+}
+
+func TestImportNamesBadLines(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "topic", "create", "t", "--queues", "1", "--dedup-window", "1h")
+	const text = `{"id":"A","body":"a","properties":{"DELAY":"18"}}` + "\n\n" + `{"body":` + "\n" + `{"body":"b"}` + "\n" + `{"bodi":"c"}` + "\n"
+	file := filepath.Join(t.TempDir(), "t.jsonl")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	noise := make([]byte, 4<<20+1)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	large, _ := json.Marshal(map[string][]byte{"bodyBase64": noise})
+	const two = `{"topic":"x","body":"x"}` + "\n" + `{"topic":"y","body":"y"}`
+	for _, step := range []struct {
+		in, args string
+		code     int
+		said     []string
+		stored   string
+	}{
+		{"", "t " + file, 1, []string{"line 3: the object does not end", `line 5: unknown field "bodi"`, "2 bad lines, so nothing was imported"}, ""},
+		{text, "t --dry-run", 1, []string{"line 5:", "would import 2 messages"}, ""},
+		{text, "t", 1, []string{"line 3:", "Imported 1 message. Continue with --from-line 3"}, "a"},
+		{text, "t --from-line 4", 1, []string{"line 5:", "Continue with --from-line 5"}, "a b"},
+		{"", "t --skip-bad -o json -f " + file, 1, []string{"line 3:", "line 5:", `{"topic":"t","imported":2,"badLines":2}`}, "a a b b"},
+		{string(large), "t", 1, []string{"line 1: the broker refuses this message"}, "a a b b"},
+		{two, "t --dry-run", 1, []string{"line 2 has a message of topic y", "--source"}, "a a b b"},
+		{two, "t --source y", 0, []string{"imported 1 message"}, "a a b b y"},
+		{two, "t --source z", 0, []string{"--source selects no message"}, "a a b b y"},
+		{two, "missing", 1, []string{"goddard topic create"}, "a a b b y"},
+		{two, "%DLQ%g", 1, []string{"only brokers write"}, "a a b b y"},
+	} {
+		s := run(t, c, step.in, append([]string{"topic", "import"}, strings.Fields(step.args)...)...)
+		for _, want := range step.said {
+			if s.code != step.code || !strings.Contains(s.out+s.err, want) {
+				t.Errorf("%s: want %q, got %+v", step.args, want, s)
+			}
+		}
+		if got := strings.Join(bodies(t, c, "t"), " "); got != step.stored {
+			t.Fatalf("%s: the topic has %q, want %q", step.args, got, step.stored)
+		}
+	}
+}
+
+func TestImportOfDeadLetters(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	ids := deadLetters(t, c, 2)
+	for topic, args := range map[string]string{"shown": "dlq show billing -o json", "exported": "topic export %DLQ%billing", "consumed": "consume orders -o json"} {
+		must(t, c, "", "topic", "create", topic, "--queues", "1")
+		must(t, c, run(t, c, "", strings.Fields(args)...).out, "topic", "import", topic, "--source", "orders")
+		var got []string
+		for _, m := range exportedLines(t, c, topic) {
+			got = append(got, fmt.Sprintf("%s %s %s %v %d %q %q", m.ID, *m.Body, m.Tag, m.Keys, m.Attempts, m.OriginalTopic, m.Reason))
+		}
+		want := []string{ids[0] + ` m0 A [k 0] 0 "" ""`, ids[1] + ` m1 A [k 1] 0 "" ""`}
+		if diff := cmp.Diff(want, got, cmpopts.SortSlices(func(a, b string) bool { return a < b })); diff != "" {
+			t.Errorf("%s: %s", args, diff)
+		}
+	}
+}
