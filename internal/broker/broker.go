@@ -71,10 +71,10 @@ type Deps struct {
 	// groups that each server of the cluster shall have, at least.
 	Server string
 	Groups int
-	// CopyRate, if set, returns by how many bytes per second the broker may catch up with its master; 0: any number.
-	CopyRate func() int64
-	Key      *clusterkey.Key       // of the cluster; nil: none
-	Memory   *remoting.MemoryLimit // of all servers of the process; nil: each port has its own
+	// Copying, if set, reports whether the group moves to this server, and by how many bytes per second the broker may catch up; 0: any number.
+	Copying func() (moving bool, rate int64)
+	Key     *clusterkey.Key       // of the cluster; nil: none
+	Memory  *remoting.MemoryLimit // of all servers of the process; nil: each port has its own
 
 	Metadata *metadata.Store // of the server; nil: an empty one in memory
 
@@ -250,7 +250,7 @@ func (b *Broker) createRegistrar(context.Context, *Deps) error {
 // createRole creates the role, and adds what it needs to the dependencies of the store.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
-		Logger: b.log, FS: d.FS, Files: b.cfg.Load().Store, Format: b.format, Timings: d.timings(), Server: d.Server, Groups: d.Groups, CopyRate: d.CopyRate,
+		Logger: b.log, FS: d.FS, Files: b.cfg.Load().Store, Format: b.format, Timings: d.timings(), Server: d.Server, Groups: d.Groups, Copying: d.Copying,
 		Config: func() *role.Config { return &b.cfg.Load().Replication },
 		Broker: func() registration.Broker { return b.cfg.Load().Identity.registered() },
 		Identity: func() (running, configured role.Identity) {

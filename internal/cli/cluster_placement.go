@@ -107,6 +107,8 @@ func printPlacement(w io.Writer, p *protocol.Placement) error {
 func replicaState(r *protocol.PlacedReplica) string {
 	var words []string
 	switch {
+	case r.Move == protocol.MoveCopying && r.Runs && r.Full:
+		return "waits for disk space"
 	case r.Move == protocol.MovePlanned, r.Move == protocol.MoveCopying && r.Runs:
 		return r.Move
 	case !r.Runs:

@@ -89,8 +89,9 @@ func (c *Controller) replicaViewLocked(now time.Time, g *Group, r *Replica) prot
 	if r == nil {
 		return protocol.PlacedReplica{}
 	}
+	heard := c.live.contactOf(now, g, r)
 	return protocol.PlacedReplica{
-		Addr: r.Addr, Runs: c.live.Alive(now, g, r), InSync: g.IsInSync(r.ID) && r.Suspect == "", Master: g.Master == r.ID, LogEnd: c.live.contactOf(now, g, r).LogEnd,
+		Addr: r.Addr, Runs: c.live.Alive(now, g, r), InSync: g.IsInSync(r.ID) && r.Suspect == "", Master: g.Master == r.ID, LogEnd: heard.LogEnd, Full: heard.Full,
 	}
 }
 

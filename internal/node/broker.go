@@ -106,14 +106,14 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 	}
 	var opened atomic.Bool
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
-		Logger:   n.log,
-		Slaves:   p.slaves,
-		Server:   strconv.FormatInt(n.ownID, 36),
-		Groups:   groups,
-		CopyRate: n.copyRate(cfg.Identity.Name),
-		Key:      n.key,
-		Memory:   n.memory,
-		Version:  n.cfg.Version,
+		Logger:  n.log,
+		Slaves:  p.slaves,
+		Server:  strconv.FormatInt(n.ownID, 36),
+		Groups:  groups,
+		Copying: n.copying(cfg.Identity.Name),
+		Key:     n.key,
+		Memory:  n.memory,
+		Version: n.cfg.Version,
 
 		Metadata: n.metadata,
 		Gate:     n.gate(),

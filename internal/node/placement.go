@@ -189,16 +189,13 @@ func (n *node) readiness(b *brokerPart) func() []string {
 	}
 }
 
-// copyRate returns broker.Deps.CopyRate for a group.
-func (n *node) copyRate(group string) func() int64 {
+// copying returns broker.Deps.Copying for a group.
+func (n *node) copying(group string) func() (moving bool, rate int64) {
 	c := n.controller
 	if c == nil {
 		return nil
 	}
-	return func() int64 {
-		_, rate := c.Copying(group)
-		return rate
-	}
+	return func() (bool, int64) { return c.Copying(group) }
 }
 
 // wasRemoved reports whether 'goddard cluster remove' has emptied and removed this server. In between, it arranges for another call.

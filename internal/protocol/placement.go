@@ -41,6 +41,7 @@ type PlacedReplica struct {
 	Master    bool   `json:"master"`
 	Preferred bool   `json:"preferred"` // it is the master while all servers run
 	LogEnd    int64  `json:"logEnd"`
+	Full      bool   `json:"full"` // its disk accepts no messages, or lacks the space for a move
 }
 
 // Values of PlacedReplica.Move.

@@ -17,6 +17,9 @@ type refusal struct {
 	unsavedQueues error // consume queues cannot be saved, and take too much memory
 }
 
+// RoomFor returns an error if the disk lacks the space for a number of further bytes in the log, see retention.Cleaner.RoomFor.
+func (s *Store) RoomFor(bytes int64) error { return s.cleaner.RoomFor(bytes) }
+
 // Writable returns nil if messages are accepted, and otherwise the reason why they are refused.
 func (s *Store) Writable() error {
 	if err := s.log.Writable(); err != nil {

@@ -14,7 +14,6 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/clusterkey"
@@ -72,6 +71,8 @@ type Membership struct {
 	Confirm func(offset int64)
 	// Rate, if set, returns by how many bytes per second the follower may catch up; 0: any number.
 	Rate func() int64
+	// Room, if set, returns an error if the follower must not copy the bytes that it lacks, because its disk is too small.
+	Room func(bytes int64) error
 }
 
 // Origin is the master that a follower copies from.
@@ -149,7 +150,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		retry := min(next, longest)
 		next = 2 * retry
-		if errors.Is(err, syscall.ENOSPC) {
+		if lacksSpace(err) {
 			retry = max(retry, fullRetry)
 		}
 		if refused := f.refused; refused.data != nil && ctx.Err() == nil {
@@ -211,11 +212,16 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if _, end := f.o.Log.LogRange(); f.o.Group != nil {
+		if err := f.o.Group.checkRoom(origin.End - max(end, origin.Begin)); err != nil {
+			return err
+		}
+	}
 	if err := r.begin(origin); err != nil {
 		return err
 	}
 	defer func() {
-		if f.copying.Swap(nil) != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOSPC) {
+		if f.copying.Swap(nil) != nil && ctx.Err() == nil && !lacksSpace(err) {
 			f.o.Logger.Warn("disconnected from the master, connecting again", "master", origin.Addr, "offset", r.end, "reason", err)
 			err = nil
 		}
@@ -232,6 +238,9 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 			f.o.Copying()
 		}
 		err := r.receive()
+		if err == nil && f.o.Group != nil {
+			err = f.o.Group.checkRoom(r.confirmed - r.end)
+		}
 		if err == nil {
 			err = r.keepPace(ctx)
 		}

@@ -5,6 +5,9 @@ package replication
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"syscall"
 	"time"
 )
 
@@ -56,3 +59,22 @@ func (r *receiver) keepPace(ctx context.Context) error {
 	}
 	return nil
 }
+
+// errNoRoom is returned if Membership.Room has refused what the follower lacks.
+var errNoRoom = errors.New("the group moves to this server only when its disk has more space: free some, or run 'goddard cluster rebalance --cancel'")
+
+// checkRoom returns an error if a follower must not close a gap, in bytes. Within joinGap it may, because the master may wait for it.
+func (g *Membership) checkRoom(gap int64) error {
+	if g.Room == nil {
+		return nil
+	}
+	if gap <= joinGap {
+		gap = 0
+	}
+	if err := g.Room(gap); err != nil {
+		return fmt.Errorf("%w: %w", err, errNoRoom)
+	}
+	return nil
+}
+
+func lacksSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, errNoRoom) }

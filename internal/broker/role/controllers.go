@@ -243,7 +243,7 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 		Formats:     f.formats(),
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerAddr: f.addr(), BrokerID: &id, Epoch: &epoch, MaxOffset: &end,
 		ConfirmOffset: &confirmed, ElectionPriority: &f.d.Config().Priority,
-		Registration: f.registration, IsMaster: f.Leads(), Full: f.store.Writable() != nil, SinceResponse: sinceResponse.Milliseconds(),
+		Registration: f.registration, IsMaster: f.Leads(), Full: f.store.Writable() != nil || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
 	})}
 	f.addCluster(req)
 	resp, err := f.d.Client.Call(ctx, addr, req)

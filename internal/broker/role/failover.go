@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -39,6 +40,8 @@ type failover struct {
 	suspect  string // why messages may be missing that this broker has confirmed; "" if there is no reason
 	memory   bool   // this broker confirms what is in memory
 	weak     bool   // allAckInSyncStateSet=false: it does not wait for the whole in-sync set while it has a lease
+
+	noRoom atomic.Bool // the last call of roomFor has failed
 
 	unreachable faultlog.Fault // controllers
 	foreign     faultlog.Fault // a controller belongs to another cluster

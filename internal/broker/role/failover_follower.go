@@ -23,7 +23,8 @@ func (f *failover) membership() *replication.Membership {
 	return &replication.Membership{
 		ID:       func() (id, registration int64) { return f.identity.ID, f.registration },
 		Learner:  f.isLearner,
-		Rate:     f.d.CopyRate,
+		Rate:     func() int64 { _, rate := f.copying(); return rate },
+		Room:     f.roomFor,
 		Epochs:   f.epochs,
 		Lost:     f.lostLog,
 		Truncate: f.truncate,
@@ -35,6 +36,26 @@ func (f *failover) membership() *replication.Membership {
 		},
 		Confirm: func(offset int64) { f.store.Confirm(offset) }, // the store is not open yet
 	}
+}
+
+// copying returns the values of Deps.Copying.
+func (f *failover) copying() (moving bool, rate int64) {
+	if f.d.Copying == nil {
+		return false, 0
+	}
+	return f.d.Copying()
+}
+
+// roomFor returns an error if the group moves to this server, and a number of further bytes would fill the disk. The masters of the other groups
+// here would then remove messages that nobody has consumed. A broker that has belonged to its group before copies in any case.
+func (f *failover) roomFor(bytes int64) (err error) {
+	if bytes > 0 {
+		if moving, _ := f.copying(); moving {
+			err = f.store.RoomFor(bytes)
+		}
+	}
+	f.noRoom.Store(err != nil)
+	return err
 }
 
 // isLearner reports whether this broker must not join the in-sync set yet, because it does not have the tables of the master. A member

@@ -41,8 +41,8 @@ type Deps struct {
 	// cluster shall have, at least.
 	Server string
 	Groups int
-	// CopyRate is replication.Membership.Rate.
-	CopyRate func() int64
+	// Copying, if set, reports whether the group moves to this server, and returns the value of replication.Membership.Rate.
+	Copying func() (moving bool, rate int64)
 
 	Key        *clusterkey.Key
 	Slaves     net.Listener // nil: there can be no slaves

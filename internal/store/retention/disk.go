@@ -73,6 +73,28 @@ func (c *Cleaner) MeasureDisks() {
 	c.o.Refuse(c.withKept(d.full))
 }
 
+// roomMargin is the part of a disk, in percent, that RoomFor leaves for what has been written since the disk was measured.
+const roomMargin = 2
+
+// RoomFor returns an error if a number of further bytes in the log would fill its disk so far that messages are removed before they are expired,
+// or are refused. That would also happen to the other stores on this disk.
+func (c *Cleaner) RoomFor(bytes int64) error {
+	u, cfg := c.disks.log.Load(), c.o.Config()
+	if u == nil {
+		return nil
+	}
+	_, level, refuse := cfg.diskLevels()
+	effect := "removed before they are expired (diskSpaceCleanForciblyRatio)"
+	if !cfg.CleanForcibly || refuse < level {
+		level, effect = refuse, "refused (diskSpaceWarningLevelRatio)"
+	}
+	after := UsedPercent(&vfs.Usage{Total: u.Total, Free: u.Free - bytes, Available: u.Available - bytes})
+	if after <= level-roomMargin {
+		return nil
+	}
+	return fmt.Errorf("%d MiB more would fill the disk to %d %%, and above %d %% messages are %s", bytes>>20, after, level, effect)
+}
+
 // usedPercent returns how full the fuller of the disks is.
 func (c *Cleaner) usedPercent() int {
 	return max(UsedPercent(c.disks.log.Load()), UsedPercent(c.disks.queues.Load()))
