@@ -19,9 +19,13 @@ import (
 // ErrNoPlacement is returned if the leader of the controllers is of a version without placement.
 var ErrNoPlacement = errors.New("the leader of the controllers does not know placement: upgrade all servers")
 
-// Placement returns which servers have which broker groups.
-func (a *Admin) Placement(ctx context.Context) (*protocol.Placement, error) {
-	return placementIn(a.askLeader(ctx, nil, &remoting.Command{Code: protocol.ControllerGetPlacement}))
+// Placement returns which servers have which broker groups. It waits for an election of the controllers.
+func (a *Admin) Placement(ctx context.Context) (p *protocol.Placement, err error) {
+	err = a.whileNoLeader(ctx, func() error {
+		p, err = placementIn(a.askLeader(ctx, nil, &remoting.Command{Code: protocol.ControllerGetPlacement}))
+		return err
+	})
+	return p, err
 }
 
 // ChangePlacement asks the controllers for another placement, and returns it. They move the replicas afterwards.
@@ -35,7 +39,11 @@ func (a *Admin) ChangePlacement(ctx context.Context, q *protocol.ChangePlacement
 
 // RemoveEmptiedServer is RemoveServer for a server that may still run, because its replicas were moved away. It may be the leader.
 func (a *Admin) RemoveEmptiedServer(ctx context.Context, addr string) error {
-	return a.whileNoLeader(ctx, func() error { return a.RemoveServer(ctx, addr) })
+	err := a.whileNoLeader(ctx, func() error { return a.RemoveServer(ctx, addr) })
+	if err == nil {
+		_, _ = a.Placement(ctx) // so that the next command finds a leader
+	}
+	return err
 }
 
 // whileNoLeader repeats a request to the controllers until they have answered it, as long as an election may take.
@@ -103,13 +111,17 @@ func (a *Admin) PlanExpansion(ctx context.Context, p *protocol.Placement, keep [
 	if err != nil {
 		return nil, err
 	}
+	order, err := a.orderEntries(ctx)
+	if err != nil {
+		return nil, err
+	}
 	templates, holders := map[string]*protocol.TopicConfig{}, map[string]int{}
 	for _, table := range tables[:len(old)] {
 		for name, cfg := range table {
 			if holders[name]++; templates[name] == nil || cfg.WriteQueueNums > templates[name].WriteQueueNums {
 				templates[name] = cfg
 			}
-			if why := whyLeft(cfg); why != "" {
+			if why := whyLeft(cfg, order); why != "" {
 				e.Left[name] = why
 			}
 		}
@@ -179,10 +191,11 @@ func (a *Admin) ownTopicsAt(ctx context.Context, brokers []Broker, required int)
 	})
 }
 
-// whyLeft returns why a topic must keep its queues, or "".
-func whyLeft(cfg *protocol.TopicConfig) string {
-	switch {
-	case cfg.Order || strings.EqualFold(cfg.Attributes["message.type"], "FIFO"):
+// whyLeft returns why a topic must keep its queues, or "". order has the entries of ORDER_TOPIC_CONFIG.
+func whyLeft(cfg *protocol.TopicConfig, order map[string]string) string {
+	_, listed := order[cfg.TopicName]
+	switch kind := cfg.Attributes["message.type"]; {
+	case cfg.Order, listed, strings.EqualFold(kind, "FIFO"), strings.EqualFold(kind, "LITE"):
 		return LeftOrdered
 	case protocol.DedupOf(cfg.Attributes).On():
 		return LeftDedup
@@ -230,32 +243,45 @@ func (a *Admin) TopicsOnlyAt(ctx context.Context, p *protocol.Placement, group s
 	if err != nil {
 		return nil, nil, fmt.Errorf("find the topics of %s: %w", group, err)
 	}
+	order, err := a.orderEntries(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, name := range sortedKeys(tables[0]) {
 		if !slices.ContainsFunc(tables[1:], func(table map[string]*protocol.TopicConfig) bool { return table[name] != nil }) {
 			only = append(only, name)
-		} else if whyLeft(tables[0][name]) != "" {
+		} else if whyLeft(tables[0][name], order) != "" {
 			keyed = append(keyed, name)
 		}
 	}
 	return only, keyed, nil
 }
 
-// DropFromOrder removes a group that leaves the cluster from all entries of ORDER_TOPIC_CONFIG. Producers would keep choosing its queues.
-func (a *Admin) DropFromOrder(ctx context.Context, group string) error {
+// orderEntries returns the entries of ORDER_TOPIC_CONFIG by topic.
+func (a *Admin) orderEntries(ctx context.Context) (map[string]string, error) {
 	resp, err := a.askNameServer(ctx, &remoting.Command{
 		Code: protocol.GetKVListByNamespace, Header: header.Of(&protocol.KVListRequest{Namespace: protocol.NamespaceOrderTopics}),
 	})
 	if isCode(err, protocol.QueryNotFound) {
-		return nil
+		return nil, nil
 	}
 	if err != nil {
-		return fmt.Errorf("ask for %s: %w", protocol.NamespaceOrderTopics, err)
+		return nil, fmt.Errorf("ask for %s: %w", protocol.NamespaceOrderTopics, err)
 	}
 	entries, err := read[protocol.KVTable](resp, protocol.NamespaceOrderTopics)
 	if err != nil {
+		return nil, err
+	}
+	return entries.Table, nil
+}
+
+// DropFromOrder removes a group that leaves the cluster from all entries of ORDER_TOPIC_CONFIG. Producers would keep choosing its queues.
+func (a *Admin) DropFromOrder(ctx context.Context, group string) error {
+	entries, err := a.orderEntries(ctx)
+	if err != nil {
 		return err
 	}
-	for topic, text := range entries.Table {
+	for topic, text := range entries {
 		queues := writeQueues(protocol.ParseOrderConf(text))
 		if _, listed := queues[group]; !listed {
 			continue

@@ -98,12 +98,17 @@ func (r *rebalancing) check(cmd *cobra.Command) error {
 func (r *rebalancing) run(cmd *cobra.Command, a *admin.Admin) error {
 	ctx, trial := cmd.Context(), r.request
 	trial.DryRun = true
-	p, err := a.ChangePlacement(ctx, &trial)
-	if err != nil {
-		return err
-	}
-	begins := askLogBegins(ctx, a, p)
-	plan, err := r.planOf(ctx, a, p, begins)
+	var p *protocol.Placement
+	var begins logBegins
+	var plan *rebalancePlan
+	err := waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() (err error) {
+		if p, err = a.ChangePlacement(ctx, &trial); err != nil {
+			return err
+		}
+		begins = askLogBegins(ctx, a, p)
+		plan, err = r.planOf(ctx, a, p, begins)
+		return unlessRefused(err)
+	})
 	if err != nil {
 		return err
 	}
@@ -207,17 +212,11 @@ const expandTimeout = 2 * time.Minute
 
 // expand gives the topics queues in the new groups, as soon as these are complete.
 func (r *rebalancing) expand(cmd *cobra.Command, a *admin.Admin) error {
-	end := time.Now().Add(expandTimeout)
-	return waitWhile(cmd, "waiting to expand the topics: ", func() error {
-		err := r.tryExpand(cmd.Context(), a)
-		switch {
-		case err == nil:
-			return nil
-		case time.Now().After(end):
-			return fmt.Errorf("not all topics were expanded; run the command again: %w", err)
-		}
-		return waiting{err}
-	})
+	err := waitAtMost(cmd, expandTimeout, "waiting to expand the topics: ", func() error { return unlessRefused(r.tryExpand(cmd.Context(), a)) })
+	if err != nil {
+		return fmt.Errorf("not all topics were expanded; run the command again: %w", err)
+	}
+	return nil
 }
 
 func (r *rebalancing) tryExpand(ctx context.Context, a *admin.Admin) error {

@@ -73,7 +73,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 	}
 	question := fmt.Sprintf("Remove group %s with the messages that it has not delivered?", group)
 	if !r.force {
-		keyed, err := checkGroupRemoval(ctx, a, group)
+		keyed, err := checkGroupRemoval(cmd, a, group)
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 		if err := drainGroup(cmd, a, group, r.settle.time); err != nil {
 			return err
 		}
-		if _, err := checkGroupRemoval(ctx, a, group); err != nil { // the wait may have taken hours
+		if _, err := checkGroupRemoval(cmd, a, group); err != nil { // the wait may have taken hours
 			return err
 		}
 	}
@@ -124,21 +124,29 @@ func masterOfGroup(ctx context.Context, a *admin.Admin, group string) (admin.Bro
 }
 
 // checkGroupRemoval returns an error if topics or dead letters would leave with a group. keyed are its ordered and deduplicated topics.
-func checkGroupRemoval(ctx context.Context, a *admin.Admin, group string) (keyed []string, err error) {
-	master, p, err := masterOfGroup(ctx, a, group)
-	if err != nil {
+func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string) (keyed []string, err error) {
+	ctx := cmd.Context()
+	var only []string
+	var hasDead bool
+	err = waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() error {
+		master, p, err := masterOfGroup(ctx, a, group)
+		if err == nil {
+			only, keyed, err = a.TopicsOnlyAt(ctx, p, group)
+		}
+		if err != nil {
+			return unlessRefused(err)
+		}
+		dead, err := a.AllDeadLetters(ctx, admin.Target{Cluster: master.Cluster, Broker: group})
+		hasDead = len(dead) > 0
+		return unlessRefused(err)
+	})
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	only, keyed, err := a.TopicsOnlyAt(ctx, p, group)
-	if err != nil {
-		return nil, err
-	}
-	if len(only) > 0 {
+	case len(only) > 0:
 		return nil, fmt.Errorf("%s was not removed: no other group has the topics %s. Use 'goddard topic expand' or 'goddard topic delete' first", group, strings.Join(only, ", "))
-	}
-	dead, err := a.AllDeadLetters(ctx, admin.Target{Cluster: master.Cluster, Broker: group})
-	if err != nil || len(dead) == 0 {
-		return keyed, err
+	case !hasDead:
+		return keyed, nil
 	}
 	return nil, fmt.Errorf("%s was not removed: it has dead letters, see 'goddard dlq list -b %[1]s'. Resend or export them, run 'goddard broker drain %[1]s', "+
 		"and repeat this command with --force", group)

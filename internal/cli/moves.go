@@ -28,6 +28,29 @@ func (f *clusterFlags) addForControllers(cmd *cobra.Command) {
 	f.output.addTo(cmd, "text", "json")
 }
 
+// failoverWait is how long a command repeats questions to masters, which change while replicas move.
+const failoverWait = 20 * time.Second
+
+// waitAtMost is waitWhile with a limit. Afterwards it returns the reason to wait as the error.
+func waitAtMost(cmd *cobra.Command, limit time.Duration, prefix string, step func() error) error {
+	end := time.Now().Add(limit)
+	return waitWhile(cmd, prefix, func() error {
+		err := step()
+		if reason, waits := errors.AsType[waiting](err); waits && time.Now().After(end) {
+			return reason.error
+		}
+		return err
+	})
+}
+
+// unlessRefused makes an error a reason to wait, unless the request itself is wrong or not allowed.
+func unlessRefused(err error) error {
+	if refused, answered := errors.AsType[*protocol.Error](err); err == nil || errors.Is(err, admin.ErrInvalid) || answered && refused.Code == protocol.NoPermission {
+		return err
+	}
+	return waiting{err}
+}
+
 // copyRate is the flag --rate.
 type copyRate struct{ mib uint32 }
 
@@ -176,6 +199,9 @@ func obstacle(p *protocol.Placement) string {
 		for _, r := range g.Replicas {
 			if s := p.Server(r.Server); r.Move != protocol.MoveLeaving && s != nil && !s.Responds {
 				return "the server " + r.Server + " does not respond"
+			}
+			if r.Move == protocol.MoveCopying && r.Runs && r.Full {
+				return "the disk of " + r.Server + " has too little space for group " + g.Name
 			}
 		}
 	}
