@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
@@ -64,6 +65,8 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 				"; accounts, their permissions and globalWhiteRemoteAddresses are lists, and no key may occur twice"
 		} else if strings.Contains(why, "anchor") {
 			why = quoted.ReplaceAllString(why, "") + "; a value that begins with * needs quotes"
+		} else {
+			why += syntaxHint(text)
 		}
 		return Plain{}, fmt.Errorf("%s is not a valid ACL file: %s", name, strings.TrimPrefix(why, "yaml: "))
 	}
@@ -83,6 +86,28 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 		}
 	}
 	return r.Plain, r.err
+}
+
+// syntaxHint returns the likely cause of a syntax error, for the causes that the library does not name and an editor does not show.
+func syntaxHint(text []byte) string {
+	for i, line := range strings.Split(string(text), "\n") {
+		content := strings.TrimLeft(line, " \t")
+		switch {
+		case content == "" || content[0] == '#':
+		case strings.HasPrefix(content, "```"):
+			return fmt.Sprintf("; line %d is a Markdown fence: remove it", i+1)
+		case strings.Contains(line[:len(line)-len(content)], "\t"):
+			return fmt.Sprintf("; line %d is indented with a tab: use spaces", i+1)
+		case hasOddSpace(line):
+			return fmt.Sprintf("; line %d has a no-break or other special space: use a normal one", i+1)
+		}
+	}
+	return ""
+}
+
+// hasOddSpace reports whether a text has a character that looks like a space or like nothing, as after a copy from a web page.
+func hasOddSpace(text string) bool {
+	return strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.In(r, unicode.Zs, unicode.Cf) })
 }
 
 // decodeOnly decodes the only document of a text. An empty text changes nothing.
@@ -163,6 +188,8 @@ func (r *plainReader) account(number int, a *plainAccount) {
 	case slices.ContainsFunc(r.Users, func(other User) bool { return other.Name == u.Name }):
 		r.warn(&a.AccessKey, "account %s is defined twice; the first one is used", u.Name)
 		return
+	case hasOddSpace(u.Name + u.Secret()):
+		r.warn(&a.AccessKey, "a key of account %s has a no-break or invisible space, which its clients must have, too", u.Name)
 	}
 	switch strings.ToLower(r.text(&a.Admin)) {
 	case "true", "yes", "on":

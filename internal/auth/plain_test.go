@@ -59,22 +59,33 @@ func TestPlainFaults(t *testing.T) {
 	t.Parallel()
 	const account = "accounts:\n- accessKey: a\n  secretKey: hidden\n"
 	for text, want := range map[string]string{
-		account + "  topicPerms: [a=PUB":                  "not a valid ACL file",
-		account + "  topicPerms: [a=READ]":                "f:4: invalid permission",
-		account + "  topicPerms: hidden":                  "line 4: unexpected str",
-		account + "  admin: maybe":                        "f:4: admin must be",
-		account + "  whiteRemoteAddress: 1.2.3":           "f:4: invalid address",
-		account + "  secretKey: hidden":                   "twice",
-		account + "---\n" + account:                       "a second document",
-		"accounts:\n- accessKey: a":                       "f:2: account a has no secretKey",
-		"accounts:\n- secretKey: hidden":                  "has no accessKey",
-		"accounts:\n- accessKey: a\n  secretKey: *hidden": "needs quotes",
-		"accounts:\n- hidden":                             "line 2",
-		"acounts: []":                                     "not an ACL file",
+		account + "  topicPerms: [a=PUB":                      "not a valid ACL file",
+		account + "  topicPerms: [a=READ]":                    "f:4: invalid permission",
+		account + "  topicPerms: hidden":                      "line 4: unexpected str",
+		account + "  admin: maybe":                            "f:4: admin must be",
+		account + "  whiteRemoteAddress: 1.2.3":               "f:4: invalid address",
+		account + "  secretKey: hidden":                       "twice",
+		account + "---\n" + account:                           "a second document",
+		"accounts:\n- accessKey: a":                           "f:2: account a has no secretKey",
+		"accounts:\n- secretKey: hidden":                      "has no accessKey",
+		"accounts:\n- accessKey: a\n  secretKey: *hidden":     "needs quotes",
+		"accounts:\n- hidden":                                 "line 2",
+		"```yaml\n" + account + "```":                         "line 1 is a Markdown fence",
+		"accounts:\n\t- accessKey: a":                         "line 2 is indented with a tab",
+		"accounts:\n- accessKey:\u00a0a\n  secretKey: hidden": "line 2 has a no-break",
+		"acounts: []":                                         "not an ACL file",
 	} {
 		if _, err := ParsePlain("f", []byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%q: %v, want %q and no secret", text, err, want)
 		}
+	}
+}
+
+func TestInvisibleSpaceInAKeyIsReported(t *testing.T) {
+	t.Parallel()
+	p, err := ParsePlain("f", []byte("accounts:\n- accessKey: a\n  secretKey: hidden\u00a0\n"))
+	if err != nil || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "f:2: a key of account a") || p.Users[0].Secret() != "hidden\u00a0" {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
 

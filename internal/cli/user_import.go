@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/signing"
 )
 
@@ -112,7 +113,9 @@ func (im *userImport) askBrokers(ctx context.Context) (users []auth.User, left, 
 	at, differs := map[string][]string{}, map[string]bool{}
 	for _, b := range masters {
 		list, skipped, err := source.UsersWithSecrets(ctx, b)
-		if err != nil {
+		if protocol.CodeOf(err) == protocol.NoPermission {
+			return nil, nil, fmt.Errorf("read the users of %s: %w %s and %s must hold the keys of a super user there", b, err, sourceAccessKeyVariable, sourceSecretKeyVariable)
+		} else if err != nil {
 			return nil, nil, fmt.Errorf("read the users of %s: %w; for RocketMQ before 5.3, use --file", b, err)
 		}
 		faults = append(faults, skipped)
