@@ -204,7 +204,7 @@ func (c *consumer) write(ctx context.Context, s *stream) {
 		if buf, err = remoting.AppendFrame(buf[:0], c.pull(i, q)); err != nil {
 			return
 		}
-		if _, err := s.w.Write(buf); err != nil {
+		if s.send(buf) != nil {
 			return
 		}
 	}

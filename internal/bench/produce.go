@@ -279,8 +279,7 @@ func (n *session) send(i int, start time.Time) error {
 		n.frame.setDeliveryTime(start.Add(n.cfg.Delay + spread(n.cfg.DelaySpread, n.sent)).UnixMilli())
 	}
 	n.sent++
-	_, err := n.s.w.Write(n.frame.b)
-	return err
+	return n.s.send(n.frame.b)
 }
 
 // spread returns a part of d for message number seq, so that any number of messages are
@@ -297,8 +296,7 @@ func (n *session) commit(i int) error {
 	s.half = false
 	s.opaque.Store(opaque)
 	n.end.patch(opaque, s.queueOffset, s.logOffset, s.seq)
-	_, err := n.s.w.Write(n.end.b)
-	return err
+	return n.s.send(n.end.b)
 }
 
 // read processes responses until the connection ends.

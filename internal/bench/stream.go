@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/signing"
 	"github.com/goddard-mq/goddard/internal/tlsconfig"
 )
 
@@ -28,6 +29,11 @@ type stream struct {
 	w   *bufio.Writer
 	buf []byte
 	cmd remoting.Command
+
+	// Used by the writer.
+	credentials   signing.Credentials
+	request       remoting.Command
+	plain, signed []byte
 }
 
 func (t *Target) dial(ctx context.Context, addr string) (*stream, error) {
@@ -37,7 +43,22 @@ func (t *Target) dial(ctx context.Context, addr string) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &stream{nc: nc, r: bufio.NewReaderSize(nc, 64<<10), w: bufio.NewWriterSize(nc, 64<<10)}, nil
+	return &stream{nc: nc, r: bufio.NewReaderSize(nc, 64<<10), w: bufio.NewWriterSize(nc, 64<<10), credentials: t.Credentials}, nil
+}
+
+// send writes an encoded request to w. With credentials, it encodes the request again with its signature.
+func (s *stream) send(frame []byte) (err error) {
+	if s.credentials.AccessKey != "" {
+		s.plain = append(s.plain[:0], frame[4:]...) // decoding changes it
+		if err = remoting.DecodeFrame(&s.request, s.plain); err == nil {
+			s.signed, err = remoting.AppendFrame(s.signed[:0], s.credentials.Sign(&s.request))
+		}
+		if frame = s.signed; err != nil {
+			return fmt.Errorf("sign a request: %w", err)
+		}
+	}
+	_, err = s.w.Write(frame)
+	return err
 }
 
 // next reads a response, which is valid until the next call.

@@ -3,7 +3,7 @@
 
 package cli
 
-// Access control together with tiered storage, placement and deduplication.
+// Access control together with tiered storage, deduplication, placement and the load tool.
 
 import (
 	"fmt"
@@ -116,5 +116,18 @@ func TestRebalanceWithAccessControl(t *testing.T) {
 				t.Errorf("a server was refused:\n%s", text)
 			}
 		})
+	}
+}
+
+func TestBenchSignsItsRequests(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("topic create --queues 1 orders")
+	keys := g.keys("acl grant load --produce orders --consume orders --group load")
+	const briefly = " --warm-up 0 --duration 1s --connections 1 --output json"
+	for _, words := range []string{"produce orders --rate 100", "produce orders --rate 100 --binary --transactions", "consume orders --group load"} {
+		if ok, text := g.as(keys, "bench "+words+briefly); !ok || strings.Contains(text, "NO_PERMISSION") || strings.Contains(text, `"messages":0,`) {
+			t.Errorf("bench %s: %s", words, text)
+		}
 	}
 }
