@@ -12,6 +12,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/javajson"
@@ -50,7 +51,8 @@ type Admin struct {
 	servers  *route.NameServers
 	live     liveness
 	notice   func(text string)
-	slaves   sync.Map // addresses of the slaves about which the user has been told
+	shared   atomic.Bool // the last name server that returned the brokers has shared metadata
+	slaves   sync.Map    // addresses of the slaves about which the user has been told
 }
 
 // signedConns signs the requests that it sends.

@@ -90,7 +90,7 @@ func (a *Admin) CreateGroup(ctx context.Context, t Target, cfg *protocol.Subscri
 	if err != nil {
 		return nil, err
 	}
-	return a.setGroupAtAll(ctx, missing, cfg)
+	return a.setGroupAtAll(ctx, missing, t.isWhole() && len(there) == 0, cfg)
 }
 
 // whereToCreate returns the masters that are not in exists.At. The error is exists if there are none, or if others have the topic or group and

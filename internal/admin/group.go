@@ -99,15 +99,16 @@ func (a *Admin) SetGroup(ctx context.Context, t Target, cfg *protocol.Subscripti
 	if err != nil {
 		return nil, err
 	}
-	return a.setGroupAtAll(ctx, masters, cfg)
+	return a.setGroupAtAll(ctx, masters, t.isWhole(), cfg)
 }
 
-func (a *Admin) setGroupAtAll(ctx context.Context, masters []Broker, cfg *protocol.SubscriptionGroupConfig) ([]Broker, error) {
-	body := javajson.Append(nil, cfg, javajson.Bare)
-	return changeMasters("set group "+cfg.GroupName, masters, func(b *Broker) error {
-		_, err := a.changeMaster(ctx, b, &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroup, Body: body})
-		return err
-	})
+func (a *Admin) setGroupAtAll(ctx context.Context, masters []Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]Broker, error) {
+	done, _, err := a.changeAll(ctx, "set group "+cfg.GroupName, masters, all, groupRequest(cfg))
+	return done, err
+}
+
+func groupRequest(cfg *protocol.SubscriptionGroupConfig) *remoting.Command {
+	return &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroup, Body: javajson.Append(nil, cfg, javajson.Bare)}
 }
 
 // DeleteGroup removes a group from all masters of the target, with its progress if
@@ -120,13 +121,13 @@ func (a *Admin) DeleteGroup(ctx context.Context, t Target, group string, offsets
 	if err != nil {
 		return nil, err
 	}
-	done, err := changeMasters("delete group "+group, masters, func(b *Broker) error {
-		_, err := a.changeMaster(ctx, b, &remoting.Command{
-			Code:   protocol.DeleteSubscriptionGroup,
-			Header: header.Of(&protocol.DeleteGroupHeader{GroupName: group, CleanOffset: offsets, RemoveOffset: offsets}),
-		})
-		return err
+	done, d, err := a.changeAll(ctx, "delete group "+group, masters, t.isWhole(), &remoting.Command{
+		Code:   protocol.DeleteSubscriptionGroup,
+		Header: header.Of(&protocol.DeleteGroupHeader{GroupName: group, CleanOffset: offsets, RemoveOffset: offsets}),
 	})
+	if err == nil && d.position != "" && len(done) < len(masters) {
+		return done, nil // each master removes the retry topic with the group. An empty dead-letter topic stays
+	}
 	errs := []error{err}
 	topics := []string{protocol.RetryTopic(group)}
 	dead, err := a.Spans(ctx, t, protocol.DeadLetterTopic(group))

@@ -260,7 +260,7 @@ func (a *Admin) SetOffsets(ctx context.Context, plan *OffsetPlan) ([]Broker, err
 		if len(settings) == 0 {
 			return err
 		}
-		if _, err := a.setGroupAtAll(ctx, []Broker{b}, settings[sortedKeys(settings)[0]]); err != nil {
+		if _, err := a.setGroupAtAll(ctx, []Broker{b}, false, settings[sortedKeys(settings)[0]]); err != nil {
 			return err
 		}
 		return a.setOffsetsAt(ctx, b, plan, changes)

@@ -28,6 +28,10 @@ type ResendJob struct {
 	Rate float64
 	// DryRun reports what would be sent, and sends nothing.
 	DryRun bool
+	// Command is set by the command line, see protocol.ResentRange.
+	Command bool
+	// Skip, if set, reports whether a message is left out.
+	Skip func(Place) bool
 }
 
 // Resent is the result for one dead letter.
@@ -42,7 +46,7 @@ type Resent struct {
 
 // ResendSummary is the result of a ResendJob.
 type ResendSummary struct {
-	Sent, Failed int
+	Sent, Failed, Skipped int
 	// Next lists where to continue a job that was stopped; empty if it is complete.
 	Next []Place
 	// Behind lists the places after the last sent message of each completed span, for a later job that sends newer dead
@@ -52,7 +56,8 @@ type ResendSummary struct {
 	Unknown bool
 }
 
-// Resend sends dead letters again and reports each. The dead letters themselves are not removed.
+// Resend sends dead letters again and reports each. The dead letters themselves are not removed. Their brokers store that they were sent,
+// see Resends.
 //
 // If only one message cannot be sent, for example because its topic was deleted, it is reported and skipped. An error
 // that would also affect the next message stops the job, and so does the end of ctx, which does not interrupt the
@@ -138,6 +143,8 @@ func (a *Admin) checkRestore(ctx context.Context, m *Stored) error {
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
 func (r *resending) span(ctx context.Context, s *QueueSpan, report func(Resent) error) error {
 	next := s.First
+	sent := &resendLog{a: r.a, span: s, command: r.job.Command, due: time.Now().Add(storeEvery)}
+	defer sent.store(ctx)
 	stop := func(err error) error {
 		r.summary.Next = append(r.summary.Next, s.At(next))
 		return err
@@ -147,6 +154,11 @@ func (r *resending) span(ctx context.Context, s *QueueSpan, report func(Resent) 
 			return stop(err)
 		}
 		next = m.QueueOffset
+		if r.job.Skip != nil && r.job.Skip(m.Place()) {
+			r.summary.Skipped++
+			next++
+			continue
+		}
 		if err := r.pace(ctx); err != nil {
 			return stop(err)
 		}
@@ -162,6 +174,9 @@ func (r *resending) span(ctx context.Context, s *QueueSpan, report func(Resent) 
 			r.summary.Failed++
 		} else {
 			r.summary.Sent++
+		}
+		if done.Err == nil && !r.job.DryRun {
+			sent.add(ctx, m.QueueOffset)
 		}
 		next++
 		if err := report(done); err != nil {

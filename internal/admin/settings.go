@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/header"
@@ -27,14 +28,15 @@ type Settings struct {
 // settingsServer is a server with settings, for each.
 type settingsServer struct {
 	name, addr  string
-	get, update int32 // request codes
-	stopped     bool  // it is known to the controllers, but does not run
+	group       string // of a broker
+	get, update int32  // request codes
+	stopped     bool   // it is known to the controllers, but does not run
 }
 
 func (s settingsServer) String() string { return s.name }
 
 func nodeSettings(n Node) settingsServer {
-	return settingsServer{name: n.String(), addr: n.Addr, get: protocol.GetBrokerConfig, update: protocol.UpdateBrokerConfig}
+	return settingsServer{name: n.String(), addr: n.Addr, group: n.Name, get: protocol.GetBrokerConfig, update: protocol.UpdateBrokerConfig}
 }
 
 func (a *Admin) nameServerSettings(ctx context.Context) ([]settingsServer, error) {
@@ -109,6 +111,7 @@ type SettingsChange struct {
 
 // SetBrokerSettings changes settings at all masters of a target, and also at its slaves if slaves is set. A setting that a server
 // does not have, or an invalid value, is an error. So is a master that does not run, and such a slave if the cluster has controllers: others are not known.
+// With slaves and shared metadata, the controllers decide the change, and brokers that do not run get it later.
 func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, values map[string]string) ([]SettingsChange, error) {
 	nodes, err := a.Nodes(ctx, t)
 	if err != nil {
@@ -121,19 +124,23 @@ func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, va
 		}
 	}
 	if slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == t.Broker }) {
-		return a.changeSettings(ctx, servers, values)
+		return a.changeSettings(ctx, servers, values, nil)
 	}
 	var others []settingsServer
 	var othersErr error
 	for _, slave := range WithoutMaster(nodes) {
-		others = append(others, settingsServer{name: slave.Name}) // the master, which has no address
+		others = append(others, settingsServer{name: slave.Name, group: slave.Name}) // the master, which has no address
 	}
 	if slaves {
 		if known, err := a.unregistered(ctx, nodes); !errors.Is(err, ErrNoController) {
 			others, othersErr = known, err
 		}
 	}
-	changes, err := a.changeSettings(ctx, append(servers, others...), values)
+	var shared *Target
+	if slaves {
+		shared = &t
+	}
+	changes, err := a.changeSettings(ctx, append(servers, others...), values, shared)
 	return changes, errors.Join(err, othersErr)
 }
 
@@ -171,10 +178,11 @@ func (a *Admin) SetNameServerSettings(ctx context.Context, values map[string]str
 	if err != nil {
 		return nil, err
 	}
-	return a.changeSettings(ctx, servers, values)
+	return a.changeSettings(ctx, servers, values, nil)
 }
 
-func (a *Admin) changeSettings(ctx context.Context, servers []settingsServer, values map[string]string) ([]SettingsChange, error) {
+// changeSettings changes settings at servers. shared, if not nil, is the target of which they are all brokers.
+func (a *Admin) changeSettings(ctx context.Context, servers []settingsServer, values map[string]string, shared *Target) ([]SettingsChange, error) {
 	var body strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if strings.ContainsAny(key+values[key], "\r\n") {
@@ -182,25 +190,49 @@ func (a *Admin) changeSettings(ctx context.Context, servers []settingsServer, va
 		}
 		fmt.Fprintf(&body, "%s=%s\n", key, strings.ReplaceAll(values[key], `\`, `\\`))
 	}
-	results, err := each("change the settings", servers, func(s settingsServer) (*SettingsChange, error) {
-		if s.stopped {
-			return nil, errStopped
+	type reading struct {
+		values map[string]string
+		err    error
+	}
+	readings, _ := each("", servers, func(s settingsServer) (r reading, _ error) {
+		if r.err = errStopped; !s.stopped {
+			r.values, r.err = a.settingsAt(ctx, s)
 		}
-		before, err := a.settingsAt(ctx, s)
+		for key := range values {
+			if _, known := r.values[key]; !known && r.err == nil {
+				r.err = unknownSetting(key, r.values)
+			}
+		}
+		return r, nil
+	})
+	d := &decision{}
+	if shared != nil {
+		var running []Broker
+		for i, s := range servers {
+			if readings[i].err == nil {
+				running = append(running, Broker{Name: s.group, Addr: s.addr})
+			}
+		}
+		// After a refusal, each broker gives its own reason below.
+		d, _ = a.decide(ctx, running, shared.isWhole(), false, &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte(body.String())})
+	}
+	later := make(chan string, len(servers))
+	results, err := each("change the settings", servers, func(s settingsServer) (*SettingsChange, error) {
+		before := readings[slices.Index(servers, s)]
+		resp, err := d.executed[s.addr], before.err
+		if resp == nil && err == nil {
+			resp, err = a.ask(ctx, s.addr, d.request(&remoting.Command{Code: s.update, Body: []byte(body.String())}))
+		}
+		if err != nil && d.covers(s.group) && ctx.Err() == nil && !errors.Is(err, ErrNoSetting) && (needsOtherMaster(err) || isCode(err, protocol.SystemBusy)) {
+			later <- s.name
+			return nil, nil
+		}
 		if err != nil {
 			return nil, err
 		}
 		done := &SettingsChange{Server: s.name, Addr: s.addr, Old: map[string]string{}}
 		for key := range values {
-			old, known := before[key]
-			if !known {
-				return nil, unknownSetting(key, before)
-			}
-			done.Old[key] = old
-		}
-		resp, err := a.ask(ctx, s.addr, &remoting.Command{Code: s.update, Body: []byte(body.String())})
-		if err != nil {
-			return nil, err
+			done.Old[key] = before.values[key]
 		}
 		// The remarks of Goddard's servers: see settingsUpdate in package broker.
 		if reason, ignored := strings.CutPrefix(resp.Remark, "ignored: "); ignored {
@@ -209,6 +241,9 @@ func (a *Admin) changeSettings(ctx context.Context, servers []settingsServer, va
 		done.Restart = strings.Contains(resp.Remark, "after a restart")
 		return done, nil
 	})
+	for range len(later) {
+		a.tell("%s does not respond: the change is decided, and it gets the change when it runs", <-later)
+	}
 	var done []SettingsChange
 	for _, r := range results {
 		if r != nil {
@@ -272,10 +307,17 @@ func (a *Admin) changeNameServers(ctx context.Context, op string, req *remoting.
 	for _, addr := range addrs {
 		servers = append(servers, nameServer(addr))
 	}
+	var shared atomic.Bool
 	_, err = change(op, servers, func(n nameServer) error {
-		_, err := a.ask(ctx, string(n), &remoting.Command{Code: req.Code, Header: req.Header, Body: req.Body})
+		resp, err := a.ask(ctx, string(n), &remoting.Command{Code: req.Code, Header: req.Header, Body: req.Body})
+		if err == nil && resp.Fields.Text(protocol.SharedField) != "" {
+			shared.Store(true)
+		}
 		return err
 	})
+	if _, refused := errors.AsType[*protocol.Error](err); shared.Load() && !refused {
+		return nil // the others get the change from their controllers
+	}
 	return err
 }
 

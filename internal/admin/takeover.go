@@ -137,7 +137,7 @@ func (t *Takeover) act(ctx context.Context, acting bool) error {
 // setOld changes settings of the old master. It registers again at once, because brokerPermission is among them.
 func (t *Takeover) setOld(ctx context.Context, values map[string]string) error {
 	values["brokerPermission"] = t.before["brokerPermission"]
-	_, err := t.admin.changeSettings(ctx, []settingsServer{nodeSettings(t.Old)}, values)
+	_, err := t.admin.changeSettings(ctx, []settingsServer{nodeSettings(t.Old)}, values, nil)
 	return err
 }
 
@@ -170,7 +170,7 @@ func (t *Takeover) StopWrites(ctx context.Context) error {
 
 // Finish makes the slave the master.
 func (t *Takeover) Finish(ctx context.Context) error {
-	_, err := t.admin.changeSettings(ctx, []settingsServer{nodeSettings(t.New)}, map[string]string{"brokerRole": "ASYNC_MASTER"})
+	_, err := t.admin.changeSettings(ctx, []settingsServer{nodeSettings(t.New)}, map[string]string{"brokerRole": "ASYNC_MASTER"}, nil)
 	if err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ func (a *Admin) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask for the clusters: %w", err)
 	}
+	a.shared.Store(resp.Fields.Text(protocol.SharedField) != "")
 	return read[protocol.ClusterInfo](resp, "the clusters")
 }
 

@@ -122,7 +122,7 @@ func (a *Admin) SetTopic(ctx context.Context, t Target, cfg *protocol.TopicConfi
 
 func (a *Admin) setTopicAtAll(ctx context.Context, masters []Broker, cfg *protocol.TopicConfig) ([]Broker, error) {
 	order := a.orderConfOf(ctx, cfg.TopicName)
-	done, err := changeMasters("set topic "+cfg.TopicName, masters, func(b *Broker) error { return a.setTopicAt(ctx, b, cfg) })
+	done, _, err := a.changeAll(ctx, "set topic "+cfg.TopicName, masters, false, topicRequest(cfg))
 	a.awaitRoute(ctx, cfg, done)
 	if failed := order.follow(ctx, done, func(Broker) int32 { return cfg.WriteQueueNums }, false); failed != nil {
 		err = errors.Join(err, failed)
@@ -215,8 +215,13 @@ func checkTopic(cfg *protocol.TopicConfig) error {
 }
 
 func (a *Admin) setTopicAt(ctx context.Context, b *Broker, cfg *protocol.TopicConfig) error {
+	_, err := a.changeMaster(ctx, b, topicRequest(cfg))
+	return err
+}
+
+func topicRequest(cfg *protocol.TopicConfig) *remoting.Command {
 	flag := cfg.TopicSysFlag
-	_, err := a.changeMaster(ctx, b, &remoting.Command{
+	return &remoting.Command{
 		Code: protocol.UpdateAndCreateTopic,
 		Header: header.Of(&protocol.CreateTopicHeader{
 			Topic: cfg.TopicName, DefaultTopic: protocol.TopicDefault,
@@ -224,8 +229,7 @@ func (a *Admin) setTopicAt(ctx context.Context, b *Broker, cfg *protocol.TopicCo
 			TopicFilterType: string(cmp.Or(cfg.TopicFilterType, protocol.SingleTag)),
 			TopicSysFlag:    &flag, Order: cfg.Order, Attributes: attributeChanges(cfg.Attributes),
 		}),
-	})
-	return err
+	}
 }
 
 // attributeChanges formats changes as "+key=value,-key".
@@ -242,10 +246,13 @@ func attributeChanges(changes map[string]string) string {
 }
 
 // DeleteTopic removes a topic from all masters of the target, and then their queues from its route in the name servers, which
-// do not notice that a broker no longer has a topic. If a master does not delete it, name servers are left alone: the
+// do not notice that a broker no longer has a topic. If a master does not delete it and no deletion is recorded, name servers are left alone: the
 // topic still exists. The error is ErrNoTopic when no broker has the topic.
 func (a *Admin) DeleteTopic(ctx context.Context, t Target, topic string) ([]Broker, error) {
 	old, err := a.TopicRoute(ctx, topic)
+	if errors.Is(err, ErrNoTopic) && len(a.topicWithoutMaster(ctx, t, topic)) > 0 {
+		old, err = new(protocol.TopicRouteData), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -253,11 +260,8 @@ func (a *Admin) DeleteTopic(ctx context.Context, t Target, topic string) ([]Brok
 	if err != nil {
 		return nil, err
 	}
-	done, err := changeMasters("delete topic "+topic, masters, func(b *Broker) error {
-		_, err := a.changeMaster(ctx, b, &remoting.Command{
-			Code: protocol.DeleteTopicInBroker, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-		})
-		return err
+	done, _, err := a.changeAll(ctx, "delete topic "+topic, masters, t.isWhole(), &remoting.Command{
+		Code: protocol.DeleteTopicInBroker, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
 	})
 	if err != nil {
 		return done, err

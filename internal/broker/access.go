@@ -59,6 +59,7 @@ func requestRights() map[int32]router.Rights {
 
 	// Tools.
 	set(router.Rights{Topic: topic},
+		protocol.GetTopicDefinition, protocol.GetResends, protocol.AddResends,
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho, protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)

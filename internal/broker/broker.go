@@ -77,6 +77,7 @@ type Deps struct {
 	Memory  *remoting.MemoryLimit // of all servers of the process; nil: each port has its own
 
 	Metadata *metadata.Store // of the server; nil: an empty one in memory
+	Pinned   []string        // keys of the settings in flags and environment. Values for the whole cluster do not replace them
 
 	Gate    router.Gate      // access control; the broker sets its Key
 	Users   *auth.Directory  // needed with Gate.Guard
@@ -146,6 +147,7 @@ type Broker struct {
 	unconsumed  *unconsumed
 	snapshots   *snapshot.Source
 	settings    *settingsHandler
+	sharing     *sharing
 
 	lanes      *lanes
 	main, fast *router.Router
@@ -195,6 +197,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	for _, step := range []func(context.Context, *Deps) error{
 		b.lockDirectory, // before anything in it is read: another broker may be using it
 		b.openFormat,
+		b.followSettings,
 		b.createClientTables,
 		b.openTables, // before the store: recovery needs to know which topics exist
 		b.createRegistrar,
@@ -296,6 +299,7 @@ func (b *Broker) storeHost() netip.AddrPort {
 // topicsChanged is called after topics were created, changed or deleted.
 func (b *Broker) topicsChanged(names []string) {
 	b.registrar.TopicsChanged(names)
+	b.sharing.changed(metadata.Topics, names...)
 	for _, name := range names {
 		b.windows.Changed(name)
 		if b.topics.Get(name) == nil {
@@ -316,7 +320,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
+	b.settings = &settingsHandler{sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes()
 	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}

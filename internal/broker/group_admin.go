@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 )
@@ -39,6 +40,14 @@ type groupHandler struct {
 	members   *group.Members
 	state     *state.State
 	role      *role.Role
+	sharing   *sharing
+}
+
+func (b *Broker) newGroupHandler() *groupHandler {
+	return &groupHandler{
+		cfg: b.cfg, groups: b.groups, topics: b.topics, offsets: b.offsets, broadcast: b.broadcast, stats: b.stats, metrics: b.metrics,
+		members: b.members, state: b.state, role: b.role, sharing: b.sharing,
+	}
 }
 
 func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
@@ -46,7 +55,10 @@ func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := decodeBody(x, c); err != nil {
 		return nil, err
 	}
-	return h.apply([]*protocol.SubscriptionGroupConfig{c})
+	if err := refuseOnSlave(h.role); err != nil {
+		return nil, err
+	}
+	return h.sharing.serve(x, h.sharing.define(metadata.Groups, c.GroupName, editGroup(c), func() error { return h.apply([]*protocol.SubscriptionGroupConfig{c}) }))
 }
 
 func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, error) {
@@ -54,34 +66,34 @@ func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, erro
 	if err := decodeBody(x, &req); err != nil {
 		return nil, err
 	}
-	return h.apply(req.GroupConfigList)
+	return h.sharing.reported(h.apply(req.GroupConfigList))
 }
 
-func (h *groupHandler) apply(list []*protocol.SubscriptionGroupConfig) (*remoting.Command, error) {
+func (h *groupHandler) apply(list []*protocol.SubscriptionGroupConfig) error {
 	if err := refuseOnSlave(h.role); err != nil {
-		return nil, err
+		return err
 	}
 	for _, c := range list {
 		if c == nil {
-			return nil, protocol.CheckGroup("")
+			return protocol.CheckGroup("")
 		}
 		if err := protocol.CheckGroup(c.GroupName); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if len(list) > 0 {
 		if err := h.groups.Update(list...); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for _, c := range list { // created or enlarged with the group: see state.EnsureRetryTopic
 		if retry := h.topics.Get(protocol.RetryTopic(c.GroupName)); retry != nil {
 			if err := h.topics.WaitDurable(retry); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
-	return okAnswer, nil
+	return nil
 }
 
 // get returns the settings of a group. It never creates a group (RocketMQ does if groups are created by use).
@@ -162,28 +174,34 @@ func (h *groupHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := refuseOnSlave(h.role); err != nil {
 		return nil, err
 	}
-	changed := h.groups.Exists(req.GroupName) && h.state.NewGeneration("", req.GroupName)
-	if _, err := h.groups.Delete(req.GroupName); err != nil {
-		return nil, err
+	clean := req.CleanOffset || req.RemoveOffset
+	return h.sharing.serve(x, h.sharing.deletion(metadata.Groups, req.GroupName, clean, func() error { return h.removeGroup(req.GroupName, clean) }))
+}
+
+// removeGroup deletes a group at this broker, with clean also its progress. See remove.
+func (h *groupHandler) removeGroup(name string, clean bool) error {
+	changed := h.groups.Exists(name) && h.state.NewGeneration("", name)
+	if _, err := h.groups.Delete(name); err != nil {
+		return err
 	}
-	h.stats.RemoveGroup(req.GroupName)
-	h.metrics.unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": req.GroupName})
-	clean, hasMembers := req.CleanOffset || req.RemoveOffset, h.members.Consumers(req.GroupName) != nil
-	retries := h.retryTopics(req.GroupName)
+	h.stats.RemoveGroup(name)
+	h.metrics.unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": name})
+	hasMembers := h.members.Consumers(name) != nil
+	retries := h.retryTopics(name)
 	if clean {
-		h.broadcast.RemoveGroup(req.GroupName)
-		own, broadcast := h.offsets.RemoveGroup(req.GroupName, hasMembers), h.offsets.RemoveGroup(offset.BroadcastGroup(req.GroupName), hasMembers)
+		h.broadcast.RemoveGroup(name)
+		own, broadcast := h.offsets.RemoveGroup(name, hasMembers), h.offsets.RemoveGroup(offset.BroadcastGroup(name), hasMembers)
 		changed = changed || own || broadcast
 	}
 	if changed {
 		if err := h.state.SaveOffsets(); err != nil {
-			return nil, fmt.Errorf("delete the progress of group %s: %w", req.GroupName, err)
+			return fmt.Errorf("delete the progress of group %s: %w", name, err)
 		}
 	}
 	if clean && len(retries) > 0 && !hasMembers {
-		return okAnswer, h.state.RemoveTopics(retries...)
+		return h.state.RemoveTopics(retries...)
 	}
-	return okAnswer, nil
+	return nil
 }
 
 // retryTopics returns the retry topics that exist of a group: that of its pull consumers, and those of its POP consumers. One of the latter

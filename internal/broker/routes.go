@@ -33,6 +33,7 @@ type handlers struct {
 	reset        *resetHandler
 	topics       *topicHandler
 	groups       *groupHandler
+	definitions  *definitionHandler
 	check        *groupCheckHandler
 	calls        *clientCallHandler
 	queues       *queueHandler
@@ -58,14 +59,12 @@ func (b *Broker) newHandlers() *handlers {
 		locks:        &lockHandler{broker: b.cfg.Load().Identity.Name, topics: b.topics, locks: b.locks, state: b.state},
 		offsets:      &offsetHandler{cfg: b.cfg, tier: b.tier, topics: b.topics, groups: b.groups, offsets: b.offsets, store: b.store, state: b.state, role: b.role},
 		reset:        &resetHandler{log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
-		topics:       &topicHandler{cfg: b.cfg, lite: b.lite.Load(), topics: b.topics, offsets: b.offsets, state: b.state, role: b.role},
-		groups: &groupHandler{
-			cfg: b.cfg, groups: b.groups, topics: b.topics, offsets: b.offsets, broadcast: b.broadcast, stats: b.stats, metrics: b.metrics,
-			members: b.members, state: b.state, role: b.role,
-		},
-		check:  &groupCheckHandler{checker: b.checker},
-		calls:  &clientCallHandler{cfg: b.cfg, members: b.members, topics: b.topics, groups: b.groups, store: b.store},
-		queues: &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
+		topics:       b.newTopicHandler(),
+		groups:       b.newGroupHandler(),
+		definitions:  &definitionHandler{sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},
+		check:        &groupCheckHandler{checker: b.checker},
+		calls:        &clientCallHandler{cfg: b.cfg, members: b.members, topics: b.topics, groups: b.groups, store: b.store},
+		queues:       &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
 		stats: &statsHandler{
 			pops: b.Pop(), cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, stats: b.stats,
 			backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters}, windows: b.windows,
@@ -203,6 +202,11 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 
 		{Code: protocol.GetBrokerConfig, Name: "broker config", Access: router.Get.On(router.Cluster), Handle: h.config.get},
 		{Code: protocol.UpdateBrokerConfig, Name: "update broker config", Access: router.Update.On(router.Cluster), Handle: h.config.update},
+		{Code: protocol.GetSharedSettings, Name: "shared settings", Access: router.Get.On(router.Cluster), Handle: h.definitions.sharedSettings},
+		{Code: protocol.ApplyDefinitions, Name: "apply definitions", Access: router.Create.On(router.Cluster | router.Topic | router.Group).AtMaster(), Handle: h.definitions.apply},
+		{Code: protocol.GetTopicDefinition, Name: "topic definition", Access: router.Get.On(router.Topic), Handle: h.definitions.topic},
+		{Code: protocol.GetResends, Name: "resent dead letters", Access: router.Get.On(router.Topic), Handle: h.topics.resends.get},
+		{Code: protocol.AddResends, Name: "mark dead letters as resent", Access: router.Sub.On(router.Topic), Handle: h.topics.resends.add},
 		{Code: protocol.GetState, Name: "state", Access: router.Internal.On(router.Cluster), Handle: h.replicas.tablePage},
 		{Code: protocol.GetDamagedLog, Name: "damaged log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.damagedLog},
 		{Code: protocol.GetLog, Name: "log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.logPart},

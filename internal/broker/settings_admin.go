@@ -9,6 +9,8 @@ package broker
 // response names the invalid values, and the settings that take effect after a restart.
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -16,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/converge"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/javajson"
@@ -33,6 +36,7 @@ type settingsHandler struct {
 	apply func(keys []string) error
 	// applyRole opens the broker again if its role was changed, and reports whether it does so.
 	applyRole func() bool
+	sharing   *sharing
 
 	mu      sync.Mutex // held during an update; guards version
 	version protocol.DataVersion
@@ -76,20 +80,84 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 	if err != nil {
 		return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 	}
-	blackList := h.cfg.Load().Identity.BlackList
+	var values []config.KV
 	for _, p := range properties {
-		switch {
-		case slices.Contains(refusedSettings, p.Key) || slices.Contains(blackList, p.Key):
-			return nil, protocol.Errorf(protocol.NoPermission, "Can not update config in black list.")
-		case h.cfg.Fixed(p.Key):
-			return nil, protocol.Errorf(protocol.NoPermission,
-				"Can not update config in black list: no request may change %s. Change it in the broker's configuration file while the broker is stopped.", p.Key)
-		case slices.Contains(clusterSettings, p.Key):
-			if err := h.gate.Check(h.gate.Caller(x), router.Internal.On(router.Cluster), "changing "+p.Key); err != nil {
-				return nil, err
-			}
+		if err := h.check(x, p.Key); err != nil {
+			return nil, err
 		}
+		values = append(slices.DeleteFunc(values, func(kv config.KV) bool { return kv.Key == p.Key }), config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)})
 	}
+	return h.sharing.serve(x, scoped{
+		decide: func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
+			if len(h.try(values)) > 0 || !all && !slices.Equal(groups, []string{h.cfg.Load().Identity.Name}) {
+				return converge.Decision{}, converge.ErrLocal // the remark names the invalid values
+			}
+			return h.sharing.settings.Define(ctx, values, !all)
+		},
+		execute: func() (*remoting.Command, error) { return h.execute(x, properties) },
+	})
+}
+
+// checkSetting returns an error if no request may change a setting.
+func checkSetting(cfg *config.Live[Config], key string) error {
+	switch {
+	case slices.Contains(refusedSettings, key) || slices.Contains(cfg.Load().Identity.BlackList, key):
+		return protocol.Errorf(protocol.NoPermission, "Can not update config in black list.")
+	case cfg.Fixed(key):
+		return protocol.Errorf(protocol.NoPermission,
+			"Can not update config in black list: no request may change %s. Change it in the broker's configuration file while the broker is stopped.", key)
+	}
+	return nil
+}
+
+// check returns an error if a request may not change a setting.
+func (h *settingsHandler) check(x *remoting.Exchange, key string) error {
+	if err := checkSetting(h.cfg, key); err != nil || !slices.Contains(clusterSettings, key) {
+		return err
+	}
+	return h.gate.Check(h.gate.Caller(x), router.Internal.On(router.Cluster), "changing "+key)
+}
+
+// try returns the errors that setting values would have, by key. It changes nothing.
+func (h *settingsHandler) try(values []config.KV) map[string]error {
+	trial, errs := config.NewLive(*h.cfg.Configured()), map[string]error{}
+	setEach(values, func(kv config.KV) error {
+		known, _, err := trial.Set(kv.Key, kv.Value)
+		if err == nil && !known {
+			err = errors.New("brokers have no such setting")
+		}
+		if errs[kv.Key] = err; err == nil {
+			delete(errs, kv.Key)
+		}
+		return err
+	})
+	return errs
+}
+
+// setShared changes settings to their values in the cluster's metadata, and returns the keys of those that are invalid here.
+func (h *settingsHandler) setShared(values []config.KV) (refused []string) {
+	refused = setEach(values, func(kv config.KV) error {
+		if err := h.try([]config.KV{kv})[kv.Key]; err != nil {
+			return err
+		}
+		if err := h.change([]config.KV{kv}, "cluster"); err != nil {
+			h.log.Error("cannot apply a setting of the cluster", "key", kv.Key, "err", err)
+		}
+		return nil
+	})
+	if len(refused) > 0 {
+		h.log.Warn("settings of the cluster are ignored, because they are unknown here or contradict others", "keys", refused)
+	}
+	return refused
+}
+
+// execute changes settings of this broker for a request.
+func (h *settingsHandler) execute(x *remoting.Exchange, properties []config.Property) (*remoting.Command, error) {
+	if err := h.sharing.settings.Follow(h.setShared); err != nil { // an older shared value must not follow this change
+		h.log.Error("cannot save the settings of the cluster", "err", err)
+	}
+	h.sharing.settings.Lock()
+	defer h.sharing.settings.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	u := h.setLocked(properties, x.Conn.RemoteAddr())
@@ -114,14 +182,18 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 // ChangeSettings changes settings of the running broker that its configuration file or environment changed. Those that are read at the
 // start take effect after a restart.
 func (b *Broker) ChangeSettings(changes []config.KV) error {
-	h := b.settings
+	return b.settings.change(changes, "local")
+}
+
+// change changes settings without saving them. from is for the log.
+func (h *settingsHandler) change(changes []config.KV, from string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	properties := make([]config.Property, len(changes))
 	for i, kv := range changes {
 		properties[i] = config.Property{Key: kv.Key, Value: kv.Value}
 	}
-	u := h.setLocked(properties, "local")
+	u := h.setLocked(properties, from)
 	if len(u.changed) == 0 {
 		return nil
 	}
@@ -179,6 +251,8 @@ func (h *settingsHandler) setLocked(properties []config.Property, addr string) (
 			if restart {
 				u.restart = append(u.restart, p.Key)
 			}
+		case h.cfg.Pending(p.Key): // it may have come from the cluster just before
+			u.restart = append(u.restart, p.Key)
 		}
 	}
 	return u

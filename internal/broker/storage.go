@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/dataformat"
 	"github.com/goddard-mq/goddard/internal/filter"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -64,6 +65,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
 		Committed:    func() error { return b.state.WaitCommitted() },
 		Changed: func(c *group.Config) {
+			b.sharing.changed(metadata.Groups, c.GroupName)
 			if b.role.IsMaster() { // a slave gets the topic from its master
 				state.EnsureRetryTopic(b.topics, c)
 			}
@@ -202,7 +204,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := b.state.Open(b.store, tiers, pops); err != nil {
+	if err := b.state.Open(b.store, b.openAgreements(d), tiers, pops); err != nil {
 		return err
 	}
 	return b.role.Start()

@@ -9,17 +9,21 @@ package broker
 // Not done: static topics (513, mappings are always empty).
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 )
@@ -32,6 +36,15 @@ type topicHandler struct {
 	offsets *offset.Table
 	state   *state.State
 	role    *role.Role
+
+	sharing   *sharing
+	resends   *resendHandler
+	registrar *registration.Registrar
+}
+
+func (b *Broker) newTopicHandler() *topicHandler {
+	return &topicHandler{cfg: b.cfg, lite: b.lite.Load(), topics: b.topics, offsets: b.offsets, state: b.state, role: b.role, sharing: b.sharing, registrar: b.registrar,
+		resends: &resendHandler{broker: b.cfg.Load().Identity.Name, sharing: b.sharing, topics: b.topics, store: b.store}}
 }
 
 // refuseOnSlave returns an error on a slave, whose settings are replaced by those of the master.
@@ -58,10 +71,16 @@ func (h *topicHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	if req.TopicSysFlag != nil {
 		c.TopicSysFlag = *req.TopicSysFlag
 	}
-	if err := h.apply(c, changes); err != nil {
+	if err := cmp.Or(refuseOnSlave(h.role), h.check(c.TopicName), checkFilterType(c)); err != nil {
 		return nil, err
 	}
-	return okAnswer, nil
+	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+		return h.topics.Preview(before, c, changes)
+	}
+	return h.sharing.serve(x, h.sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
+		_, err := h.topics.Update(c, changes)
+		return err
+	}))
 }
 
 // updateList creates or changes several topics. All names are checked before any topic is changed. A topic without changes
@@ -87,10 +106,7 @@ func (h *topicHandler) updateList(x *remoting.Exchange) (*remoting.Command, erro
 			return nil, err
 		}
 	}
-	if err := h.topics.UpdateList(req.TopicConfigList); err != nil {
-		return nil, err
-	}
-	return okAnswer, nil
+	return h.sharing.reported(h.topics.UpdateList(req.TopicConfigList))
 }
 
 // check returns an error for names that administrators cannot use.
@@ -102,20 +118,6 @@ func (h *topicHandler) check(name string) error {
 		return protocol.SystemTopicConflict(name)
 	}
 	return nil
-}
-
-func (h *topicHandler) apply(c *protocol.TopicConfig, changes topic.Changes) error {
-	if err := refuseOnSlave(h.role); err != nil {
-		return err
-	}
-	if err := h.check(c.TopicName); err != nil {
-		return err
-	}
-	if err := checkFilterType(c); err != nil {
-		return err
-	}
-	_, err := h.topics.Update(c, changes)
-	return err
 }
 
 // checkFilterType returns an error for unknown types, and sets the default.
@@ -159,20 +161,29 @@ func (h *topicHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if cfg.Topics.ValidateSystem && h.topics.IsSystem(req.Topic) {
 		return nil, protocol.SystemTopicConflict(req.Topic)
 	}
-	names := []string{req.Topic}
-	if t := h.topics.Get(req.Topic); t != nil && t.MessageType == topic.Lite {
-		names = append(names, h.lite.Queues(req.Topic)...)
-	}
-	if cfg.Topics.ClearRetryOnDelete {
-		for _, g := range h.offsets.GroupsOf(req.Topic) {
+	return h.sharing.serve(x, h.sharing.deletion(metadata.Topics, req.Topic, false, func() error { return h.removeAll(req.Topic) }))
+}
+
+// removeAll deletes topics at this broker, see remove.
+func (h *topicHandler) removeAll(topics ...string) error {
+	names := slices.Clone(topics)
+	for _, name := range topics {
+		if t := h.topics.Get(name); t != nil && t.MessageType == topic.Lite {
+			names = append(names, h.lite.Queues(name)...)
+		}
+		if !h.cfg.Load().Topics.ClearRetryOnDelete {
+			continue
+		}
+		for _, g := range h.offsets.GroupsOf(name) {
 			for _, separator := range []string{"_", "+"} { // pop retry topics, first and second form
-				if retry := protocol.RetryTopic(g) + separator + req.Topic; h.topics.Get(retry) != nil {
+				if retry := protocol.RetryTopic(g) + separator + name; h.topics.Get(retry) != nil {
 					names = append(names, retry)
 				}
 			}
 		}
 	}
-	return okAnswer, h.state.RemoveTopics(names...)
+	defer h.resends.forget(topics)
+	return h.state.RemoveTopics(names...)
 }
 
 func (h *topicHandler) get(x *remoting.Exchange) (*remoting.Command, error) {

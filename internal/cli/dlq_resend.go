@@ -20,11 +20,12 @@ import (
 // resendFlags holds the flags of the command dlq resend.
 type resendFlags struct {
 	clusterFlags
-	choice           choiceFlags
-	all              bool
-	toTopic, toGroup bool
-	rate             float64
-	dryRun           bool
+	choice            choiceFlags
+	all               bool
+	toTopic, toGroup  bool
+	rate              float64
+	dryRun            bool
+	again, skipResent bool
 }
 
 func newDLQResend() *cobra.Command {
@@ -36,9 +37,10 @@ func newDLQResend() *cobra.Command {
 			"With --to-group, only this group receives the copies, through its retry topic. With --to-topic, the copies go to the\n" +
 			"original topic, and every group receives them. The number of attempts starts again at 0. A copy has the same body,\n" +
 			"tag, keys, flag, application properties and unique id; DLQ_ORIGIN_TOPIC and DLQ_ORIGIN_MESSAGE_ID contain its origin.\n\n" +
-			"Dead letters are not deleted, and it is not recorded which ones were resent: running the command twice sends two\n" +
-			"copies. Messages that become dead letters while the command runs are not resent. To resend only those, use the --from\n" +
-			"option that the command prints at its end.\n\n" +
+			"Dead letters are not deleted, but Goddard's brokers store which ones were resent. --all, --from and --until leave out\n" +
+			"those that were resent in a web console, unless --again is given. Running the command twice sends two copies, unless\n" +
+			"--skip-resent is given. Messages that become dead letters while the command runs are not resent. To resend only those,\n" +
+			"use the --from option that the command prints at its end.\n\n" +
 			"If a broker refuses a copy, for example because the topic was deleted, the command reports this and continues. If a\n" +
 			"broker does not respond, or after Ctrl-C, the command stops and prints how to continue.",
 		Example: "  goddard dlq resend billing --key order-4711 --to-group\n" +
@@ -65,6 +67,8 @@ func newDLQResend() *cobra.Command {
 	flags.BoolVar(&f.toGroup, "to-group", false, "send to this group only")
 	flags.BoolVar(&f.toTopic, "to-topic", false, "send to the original topics, for all groups")
 	flags.Float64Var(&f.rate, "rate", 0, "maximum number of messages per second (default: no limit)")
+	flags.BoolVar(&f.again, "again", false, "also send dead letters that were resent in a web console")
+	flags.BoolVar(&f.skipResent, "skip-resent", false, "also leave out dead letters that this command has resent before")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print what would be sent, without sending")
 	return cmd
 }
@@ -81,6 +85,8 @@ func (f *resendFlags) check(now time.Time) (*admin.Selection, error) {
 		return nil, errors.New("--all cannot be used together with --id, --key, --offset, --from or --until")
 	case f.toTopic == f.toGroup:
 		return nil, errors.New("use either --to-group (this group only) or --to-topic (all groups of the topic)")
+	case f.again && f.skipResent:
+		return nil, errors.New("--again cannot be used together with --skip-resent")
 	case f.rate < 0 || math.IsNaN(f.rate):
 		return nil, fmt.Errorf("--rate=%g: must be above 0", f.rate)
 	}
@@ -102,9 +108,19 @@ func (f *resendFlags) run(cmd *cobra.Command, a *admin.Admin, group string, sel 
 			return f.explain(err)
 		}
 	}
-	job := &admin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun}
+	job := &admin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
+	if f.skipResent || !f.again && !single(job) && sel.Key == "" {
+		resent, err := a.Resends(ctx, spans)
+		if err != nil {
+			return fmt.Errorf("%w; --again sends all of them without asking", f.explain(err))
+		}
+		job.Skip = func(p admin.Place) bool {
+			found := resent.Find(p)
+			return found != nil && (f.skipResent || !found.Command)
+		}
+	}
 	summary, err := a.Resend(ctx, job, func(r admin.Resent) error { return f.report(cmd, &r) })
-	if err == nil && sel.Key != "" && summary.Sent+summary.Failed == 0 {
+	if err == nil && sel.Key != "" && summary.Sent+summary.Failed+summary.Skipped == 0 {
 		return fmt.Errorf("group %s has no selected dead letter with the key %s", group, sel.Key)
 	}
 	return f.outcome(cmd, job, summary, err)
@@ -194,6 +210,9 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *admin.ResendJob, s admin.
 			err = errors.Join(err, failed)
 		}
 	}
+	if s.Skipped > 0 {
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "goddard: %s left out as resent before; --again sends all\n", counted(int64(s.Skipped), "dead letter"))
+	}
 	if err == nil && f.output.value == "text" && !f.dryRun && !single(job) && job.Choice.Key == "" && s.Sent > 0 {
 		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "to select only later ones:%s\n", fromFlags("--from", s.Behind)); err != nil {
 			return err
@@ -215,7 +234,13 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *admin.ResendJob, s admin.
 	if len(s.Next) == 0 {
 		return errors.New(what)
 	}
-	return fmt.Errorf("%s; to continue: %s", what, goOn(job, s.Next))
+	next := goOn(job, s.Next)
+	if f.again {
+		next += " --again"
+	} else if f.skipResent {
+		next += " --skip-resent"
+	}
+	return fmt.Errorf("%s; to continue: %s", what, next)
 }
 
 // single reports whether single dead letters were selected.

@@ -38,7 +38,7 @@ func newGroupUpdate() *cobra.Command {
 	return cmd
 }
 
-// updateGroup changes the settings at each broker separately, because they may differ.
+// updateGroup changes the settings that each broker has, because they may differ.
 func updateGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSettings, group string, dryRun bool) error {
 	flags := cmd.Flags()
 	if !slices.ContainsFunc(groupSettingFlags, flags.Changed) {
@@ -51,8 +51,11 @@ func updateGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSe
 		if err := s.apply(flags, cfg); err != nil {
 			return err
 		}
-		brokers, done, err := applyAt(cmd.Context(), a, broker, dryRun, func(t admin.Target) ([]admin.Broker, error) { return a.SetGroup(cmd.Context(), t, cfg) })
-		errs = append(errs, reportDone(cmd, f.output.value, done, group, brokers, ": "+groupText(cfg)), err)
+		configs[broker] = cfg
 	}
-	return errors.Join(errs...)
+	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return a.UpdateGroup(cmd.Context(), f.target, configs) })
+	for _, b := range brokers {
+		errs = append(errs, reportDone(cmd, f.output.value, done, group, []admin.Broker{b}, ": "+groupText(configs[b.Name])))
+	}
+	return errors.Join(append(errs, err)...)
 }

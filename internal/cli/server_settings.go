@@ -124,6 +124,11 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	}
 	if b := s.node.Broker; b != nil {
 		s.extras.exporter.Type = b.Metrics.Exporter // a request may have changed it
+		for _, kv := range config.List(b) {
+			if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
+				s.node.Pinned = append(s.node.Pinned, kv.Key)
+			}
+		}
 		s.node.MetadataDir = filepath.Join(s.data, "metadata")
 		if b.Store.Root != filepath.Join(s.data, "store") { // several brokers may have the same data directory
 			s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")

@@ -46,13 +46,13 @@ func newTopicUpdate() *cobra.Command {
 	return cmd
 }
 
-// updateTopic changes the settings at each broker separately, because they may differ.
+// updateTopic changes the settings that each broker has, because they may differ.
 func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
 	flags := cmd.Flags()
 	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
 		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --attribute, --dedup-window or --dedup-by")
 	}
-	configs, err := a.TopicConfigs(cmd.Context(), f.target, topic)
+	configs, err := a.TopicConfigsToChange(cmd.Context(), f.target, topic)
 	errs := []error{err}
 	removed := map[string]int32{} // by broker, the first queue that cannot be read any more
 	after := maps.Clone(configs)
@@ -82,23 +82,24 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 		}
 	}
 	warnOfDuplicates(cmd, admin.DedupWarning(topic, after, moves))
-	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		cfg := configs[broker]
+	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
-		brokers, done, err := applyAt(cmd.Context(), a, broker, dryRun, func(t admin.Target) ([]admin.Broker, error) { return a.SetTopic(cmd.Context(), t, cfg) })
-		errs = append(errs, reportDone(cmd, f.output.value, done, topic, brokers, ": "+topicText(cfg)), err)
 	}
-	return errors.Join(errs...)
+	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return a.UpdateTopic(cmd.Context(), f.target, configs) })
+	for _, b := range brokers {
+		errs = append(errs, reportDone(cmd, f.output.value, done, topic, []admin.Broker{b}, ": "+topicText(configs[b.Name])))
+	}
+	return errors.Join(append(errs, err)...)
 }
 
-// applyAt changes something at one broker, or with dryRun only returns the broker. done describes what happened.
-func applyAt(ctx context.Context, a *admin.Admin, broker string, dryRun bool, change func(admin.Target) ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
-	t := admin.Target{Broker: broker}
-	if dryRun {
-		at, err = a.Masters(ctx, t)
-		return at, "would be updated", err
+// updateAt changes something at the brokers in configs and returns them, sorted, or with dryRun only returns them. done describes what happened.
+func updateAt[C any](ctx context.Context, a *admin.Admin, configs map[string]C, dryRun bool, change func() ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
+	if dryRun && len(configs) > 0 {
+		at, err = a.Masters(ctx, admin.AllClusters)
+		return slices.DeleteFunc(at, func(b admin.Broker) bool { _, has := configs[b.Name]; return !has }), "would be updated", err
 	}
-	at, err = change(t)
+	at, err = change()
+	slices.SortFunc(at, func(a, b admin.Broker) int { return cmp.Compare(a.Name, b.Name) })
 	return at, "updated", err
 }
 

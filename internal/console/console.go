@@ -117,6 +117,7 @@ func New(cfg Config) (c *Console, err error) {
 	c.receivers = newReceivers(servers)
 	c.known = openKnownBrokers(cfg.Dir, cfg.Logger)
 	c.watcher = newWatcher(c.admin, c.history, c.known, cfg.Interval, cfg.Logger)
+	c.watcher.jobs = c.jobs
 	c.handler = c.routes()
 	return c, nil
 }

@@ -36,10 +36,10 @@ type deadLetterList struct {
 type deadLetterGroup struct {
 	Group string `json:"group"`
 	Count int64  `json:"count"`
-	Open  int64  `json:"notResent" doc:"those that this console has not resent"`
+	Open  int64  `json:"notResent" doc:"those that were not resent"`
 }
 
-// openLetters returns the number of dead letters of a group that this console has not resent.
+// openLetters returns the number of dead letters of a group that were not resent.
 func (c *call) openLetters(group string) int64 {
 	return max(c.snap.DeadLetters[group]-c.jobs.countResent(group, c.snap.DeadSpans[group]), 0)
 }
@@ -77,9 +77,9 @@ func bodyContains(m *admin.Stored, text string) bool {
 	return err == nil && (strings.Contains(string(body), text) || strings.Contains(string(fromGBK(body)), text))
 }
 
-// resentFilter selects dead letters by whether this console has resent them.
+// resentFilter selects dead letters by whether they were resent.
 type resentFilter struct {
-	State string `json:"state" enum:"all|open|resent" doc:"open: not resent by this console; default: all"`
+	State string `json:"state" enum:"all|open|resent" doc:"open: not resent yet; default: all"`
 }
 
 func (f resentFilter) matchesTime(resent time.Time) bool {
@@ -109,7 +109,7 @@ type deadLetterPage struct {
 	Query    deadLettersQuery `json:"-"`
 	Group    string           `json:"group"`
 	Count    int64            `json:"count" doc:"number of all dead letters of the group"`
-	Resent   int64            `json:"resent" doc:"number of those that this console has resent"`
+	Resent   int64            `json:"resent" doc:"number of those that were resent"`
 	Examined int              `json:"examined" doc:"number of the newest ones that were compared with the query"`
 	Reasons  []reasonCount    `json:"reasons"`
 	Messages []deadLetter     `json:"messages" doc:"the newest first"`
@@ -139,7 +139,7 @@ func sortedReasons(counts map[string]int64) []reasonCount {
 type deadLetter struct {
 	messageRow
 	Origin string    `json:"originalTopic"`
-	Resent time.Time `json:"resent,omitzero" doc:"when this console sent it again"`
+	Resent time.Time `json:"resent,omitzero" doc:"when it was sent again"`
 }
 
 // Open returns the number of dead letters that were not resent.
@@ -154,6 +154,7 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
+	_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // the page shows what is known
 	p := &deadLetterPage{Query: *in, Group: in.Group, Count: letters.Count(), Resent: c.jobs.countResent(in.Group, letters.Spans), Messages: []deadLetter{}, Jobs: c.jobs.all(in.Group)}
 	type row struct {
 		deadLetter
@@ -204,7 +205,7 @@ type resendInput struct {
 	letterFilter
 	ToTopic bool    `json:"toTopic" doc:"send to the original topic, where all groups receive them; default: only this group receives them"`
 	Rate    float64 `json:"rate" doc:"messages per second; default: no limit"`
-	State   string  `json:"state" enum:"open|resent|all" doc:"whether this console has resent them already; default: open, those that it has not"`
+	State   string  `json:"state" enum:"open|resent|all" doc:"whether they were resent already; default: open, those that were not"`
 }
 
 // resendDeadLetters starts a job. A group has one job at a time: another one would send the same dead letters again.
@@ -223,6 +224,9 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	}
 	if in.Rate < 0 {
 		return nil, invalid("rate=%g: want 0 or more", in.Rate)
+	}
+	if err := c.jobs.load(ctx, c.admin, in.Group, letters.Spans); err != nil {
+		return nil, err
 	}
 	sel := &admin.Selection{}
 	for _, text := range in.Places {
@@ -321,6 +325,7 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 	if format == "csv" {
 		d.kind = kindCSV + "; charset=utf-8"
 	}
+	_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // the file has what is known
 	d.content = func(ctx context.Context, w http.ResponseWriter) error {
 		put := json.NewEncoder(w).Encode
 		if format == "csv" {

@@ -45,7 +45,7 @@ type groupRow struct {
 	Rate     float64  `json:"consumedPerSecond"`
 	Topics   []string `json:"topics"`
 	Dead     int64    `json:"deadLetters"`
-	Open     int64    `json:"deadLettersNotResent" doc:"those that this console has not resent"`
+	Open     int64    `json:"deadLettersNotResent" doc:"those that were not resent"`
 	Fault    string   `json:"fault,omitempty" doc:"what is wrong with it"`
 	Stopped  bool     `json:"stopped" doc:"it receives no messages, because consumption is disabled in its settings"`
 	Members  int      `json:"members" doc:"connected consumers; -1 if unknown"`
@@ -144,7 +144,7 @@ func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
 	if err != nil {
 		return nil, err
 	}
-	changed, old := false, map[string]any{}
+	updates, old := admin.GroupConfigs{}, map[string]any{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		cfg := configs[broker]
 		next := cfg.Clone()
@@ -157,16 +157,14 @@ func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
 		if next.RetryMaxTimes == cfg.RetryMaxTimes && next.ConsumeEnable == cfg.ConsumeEnable {
 			continue
 		}
-		changed = true
+		updates[broker] = next
 		old[broker] = map[string]any{"retries": cfg.RetryMaxTimes, "enabled": cfg.ConsumeEnable}
 		c.note("oldValues", old)
-		target := c.target
-		target.Broker = broker
-		if _, err := c.admin.SetGroup(ctx, target, next); err != nil {
-			return nil, err
-		}
 	}
-	if !changed {
+	if _, err := c.admin.UpdateGroup(ctx, c.target, updates); err != nil {
+		return nil, err
+	}
+	if len(updates) == 0 {
 		return &done{Message: c.say("Nothing to change.")}, nil
 	}
 	return &done{Message: c.say("Group %s was changed.", in.Group)}, nil

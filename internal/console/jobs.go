@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
-// jobs runs the jobs that resend dead letters, and stores which ones were resent. It forgets both when the console stops.
+// jobs runs the jobs that resend dead letters, and knows which ones were resent. Goddard's brokers store that for all consoles. The
+// console has its own marks for RocketMQ's brokers, and for what a running job has not stored yet. It forgets these and its jobs when it stops.
 type jobs struct {
 	ctx    context.Context // ends with the console
 	cancel context.CancelFunc
@@ -26,6 +28,7 @@ type jobs struct {
 	list   []*job     // the newest last
 	last   int
 	resent map[string]map[admin.Place]time.Time // by group
+	stored map[string]admin.Resends             // by group, see load
 	marks  int                                  // number of entries in resent
 	groups map[string]bool                      // those that have a job, or will have one; see reserve
 }
@@ -82,7 +85,7 @@ const (
 )
 
 func newJobs(maxAge time.Duration) *jobs {
-	j := &jobs{maxAge: maxAge, resent: map[string]map[admin.Place]time.Time{}, groups: map[string]bool{}}
+	j := &jobs{maxAge: maxAge, stored: map[string]admin.Resends{}, resent: map[string]map[admin.Place]time.Time{}, groups: map[string]bool{}}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j
 }
@@ -167,20 +170,41 @@ func (j *jobs) markLocked(group string, place admin.Place) {
 	}
 }
 
+// load reads which dead letters in spans of a group were resent. For a broker that fails, the last answer stays.
+func (j *jobs) load(ctx context.Context, a *admin.Admin, group string, spans []admin.QueueSpan) error {
+	stored, err := a.Resends(ctx, spans)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for broker, old := range j.stored[group] {
+		if stored[broker] == nil && err != nil {
+			stored[broker] = old
+		}
+	}
+	maps.DeleteFunc(stored, func(_ string, list *protocol.Resends) bool { return len(list.Ranges) == 0 })
+	if j.stored[group] = stored; len(stored) == 0 {
+		delete(j.stored, group)
+	}
+	return err
+}
+
 // resentAt returns when a dead letter was resent, the zero time if it was not.
 func (j *jobs) resentAt(group string, place admin.Place) time.Time {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.resent[group][place]
+	at := j.resent[group][place]
+	if r := j.stored[group].Find(place); r != nil && (at.IsZero() || r.Time > at.Add(time.Minute).UnixMilli()) { // a range has the time of its last message
+		return time.UnixMilli(r.Time)
+	}
+	return at
 }
 
 // countResent returns how many dead letters in spans of a group were resent.
 func (j *jobs) countResent(group string, spans []admin.QueueSpan) int64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	n := int64(0)
+	n := j.stored[group].Count(spans)
 	for place := range j.resent[group] {
-		if slices.ContainsFunc(spans, func(s admin.QueueSpan) bool {
+		if j.stored[group].Find(place) == nil && slices.ContainsFunc(spans, func(s admin.QueueSpan) bool {
 			return s.Broker.Name == place.Broker && s.QueueID == place.QueueID && s.First <= place.Offset && place.Offset < s.End
 		}) {
 			n++
@@ -193,6 +217,7 @@ func (j *jobs) countResent(group string, spans []admin.QueueSpan) int64 {
 func (j *jobs) forget(group string, brokers []admin.Broker) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	delete(j.stored, group)
 	before := len(j.resent[group])
 	maps.DeleteFunc(j.resent[group], func(p admin.Place, _ time.Time) bool {
 		return slices.ContainsFunc(brokers, func(b admin.Broker) bool { return b.Name == p.Broker })
@@ -203,7 +228,7 @@ func (j *jobs) forget(group string, brokers []admin.Broker) {
 func (j *jobs) hasResent(group string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return len(j.resent[group]) > 0
+	return len(j.resent[group])+len(j.stored[group]) > 0
 }
 
 // all returns the jobs of a group, or of all groups if it is "", the newest first.

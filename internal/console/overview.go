@@ -28,7 +28,7 @@ type overviewPage struct {
 	Out         float64     `json:"messagesOutPerSecond"`
 	Unread      int64       `json:"unreadMessages" doc:"of all consumer groups"`
 	DeadLetters int64       `json:"deadLetters"`
-	OpenLetters int64       `json:"deadLettersNotResent" doc:"those that this console has not resent"`
+	OpenLetters int64       `json:"deadLettersNotResent" doc:"those that were not resent"`
 	Disk        float64     `json:"diskUsedRatio" doc:"of the fullest broker, 0 to 1"`
 	Single      []string    `json:"withoutReplica" doc:"masters without a slave: their messages exist once"`
 	Absent      []string    `json:"withoutResponse" doc:"brokers whose data the numbers lack"`

@@ -326,15 +326,17 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 			return nil, failed(err)
 		}
 	}
+	updates := map[string]*protocol.TopicConfig{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		if cfg := configs[broker]; in.Permission != 0 && cfg.Perm&6 != in.Permission {
 			next := cfg.Clone()
 			next.Perm, next.Attributes = cfg.Perm&^6|in.Permission, nil
-			if _, err := c.admin.SetTopic(ctx, admin.Target{Cluster: c.target.Cluster, Broker: broker}, next); err != nil {
-				return nil, failed(err)
-			}
+			updates[broker] = next
 			changed = append(changed, c.say("the access at %s", broker))
 		}
+	}
+	if _, err := c.admin.UpdateTopic(ctx, c.target, updates); err != nil {
+		return nil, failed(err)
 	}
 	if len(changed) == 0 {
 		return &done{Message: c.say("Nothing to change.")}, nil

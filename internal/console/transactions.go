@@ -21,7 +21,7 @@ type transactionList struct {
 	Query        transactionsQuery `json:"-"`
 	Transactions []transactionRow  `json:"transactions" doc:"the oldest first; at most 500"`
 	GivenUp      int64             `json:"givenUp" doc:"messages of transactions without an outcome; they are in the topic TRANS_CHECK_MAX_TIME_TOPIC"`
-	Resent       int64             `json:"givenUpResent" doc:"those of them that this console has sent again"`
+	Resent       int64             `json:"givenUpResent" doc:"those of them that were sent again"`
 }
 
 // GivenUpPath returns the path of the list of messages whose transactions were given up.
@@ -60,6 +60,7 @@ func listTransactions(ctx context.Context, c *call, in *transactionsQuery) (*tra
 	for i := range given {
 		list.GivenUp += given[i].Count()
 	}
+	_ = c.jobs.load(ctx, c.admin, protocol.TopicTransCheckMax, given) // the page shows what is known
 	list.Resent = c.jobs.countResent(protocol.TopicTransCheckMax, given)
 	for i := range found[:min(len(found), maxTimers)] {
 		list.Transactions = append(list.Transactions, transactionRowOf(&found[i]))

@@ -29,6 +29,7 @@ type watcher struct {
 	log      *slog.Logger
 	again    chan struct{} // begins a round
 	resets   *resets
+	jobs     *jobs // learns which dead letters were resent; may be nil
 
 	mu      sync.Mutex // guards the following fields
 	snaps   []*snapshot
@@ -81,6 +82,7 @@ type groupState struct {
 type clusterWatch struct {
 	interval time.Duration
 	resets   *resets
+	jobs     *jobs // see watcher
 	last     *snapshot
 	slowNext time.Time          // when to ask for all groups and topics again
 	ends     counters           // of topics: sums of the end offsets
@@ -210,7 +212,7 @@ func (w *watcher) ask(ctx context.Context) {
 	var snaps []*snapshot
 	for _, name := range names {
 		if w.clusters[name] == nil {
-			w.clusters[name] = &clusterWatch{resets: w.resets, ends: counters{}, consumed: counters{}, puts: map[string][]int64{}, refused: counters{}}
+			w.clusters[name] = &clusterWatch{resets: w.resets, jobs: w.jobs, ends: counters{}, consumed: counters{}, puts: map[string][]int64{}, refused: counters{}}
 		}
 		s := w.clusters[name].ask(ctx, w.admin, name, w.interval, all)
 		s.Known = w.known.update(name, s.Nodes, s.Drained, s.At)
@@ -519,11 +521,22 @@ func (w *clusterWatch) deadLetters(ctx context.Context, a *admin.Admin, s *snaps
 			groups = append(groups, groupOf(topic))
 		}
 	}
+	if len(groups) == 0 {
+		return
+	}
+	addrs := map[string]string{}
+	brokers, _ := a.Readable(ctx, admin.Target{Cluster: s.Cluster})
+	for _, b := range brokers {
+		addrs[b.Name] = b.Addr
+	}
 	spans := make([][]admin.QueueSpan, len(groups))
 	parallel(len(groups), func(i int) {
 		queues, _ := a.TopicStats(ctx, admin.Target{Cluster: s.Cluster}, protocol.DeadLetterTopic(groups[i]))
 		for q, o := range queues {
-			spans[i] = append(spans[i], admin.QueueSpan{Broker: admin.Broker{Name: q.BrokerName}, Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
+			spans[i] = append(spans[i], admin.QueueSpan{Broker: admin.Broker{Name: q.BrokerName, Addr: addrs[q.BrokerName]}, Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
+		}
+		if len(spans[i]) > 0 && w.jobs != nil {
+			_ = w.jobs.load(ctx, a, groups[i], spans[i]) // the next round asks again
 		}
 	})
 	for i, all := range spans {

@@ -122,9 +122,15 @@ func (c *Controller) MetadataSince(source string, revision int64) (metadata.Upda
 func (c *Controller) BrokerGroups() map[string]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	servers := make(map[string]bool, len(c.state.Nodes))
+	for _, n := range c.state.Nodes {
+		servers[nodeName(n.ID)] = true
+	}
 	groups := make(map[string]string, len(c.state.Groups))
 	for _, g := range c.state.Groups {
-		groups[g.Name] = g.Cluster
+		if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return servers[r.Server] }) {
+			groups[g.Name] = g.Cluster
+		}
 	}
 	return groups
 }

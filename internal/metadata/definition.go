@@ -43,19 +43,26 @@ func (d *Definition) On(group string) json.RawMessage {
 
 // Set changes the settings on a broker group, and includes this group. all are the broker groups of the cluster. Settings becomes what most
 // of the included groups have.
-func (d *Definition) Set(group string, settings json.RawMessage, all []string) {
+func (d *Definition) Set(group string, settings []byte, all []string) {
+	d.SetAll(map[string][]byte{group: settings}, all)
+}
+
+// SetAll is like Set for several broker groups.
+func (d *Definition) SetAll(byGroup map[string][]byte, all []string) {
 	each := d.each(all)
-	each[group] = settings
+	for group, settings := range byGroup {
+		each[group] = settings
+	}
 	if d.Groups != nil {
 		d.Groups = slices.Sorted(maps.Keys(each))
 	}
 	d.spread(each)
 }
 
-// Remove excludes a broker group, and reports whether any is left.
+// Remove excludes a broker group and those that are not in all, and reports whether any is left.
 func (d *Definition) Remove(group string, all []string) (left bool) {
 	each := d.each(all)
-	delete(each, group)
+	maps.DeleteFunc(each, func(other string, _ json.RawMessage) bool { return other == group || !slices.Contains(all, other) })
 	d.Groups = slices.Sorted(maps.Keys(each))
 	d.spread(each)
 	return len(each) > 0

@@ -18,9 +18,9 @@ type Kind string
 const (
 	Topics    Kind = "topic"   // key: name; value: Topic
 	Groups    Kind = "group"   // key: name of a consumer group; value: Group
-	Settings  Kind = "setting" // key: name of a setting of brokers; value: a string
+	Settings  Kind = "setting" // key: name of a setting of brokers; value: see package broker/converge
 	KeyValues Kind = "kv"      // key: see KeyValueKey; value: a string
-	Resends   Kind = "resend"  // key: name of a consumer group; value: which of its dead letters were sent again
+	Resends   Kind = "resend"  // key: BROKER/TOPIC of dead letters; value: which of them were sent again
 )
 
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
@@ -124,7 +124,8 @@ type Op struct {
 	Key      string          `json:"key"`
 	Value    json.RawMessage `json:"value,omitempty"`
 	Delete   bool            `json:"delete,omitempty"`
-	Expected *int64          `json:"if,omitempty"` // see If
+	Quiet    bool            `json:"quiet,omitempty"` // with Delete: see Drop. Alone: see Check
+	Expected *int64          `json:"if,omitempty"`    // see If
 
 	err error // of Put
 }
@@ -137,6 +138,12 @@ func Put(kind Kind, key string, v any) Op {
 
 // Delete returns the Op that records the deletion of an entry, which need not exist.
 func Delete(kind Kind, key string) Op { return Op{Kind: kind, Key: key, Delete: true} }
+
+// Drop is like Delete, but leaves Entry.DeletedAt as it is. It is for an entry that describes something which is gone already.
+func Drop(kind Kind, key string) Op { return Op{Kind: kind, Key: key, Delete: true, Quiet: true} }
+
+// Check returns an Op that changes nothing. It is for a condition, see If.
+func Check(kind Kind, key string) Op { return Op{Kind: kind, Key: key, Quiet: true} }
 
 // If returns op with a condition: the whole change fails with ErrConflict unless the entry has this revision. 0 means that the entry does
 // not exist or is deleted.

@@ -21,7 +21,7 @@ type Cluster interface {
 	MetadataSince(source string, revision int64) (Update, error)
 	// MetadataChanged has an element when MetadataSince may return something else.
 	MetadataChanged() <-chan struct{}
-	// BrokerGroups returns the broker groups that the controllers know, each with the name of its broker cluster.
+	// BrokerGroups returns the broker groups with a broker on a server with a controller, each with the name of its broker cluster.
 	BrokerGroups() map[string]string
 	// ChangeMetadata has a change decided, and returns the revision of the table after it. With ErrConflict, it returns the revision, too.
 	ChangeMetadata(ctx context.Context, c *Change) (revision int64, err error)

@@ -64,8 +64,11 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 		if r := op.Expected; r != nil && *r != old.Revision && (*r != 0 || !old.Deleted) {
 			return nil, fmt.Errorf("%s %.100q: %w", op.Kind, op.Key, ErrConflict)
 		}
+		if op.Quiet && !op.Delete {
+			continue
+		}
 		e := Entry{Kind: op.Kind, Key: op.Key, Value: op.Value, Deleted: op.Delete, DeletedAt: old.DeletedAt}
-		if op.Delete {
+		if op.Delete && !op.Quiet {
 			e.DeletedAt = max(c.Time, old.DeletedAt+1)
 		}
 		if err := add(e, op.Delete || old.Origin != Origin{} || !bytes.Equal(old.Value, op.Value)); err != nil {

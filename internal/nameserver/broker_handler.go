@@ -13,12 +13,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 )
 
 // brokerHandler handles the requests of brokers and about brokers: 103, 104, 106, 205, 322, 327, 901, 904.
 type brokerHandler struct {
+	metadata        *metadata.Store
 	config          *config.Live[Config]
 	table           *routeTable
 	kv              *kvConfig
@@ -228,7 +230,7 @@ func (h *brokerHandler) members(x *remoting.Exchange) (*remoting.Command, error)
 }
 
 func (h *brokerHandler) clusterInfo(*remoting.Exchange) (*remoting.Command, error) {
-	return &remoting.Command{Body: h.table.clusterInfo()}, nil
+	return mark(&remoting.Command{Body: h.table.clusterInfo()}, h.metadata.Shared()), nil
 }
 
 func (h *brokerHandler) wipeWritePerm(x *remoting.Exchange) (*remoting.Command, error) {

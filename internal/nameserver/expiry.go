@@ -102,6 +102,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })
 	others.Go(func() { s.watchRoutes(ctx) })
+	others.Go(func() { s.sharedKV.run(ctx) })
 	others.Go(func() {
 		for config.Sleep(ctx, func() time.Duration { return s.config.Load().Brokers.ScanInterval }) {
 			s.expire(time.Now())

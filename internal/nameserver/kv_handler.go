@@ -13,8 +13,9 @@ import (
 
 // kvHandler handles the requests about key-value settings: 100, 101, 102 and 219.
 type kvHandler struct {
-	kv  *kvConfig
-	log *slog.Logger
+	kv     *kvConfig
+	shared *sharedKV
+	log    *slog.Logger
 }
 
 func (h *kvHandler) put(x *remoting.Exchange) (*remoting.Command, error) {
@@ -25,12 +26,16 @@ func (h *kvHandler) put(x *remoting.Exchange) (*remoting.Command, error) {
 	if q.Namespace == nil || q.Key == nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "namespace or key is null"}
 	}
-	if err := h.kv.put(*q.Namespace, *q.Key, q.Value); err != nil {
+	shared, err := h.shared.change(*q.Namespace, *q.Key, q.Value)
+	if err == nil && (!shared || q.Value == nil) { // without a value, it creates the namespace
+		err = h.kv.put(*q.Namespace, *q.Key, q.Value)
+	}
+	if err != nil {
 		h.log.Error("cannot change key-value setting", "addr", x.Conn.RemoteAddr(), "err", err)
 		return nil, err
 	}
 	h.log.Info("key-value setting changed", "namespace", *q.Namespace, "key", *q.Key, "addr", x.Conn.RemoteAddr())
-	return &remoting.Command{}, nil
+	return mark(&remoting.Command{}, shared), nil
 }
 
 func (h *kvHandler) get(x *remoting.Exchange) (*remoting.Command, error) {
@@ -51,12 +56,16 @@ func (h *kvHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
 	}
-	if err := h.kv.remove(q.Namespace, q.Key); err != nil {
+	shared, err := h.shared.change(q.Namespace, q.Key, nil)
+	if err == nil && !shared {
+		err = h.kv.remove(q.Namespace, q.Key)
+	}
+	if err != nil {
 		h.log.Error("cannot remove key-value setting", "namespace", q.Namespace, "key", q.Key, "err", err)
 		return nil, err
 	}
 	h.log.Info("key-value setting removed", "namespace", q.Namespace, "key", q.Key, "addr", x.Conn.RemoteAddr())
-	return &remoting.Command{}, nil
+	return mark(&remoting.Command{}, shared), nil
 }
 
 func (h *kvHandler) list(x *remoting.Exchange) (*remoting.Command, error) {

@@ -22,9 +22,9 @@ func (s *Server) routes() []router.Route {
 	waiting := router.NewLane(router.LaneConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
 	query := s.masterCheck.query
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
-		notify: s.notify, metrics: s.metrics, log: s.log}
+		metadata: s.sharedKV.store, notify: s.notify, metrics: s.metrics, log: s.log}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
-	kv := &kvHandler{kv: s.kv, log: s.log}
+	kv := &kvHandler{kv: s.kv, shared: s.sharedKV, log: s.log}
 	settings := &settingsHandler{config: s.config, log: s.log}
 	named := router.Rights{Topic: []string{"topic"}}
 	return []router.Route{

@@ -4,6 +4,7 @@
 package nameserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,16 +17,18 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/clusterkey"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/router"
 )
 
 // Deps contains the dependencies of a name server. All are optional.
 type Deps struct {
-	Logger  *slog.Logger          // nil: no logs
-	Metrics prometheus.Registerer // nil: metrics are not exported
-	Key     *clusterkey.Key       // of the cluster; nil: none
-	Memory  *remoting.MemoryLimit // of all servers of the process; nil: this one has its own
+	Logger   *slog.Logger          // nil: no logs
+	Metrics  prometheus.Registerer // nil: metrics are not exported
+	Key      *clusterkey.Key       // of the cluster; nil: none
+	Memory   *remoting.MemoryLimit // of all servers of the process; nil: this one has its own
+	Metadata *metadata.Store       // of the server; nil: the key-value settings are not shared
 	// Routes are the requests of another role that uses the same port. BROKER_HEARTBEAT goes to both, and the other role answers.
 	Routes []router.Route
 	Gate   router.Gate    // access control; the name server sets its Key
@@ -39,6 +42,7 @@ type Server struct {
 	metrics         *metrics
 	table           *routeTable
 	kv              *kvConfig
+	sharedKV        *sharedKV
 	unregistrations *unregisterQueue
 	conns           *connections
 	masterCheck     *masterCheck
@@ -82,6 +86,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 		log:             log,
 		table:           newRouteTable(),
 		kv:              kv,
+		sharedKV:        &sharedKV{store: cmp.Or(d.Metadata, metadata.InMemory()), kv: kv, log: log},
 		unregistrations: newUnregisterQueue(),
 		conns:           &connections{byID: map[uint64]*remoting.Conn{}},
 		changes:         make(chan *minIDChange, pushCapacity),

@@ -119,6 +119,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Gate:     n.gate(),
 		Users:    n.users,
 		Routes:   n.brokerRoutes(),
+		Pinned:   n.cfg.Pinned,
 
 		Metrics: metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		Recovering: func(offset, end int64) {

@@ -31,6 +31,8 @@ type Config struct {
 	AuditDir string
 	// Rack is the same for servers that can fail together; "": none is known.
 	Rack string
+	// Pinned are the keys of the broker's settings in flags and environment, see broker.Deps.
+	Pinned []string
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or
 	// ControllerDir.
 	LoadFurther func(own []config.KV) (Config, error)

@@ -117,6 +117,7 @@ func (n *node) startController(ctx context.Context) error {
 	}
 	n.health.ask(RoleController, n.controller.Unready)
 	n.warnWithoutKey()
+	n.awaitMetadata(ctx)
 	if b := n.cfg.Broker; b != nil {
 		n.useCluster(b, info)
 	}

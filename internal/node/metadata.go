@@ -5,6 +5,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/metadata"
@@ -34,5 +35,17 @@ func (n *node) followMetadata(c *controller.Controller) {
 	n.stopFollowing = func() {
 		cancel()
 		<-ended
+	}
+}
+
+// metadataWait limits awaitMetadata. Without a leader of the controllers, brokers start with the copy that the server has.
+const metadataWait = time.Second
+
+// awaitMetadata waits for the changes that this server has missed, so that its brokers start with the settings of the cluster.
+func (n *node) awaitMetadata(ctx context.Context) {
+	if n.cfg.Broker != nil {
+		ctx, cancel := context.WithTimeout(ctx, metadataWait)
+		defer cancel()
+		_ = n.metadata.Sync(ctx) // the brokers follow later
 	}
 }

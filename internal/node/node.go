@@ -316,7 +316,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}

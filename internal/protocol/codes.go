@@ -194,6 +194,11 @@ const (
 	ControllerChangePlacement            int32 = 900151 // admin to controller; Goddard only
 	ControllerChangeMetadata             int32 = 900110 // controller to controller; Goddard only
 	ControllerGetClusterState            int32 = 900200 // admin to controller; Goddard only
+	GetSharedSettings                    int32 = 900111 // admin to broker; Goddard only
+	ApplyDefinitions                     int32 = 900112 // admin to broker; Goddard only
+	GetResends                           int32 = 900113 // admin to broker; Goddard only
+	AddResends                           int32 = 900114 // admin to broker; Goddard only
+	GetTopicDefinition                   int32 = 900115 // admin to broker; Goddard only
 	GetState                             int32 = 900010 // slave to master; Goddard only
 	ActAsMaster                          int32 = 900011 // admin to slave; Goddard only
 	GetDamagedLog                        int32 = 900012 // slave to master; Goddard only

@@ -76,8 +76,8 @@ func TestClusterRemove(t *testing.T) {
 	if text := describe(); !strings.Contains(text, gone.nameServer) {
 		t.Errorf("--dry-run has removed the server: %s", text)
 	}
-	if r := run(t, "", "config", "set", "fileReservedTime=48", "-n", rest); r.code != 1 || strings.Count(r.out, "fileReservedTime=48, was 72") != 2 ||
-		!strings.Contains(r.err, gone.broker+"): it does not run. Repeat the change when it does") {
+	if r := run(t, "", "config", "set", "fileReservedTime=48", "-n", rest); r.code != 0 || strings.Count(r.out, "fileReservedTime=48, was 72") != 2 ||
+		!strings.Contains(r.err, gone.broker+") does not respond: the change is decided, and it gets the change when it runs") {
 		t.Errorf("change a setting while a broker is stopped: exit code %d, %s%s", r.code, r.out, r.err)
 	}
 	eventually(t, "the server is removed", func() bool { return run(t, "", "cluster", "remove", gone.nameServer, "-n", rest).code == 0 })

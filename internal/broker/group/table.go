@@ -251,12 +251,8 @@ func (t *Table) Update(list ...*Config) error {
 		return nil
 	}
 	for _, c := range list {
-		if c.RetryQueueNums > protocol.MaxQueues {
-			return protocol.Errorf(protocol.InvalidParameter, "group %s: %d retry queues are too many, at most %d are allowed",
-				c.GroupName, c.RetryQueueNums, protocol.MaxQueues)
-		}
-		if n := len(javajson.Marshal(c, javajson.Bare)); n > maxConfigBytes {
-			return protocol.Errorf(protocol.InvalidParameter, "group %s: its settings have %d bytes, at most %d are allowed", c.GroupName, n, maxConfigBytes)
+		if err := checkSize(c); err != nil {
+			return err
 		}
 	}
 	next := make([]*Config, len(list))
@@ -279,6 +275,18 @@ func (t *Table) Update(list ...*Config) error {
 		t.changed(c)
 	}
 	return t.settle(last, "settings")
+}
+
+// checkSize returns an error for settings that exceed a limit.
+func checkSize(c *Config) error {
+	if c.RetryQueueNums > protocol.MaxQueues {
+		return protocol.Errorf(protocol.InvalidParameter, "group %s: %d retry queues are too many, at most %d are allowed",
+			c.GroupName, c.RetryQueueNums, protocol.MaxQueues)
+	}
+	if n := len(javajson.Marshal(c, javajson.Bare)); n > maxConfigBytes {
+		return protocol.Errorf(protocol.InvalidParameter, "group %s: its settings have %d bytes, at most %d are allowed", c.GroupName, n, maxConfigBytes)
+	}
+	return nil
 }
 
 // Delete removes the settings of a group. It returns false if the group does not exist. If groups are created by use, the

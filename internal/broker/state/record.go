@@ -28,6 +28,12 @@ func (s *State) Recorder(kind string) func(change []byte) {
 	return func(change []byte) { s.Record(kind, change) }
 }
 
+// OptionalRecorder is like Recorder for a table that brokers can do without. Its changes are written inside marks, which older versions
+// ignore, so they need no new data format.
+func (s *State) OptionalRecorder(kind string) func(change []byte) {
+	return func(change []byte) { s.Record(statelog.Mark, statelog.Encode(kind, change)) }
+}
+
 // Recording reports whether changes are written to the log. A master does so from the moment when a slave asks for the tables.
 func (s *State) Recording() bool { return s.recorder.On() }
 

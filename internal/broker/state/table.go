@@ -47,7 +47,9 @@ type Table struct {
 func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	switch kind {
 	case statelog.Mark:
-		return nil
+		if kind, change = statelog.Decode(change); s.table(kind) == nil {
+			return nil
+		}
 	case statelog.Reload:
 		s.CopyAgain()
 		return nil

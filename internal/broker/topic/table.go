@@ -236,21 +236,13 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes) (n uint64, err 
 	if t.isLMQ(c.TopicName) {
 		return 0, nil // their settings are fixed
 	}
-	if changes.setsMixed() && !t.o.AllowMixed() {
-		return 0, &protocol.Error{Code: protocol.InvalidParameter, Remark: "MIXED message type is not supported."}
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.waitRemovedLocked(c.TopicName)
 	before := t.names.Get(c.TopicName)
-	if tooManyQueues(c, before) {
-		return 0, protocol.Errorf(protocol.InvalidParameter, "topic %s: %d queues to read and %d to write are too many, at most %d are allowed",
-			c.TopicName, c.ReadQueueNums, c.WriteQueueNums, protocol.MaxQueues)
-	}
-	next := c.Clone()
-	next.Attributes, err = changes.apply(attributesOf(before), before == nil)
+	next, err := t.updated(before, c, changes)
 	if err != nil {
-		return 0, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}
+		return 0, err
 	}
 	if before != nil && next.Equal(&before.TopicConfig) {
 		return 0, nil
@@ -258,6 +250,22 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes) (n uint64, err 
 	n = t.putLocked(newConfig(next))
 	t.o.Logger.Info("topic settings changed by an administrator", "topic", c.TopicName, "read", c.ReadQueueNums, "write", c.WriteQueueNums, "perm", c.Perm)
 	return n, nil
+}
+
+// updated returns the settings of a topic after an update; before is nil for a new one.
+func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes) (next *protocol.TopicConfig, err error) {
+	if changes.setsMixed() && !t.o.AllowMixed() {
+		return nil, &protocol.Error{Code: protocol.InvalidParameter, Remark: "MIXED message type is not supported."}
+	}
+	if tooManyQueues(c, before) {
+		return nil, protocol.Errorf(protocol.InvalidParameter, "topic %s: %d queues to read and %d to write are too many, at most %d are allowed",
+			c.TopicName, c.ReadQueueNums, c.WriteQueueNums, protocol.MaxQueues)
+	}
+	next = c.Clone()
+	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err != nil {
+		return nil, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}
+	}
+	return next, nil
 }
 
 // tooManyQueues reports whether a topic gets more queues than it may have; before is nil for a new one.

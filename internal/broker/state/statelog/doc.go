@@ -28,11 +28,12 @@ const (
 	Lock    = "lock"    // queue locks of a client
 	Delay   = "delay"   // progress of delayed messages
 	Timer   = "timer"   // progress of timed messages
-	Mark    = "mark"    // no change: see Recorder.Barrier
+	Mark    = "mark"    // no change, see Recorder.Barrier, or the record of a table that may be ignored
 	Reload  = "reload"  // a record before it is missing: slaves have to fetch the tables
 )
 
-func encode(kind string, change []byte) []byte {
+// Encode returns the content of a state record.
+func Encode(kind string, change []byte) []byte {
 	b := make([]byte, 0, len(kind)+1+len(change))
 	b = append(b, kind...)
 	b = append(b, '\n')

@@ -84,7 +84,7 @@ func (r *Recorder) append(kind string, change []byte) *outcome {
 
 func (r *Recorder) appendLocked(kind string, change []byte) {
 	r.last = &outcome{recorder: r}
-	r.log.AppendState(encode(kind, change), r.host, r.last)
+	r.log.AppendState(Encode(kind, change), r.host, r.last)
 }
 
 // Committed calls use when all changes that were appended before are committed, or with the reason why they may not be. It may do so

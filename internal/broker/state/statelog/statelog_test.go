@@ -193,9 +193,9 @@ func TestApplierFollowsNextMaster(t *testing.T) {
 	}, func(f *Failure) { t.Error(f) })
 	a.Start()
 	a.Continue(100)
-	a.Add(encode(Topic, []byte("1")), 40)
+	a.Add(Encode(Topic, []byte("1")), 40)
 	a.Cut(50)
-	a.Add(encode(Topic, []byte("2")), 50)
+	a.Add(Encode(Topic, []byte("2")), 50)
 	a.applyQueue(false)
 	if applied != "2" {
 		t.Errorf("applied %q, want the record of the next master", applied)

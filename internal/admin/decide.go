@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+// Changes that the controllers decide once for several brokers, see protocol.Scope. Brokers without shared metadata execute the same requests
+// one by one.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/header"
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
+)
+
+// decision is the outcome of asking brokers to have a change decided.
+type decision struct {
+	position string                       // "": the change is not decided
+	groups   []string                     // broker groups that apply it by themselves
+	executed map[string]*remoting.Command // the responses of brokers that have made the change instead, by address
+}
+
+// covers reports whether a broker group gets the change without a further request.
+func (d *decision) covers(group string) bool { return slices.Contains(d.groups, group) }
+
+// withScope returns a copy of a request with the fields of a scope.
+func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
+	fields := header.Collect(header.Of(scope))
+	if req.Header != nil {
+		fields = append(header.Collect(req.Header), fields...)
+	}
+	return &remoting.Command{Code: req.Code, Fields: fields, Body: req.Body}
+}
+
+// request returns the request for a broker after the decision.
+func (d *decision) request(req *remoting.Command) *remoting.Command {
+	if d.position == "" {
+		return req
+	}
+	return withScope(req, &protocol.Scope{Decided: d.position})
+}
+
+// decide sends a request to one broker after the other until the change is decided for all of them. With all, it is also decided for broker
+// groups that are not registered. With required, it is an error if the controllers do not answer. Another error means that a broker has refused
+// the change. The name servers must have been asked for the brokers before.
+func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command) (*decision, error) {
+	d := &decision{executed: map[string]*remoting.Command{}}
+	if !a.shared.Load() {
+		return d, nil
+	}
+	var names []string
+	for _, b := range brokers {
+		names = append(names, b.Name)
+	}
+	slices.Sort(names)
+	scoped := withScope(req, &protocol.Scope{Groups: strings.Join(slices.Compact(names), ","), All: all, Required: required})
+	for _, b := range brokers {
+		resp, err := a.ask(ctx, b.Addr, scoped)
+		if err != nil && (needsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
+			continue
+		}
+		var answer protocol.Decision
+		if err == nil {
+			err = header.Decode(resp.Fields, &answer)
+		}
+		switch {
+		case err != nil:
+			return d, err
+		case answer.Decided != "":
+			d.position, d.groups = answer.Decided, strings.Split(answer.Groups, ",")
+			return d, nil
+		}
+		if d.executed[b.Addr] = resp; answer.Unavailable {
+			a.tell("the controllers do not answer, so the brokers are changed one by one")
+			break
+		}
+	}
+	return d, nil
+}
+
+// isNoLongerMaster reports whether a broker may have refused a request because it is a slave now.
+func (a *Admin) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
+	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
+}
+
+func (a *Admin) tell(format string, args ...any) {
+	if a.notice != nil {
+		a.notice(fmt.Sprintf(format, args...))
+	}
+}
+
+// applyWait is how long a tool waits for a master that is applying a decision.
+const applyWait = 2 * time.Minute
+
+// changeAll makes a change on masters, and returns those that have it. If the controllers decide it, a group without a master is no error: its
+// next master applies the change. all is that of decide.
+func (a *Admin) changeAll(ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command) ([]Broker, *decision, error) {
+	// Without a decision, a deletion would stay half done.
+	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
+	d, err := a.decide(ctx, masters, all, deletes && slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }), req)
+	if err != nil {
+		done, err := changeMasters(op, masters, func(b *Broker) error {
+			if d.executed[b.Addr] != nil {
+				return nil
+			}
+			return err
+		})
+		return done, d, err
+	}
+	done, err := a.confirm(ctx, op, masters, d, func(b *Broker) error {
+		_, err := a.changeMaster(ctx, b, d.request(req))
+		return err
+	})
+	return done, d, err
+}
+
+// confirm calls send for the masters that do not have a change yet, and returns all that have it then.
+func (a *Admin) confirm(ctx context.Context, op string, masters []Broker, d *decision, send func(*Broker) error) ([]Broker, error) {
+	later := make(chan string, len(masters))
+	end := time.Now().Add(applyWait)
+	done, err := changeMasters(op, masters, func(b *Broker) error {
+		if d.executed[b.Addr] != nil {
+			return nil
+		}
+		err := send(b)
+		for d.covers(b.Name) && isCode(err, protocol.SystemBusy) && time.Now().Before(end) {
+			select {
+			case <-ctx.Done():
+				return err
+			case <-time.After(routeGap):
+			}
+			err = send(b)
+		}
+		if err != nil && ctx.Err() == nil && d.covers(b.Name) && needsOtherMaster(err) {
+			later <- b.Name
+			b.Name = "" // see changeMasters
+			return nil
+		}
+		return err
+	})
+	for range len(later) {
+		a.tell("%s has no master now: the change is decided, and its next master applies it", <-later)
+	}
+	return done, err
+}
+
+// isWhole reports whether a target is a whole cluster.
+func (t Target) isWhole() bool { return t.Broker == "" }

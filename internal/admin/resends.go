@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+// Goddard's brokers store which dead letters were sent again. RocketMQ's do not.
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/header"
+	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
+)
+
+// Resends lists the messages of a dead-letter topic that were sent again, by broker name.
+type Resends map[string]*protocol.Resends
+
+// Find returns the range with a message, or nil.
+func (r Resends) Find(p Place) *protocol.ResentRange {
+	if r[p.Broker] == nil {
+		return nil
+	}
+	return r[p.Broker].Find(p.QueueID, p.Offset)
+}
+
+// Count returns how many messages in spans were sent again.
+func (r Resends) Count(spans []QueueSpan) (n int64) {
+	for _, s := range spans {
+		if list := r[s.Broker.Name]; list != nil {
+			for _, one := range list.Ranges {
+				if one.QueueID == s.QueueID {
+					n += max(min(one.End, s.End)-max(one.First, s.First), 0)
+				}
+			}
+		}
+	}
+	return n
+}
+
+// Resends returns which messages of the topic of spans were sent again. If some brokers failed, the result contains the responses of the others.
+func (a *Admin) Resends(ctx context.Context, spans []QueueSpan) (Resends, error) {
+	var brokers []Broker
+	for _, s := range spans {
+		if s.Count() > 0 && !slices.Contains(brokers, s.Broker) {
+			brokers = append(brokers, s.Broker)
+		}
+	}
+	lists, err := each("ask which dead letters were resent", brokers, func(b Broker) (*protocol.Resends, error) {
+		resp, err := a.ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetResends, Header: header.Of(&protocol.ResendsHeader{Topic: spans[0].Topic})})
+		if isCode(err, protocol.RequestCodeNotSupported) || isCode(err, protocol.TopicNotExist) {
+			return &protocol.Resends{}, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		return read[protocol.Resends](resp, "the resent dead letters")
+	})
+	all := Resends{}
+	for i, list := range lists {
+		if list != nil {
+			all[brokers[i].Name] = list
+		}
+	}
+	return all, err
+}
+
+// Pauses between two requests that store the progress of a job.
+const (
+	storeEvery = time.Second
+	storeRetry = 30 * time.Second // after a failure, which takes some seconds
+)
+
+// resendLog stores at the broker of a span which of its messages a job has sent.
+type resendLog struct {
+	a       *Admin
+	span    *QueueSpan
+	command bool // see protocol.ResentRange
+	unsaved protocol.Resends
+	due     time.Time
+}
+
+// add adds a message that was sent.
+func (l *resendLog) add(ctx context.Context, offset int64) {
+	if !protocol.IsDeadLetterTopic(l.span.Topic) && l.span.Topic != protocol.TopicTransCheckMax {
+		return
+	}
+	now := time.Now()
+	l.unsaved.Add(protocol.ResentRange{QueueID: l.span.QueueID, First: offset, End: offset + 1, Time: now.UnixMilli(), Command: l.command})
+	if l.unsaved.Limit(); now.After(l.due) {
+		l.store(ctx)
+	}
+}
+
+// store sends what is not stored yet, also if ctx has ended. A failure does not end the job.
+func (l *resendLog) store(ctx context.Context) {
+	if len(l.unsaved.Ranges) == 0 {
+		return
+	}
+	_, err := l.a.ask(context.WithoutCancel(ctx), l.span.Broker.Addr, &remoting.Command{
+		Code: protocol.AddResends, Header: header.Of(&protocol.ResendsHeader{Topic: l.span.Topic}), Body: javajson.Marshal(&l.unsaved, javajson.Bare),
+	})
+	if err == nil || isCode(err, protocol.RequestCodeNotSupported) {
+		l.unsaved.Ranges, l.due = nil, time.Now().Add(storeEvery)
+		return
+	}
+	l.due = time.Now().Add(storeRetry)
+	l.a.tell("%s cannot store which dead letters were resent, so they still count as not resent: %v", l.span.Broker, err)
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package converge
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/statefile"
+	"github.com/goddard-mq/goddard/internal/vfs"
+)
+
+// Kind names the agreements in state records.
+const Kind = "agreed"
+
+// importedKey has an agreement when the broker group has reported everything that it has. Its Hash is that of the source of the
+// metadata, because new controllers may know nothing.
+const importedKey = "imported"
+
+// Agreements is a replicated table, see state.Table. Its file, its pages and its state records are JSON objects with the keys KIND/NAME. In
+// a state record, an empty object removes an agreement. Without the table, a master imports again, so nothing is lost with it.
+type Agreements struct {
+	fs   vfs.FS
+	path string
+
+	saving sync.Mutex // held by Flush; before mu
+
+	mu    sync.Mutex
+	byKey map[string]*agreement // the values are never modified
+	dirty bool                  // the file lacks a change
+}
+
+// OpenAgreements reads the file at path, which need not exist.
+func OpenAgreements(fsys vfs.FS, path string, log *slog.Logger) *Agreements {
+	a := &Agreements{fs: fsys, path: path, byKey: map[string]*agreement{}}
+	_, err := statefile.Load(fsys, path, func(b []byte) error { return a.Apply(b, 0) })
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("a state file is damaged: topics and groups are compared with the cluster's metadata as after an upgrade", "file", path, "err", err)
+	}
+	a.dirty = false
+	return a
+}
+
+func (a *Agreements) get(key string) *agreement {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.byKey[key]
+}
+
+func (a *Agreements) keys() []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Sorted(maps.Keys(a.byKey))
+}
+
+// perRecord is the number of agreements in a state record or page: less than 400 KiB.
+const perRecord = 1000
+
+// update changes agreements at a master, and passes the state records to record. change returns nil to remove an agreement.
+func (a *Agreements) update(keys []string, change func(key string, old *agreement) *agreement, record func([]byte)) {
+	for part := range slices.Chunk(keys, perRecord) {
+		changed := map[string]*agreement{}
+		a.mu.Lock()
+		for _, key := range part {
+			old := a.byKey[key]
+			if next := change(key, old); (next == nil) != (old == nil) || next != nil && *next != *old {
+				changed[key] = cmp.Or(next, &agreement{})
+			}
+		}
+		if len(changed) > 0 {
+			a.mergeLocked(changed)
+			record(javajson.Marshal(changed, javajson.Standard))
+		}
+		a.mu.Unlock()
+	}
+}
+
+func (a *Agreements) mergeLocked(changed map[string]*agreement) {
+	a.dirty = true
+	for key, next := range changed {
+		if a.byKey[key] = next; next == nil || *next == (agreement{}) {
+			delete(a.byKey, key)
+		}
+	}
+}
+
+// Apply applies a state record.
+func (a *Agreements) Apply(change []byte, _ int64) error {
+	var changed map[string]*agreement
+	if err := javajson.Unmarshal(change, &changed); err != nil {
+		return fmt.Errorf("decode agreements with the cluster's metadata: %w", err)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.mergeLocked(changed)
+	return nil
+}
+
+// Page returns the agreements behind a key, see state.Table.
+func (a *Agreements) Page(after string) (page []byte, next string) {
+	keys := a.keys()
+	first, found := slices.BinarySearch(keys, after)
+	if found {
+		first++
+	}
+	if keys = keys[first:]; len(keys) > 10*perRecord {
+		keys = keys[:10*perRecord]
+		next = keys[len(keys)-1]
+	}
+	part := make(map[string]*agreement, len(keys))
+	for _, key := range keys {
+		part[key] = a.get(key)
+	}
+	return javajson.Marshal(part, javajson.Standard), next
+}
+
+// Restore replaces the table by the results of Page.
+func (a *Agreements) Restore(pages [][]byte) error {
+	all := Agreements{byKey: map[string]*agreement{}}
+	for _, page := range pages {
+		if err := all.Apply(page, 0); err != nil {
+			return err
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.dirty = a.dirty || len(a.byKey)+len(all.byKey) > 0
+	a.byKey = all.byKey
+	return nil
+}
+
+// Flush writes the file if it lacks a change.
+func (a *Agreements) Flush() error {
+	a.saving.Lock()
+	defer a.saving.Unlock()
+	a.mu.Lock()
+	if !a.dirty {
+		a.mu.Unlock()
+		return nil
+	}
+	all := maps.Clone(a.byKey)
+	a.dirty = false
+	a.mu.Unlock()
+	if err := statefile.Write(a.fs, a.path, javajson.Marshal(all, javajson.Standard)); err != nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.dirty = true
+		return fmt.Errorf("save the agreements with the cluster's metadata: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package converge
+
+import (
+	"bytes"
+	"hash/fnv"
+)
+
+// agreement is the state in which a topic or group of the broker was last the same as its definition.
+type agreement struct {
+	Hash      int64 `json:"hash,omitempty"`      // of the settings
+	DeletedAt int64 `json:"deletedAt,omitempty"` // of the entry: deletions until then have been applied
+	Since     int64 `json:"since,omitempty"`     // of the topic, see topic.Config
+	Removed   bool  `json:"removed,omitempty"`   // an administrator has deleted it at this broker since
+}
+
+func hashOf(settings []byte) int64 {
+	h := fnv.New64a()
+	_, _ = h.Write(settings)
+	return int64(h.Sum64()>>1 | 1) // never 0
+}
+
+// sides is what a master knows about one topic or group.
+type sides struct {
+	local     []byte // its settings; nil: it does not exist here
+	since     int64
+	desired   []byte // the settings for this broker group; nil: the definition does not include it
+	deletedAt int64
+	agreed    *agreement // nil: none
+	importing bool
+}
+
+// action is what a master does about a topic or group.
+type action int
+
+const (
+	forget        action = iota // it exists on neither side: drop the agreement
+	agree                       // both sides are the same
+	take                        // change the table
+	remove                      // delete it here, then decide again
+	report                      // change the definition
+	reportRemoval               // exclude this broker group from the definition
+)
+
+// decide compares both sides with their agreement.
+func (s sides) decide() action {
+	agreed := s.agreed
+	if agreed != nil && s.deletedAt > agreed.DeletedAt {
+		if s.local != nil && s.since <= agreed.Since {
+			return remove
+		}
+		agreed = nil // it is gone, or was created again
+	}
+	switch {
+	case s.local == nil && s.desired == nil:
+		return forget
+	case s.local == nil && agreed != nil && agreed.Removed:
+		return reportRemoval
+	case s.local == nil:
+		return take
+	case bytes.Equal(s.local, s.desired):
+		return agree
+	case s.desired == nil:
+		return report
+	case agreed == nil && s.importing:
+		return report
+	case agreed == nil: // created by use just before the definition arrived
+		return take
+	case hashOf(s.local) == agreed.Hash && !agreed.Removed:
+		return take
+	}
+	return report
+}

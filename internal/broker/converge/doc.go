@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package converge keeps the topics, consumer groups and settings of a broker the same as in the metadata of its cluster.
+//
+// Both sides can change. The controllers decide changes for the whole cluster, also while a broker group has no master. A master creates
+// topics and groups without them, and takes requests that are meant for it alone. So the master compares both with their last agreement:
+//
+//		changed since the agreement    the master
+//		the definition                 changes its table, which its slaves copy as always
+//		its table                      reports the change to the controllers
+//		both                           reports its change: it has confirmed it to somebody
+//
+//	  - definition: the entry of a topic or group in the metadata, see metadata.Definition
+//	  - agreement: the settings when table and definition were last the same. All brokers of the group have the agreements
+//	  - import: the first comparison of a broker group with the table of new controllers. It changes nothing that the group has
+//
+// Only a recorded deletion removes anything. RocketMQ has no counterpart.
+package converge

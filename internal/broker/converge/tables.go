@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package converge
+
+import (
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/metadata"
+	"github.com/goddard-mq/goddard/internal/protocol"
+)
+
+// item is a topic or a consumer group.
+type item struct {
+	kind metadata.Kind
+	name string
+}
+
+func (i item) key() string { return string(i.kind) + "/" + i.name }
+
+func itemOf(key string) item {
+	kind, name, _ := strings.Cut(key, "/")
+	return item{metadata.Kind(kind), name}
+}
+
+// shared reports whether an item belongs into the metadata. Brokers create the others themselves, each for its own use.
+func (m *Master) shared(i item) bool {
+	switch {
+	case protocol.IsLMQ(i.name):
+		return false
+	case i.kind == metadata.Topics:
+		return protocol.CheckTopic(i.name) == nil && !m.d.Topics.IsSystem(i.name) && !protocol.IsRetryTopic(i.name) && !protocol.IsDeadLetterTopic(i.name)
+	}
+	return i.kind == metadata.Groups && protocol.CheckGroup(i.name) == nil && !protocol.IsPredefinedGroup(i.name)
+}
+
+// Shares reports whether a topic or group belongs into the metadata.
+func (m *Master) Shares(kind metadata.Kind, name string) bool { return m.shared(item{kind, name}) }
+
+// compared is an item with both of its sides.
+type compared struct {
+	item
+	sides
+	topic      *topic.Config // of local
+	group      *group.Config // of local
+	revision   int64         // of the entry; 0: there is none
+	definition *metadata.Definition
+}
+
+// imported returns the agreement for importedKey.
+func (m *Master) imported() *agreement {
+	return &agreement{Hash: hashOf([]byte(m.d.Store.Position().Source))}
+}
+
+// importing reports whether the broker group has not reported everything to the present controllers yet.
+func (m *Master) importing() bool {
+	last := m.d.Agreements.get(importedKey)
+	return last == nil || *last != *m.imported()
+}
+
+// compare reads both sides of an item.
+func (m *Master) compare(i item) (*compared, error) {
+	c := &compared{item: i}
+	c.agreed, c.importing = m.d.Agreements.get(i.key()), m.importing()
+	if i.kind == metadata.Topics {
+		if c.topic = m.d.Topics.Get(i.name); c.topic != nil {
+			c.local, c.since = metadata.TopicSettings(&c.topic.TopicConfig), c.topic.Since
+		}
+	} else if c.group = m.d.Groups.Get(i.name); c.group != nil {
+		c.local = metadata.GroupSettings(c.group)
+	}
+	e, exists := m.d.Store.Get(i.kind, i.name)
+	c.revision, c.deletedAt = e.Revision, e.DeletedAt
+	if exists {
+		c.definition = new(metadata.Definition)
+		if err := e.Decode(c.definition); err != nil {
+			return nil, err
+		}
+		c.desired = c.definition.On(m.d.Group)
+	}
+	return c, nil
+}
+
+// take gives items their desired settings. A table keeps an item that has changed since it was compared, or cannot have these settings.
+func (m *Master) take(list []*compared) error {
+	var topics []topic.Replacement
+	var groups []group.Replacement
+	for _, c := range list {
+		if c.kind == metadata.Topics {
+			if next, err := metadata.TopicConfig(c.name, c.desired); err == nil {
+				topics = append(topics, topic.Replacement{Old: c.topic, New: next})
+			}
+		} else if next, err := metadata.GroupConfig(c.name, c.desired); err == nil {
+			groups = append(groups, group.Replacement{Old: c.group, New: next})
+		}
+	}
+	if err := m.d.Groups.Swap(groups); err != nil { // first: it creates retry topics, which Topics.Swap makes durable
+		return err
+	}
+	return m.d.Topics.Swap(topics)
+}
+
+// remove deletes items whose deletion is recorded.
+func (m *Master) remove(list []*compared) error {
+	var topics []string
+	for _, c := range list {
+		if c.kind == metadata.Topics {
+			topics = append(topics, c.name)
+			continue
+		}
+		offsets, _ := m.d.Store.Get(groupOffsets, c.name)
+		if err := m.d.RemoveGroup(c.name, offsets.DeletedAt > c.agreed.DeletedAt); err != nil {
+			return err
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	return m.d.RemoveTopics(topics)
+}
+
+// groupOffsets has a recorded deletion for each consumer group that was deleted with its progress.
+const groupOffsets metadata.Kind = "group-offsets"

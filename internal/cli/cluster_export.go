@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/definitions"
+)
+
+func newClusterExport() *cobra.Command {
+	var f clusterFlags
+	cmd := &cobra.Command{
+		Use:   "export",
+		Short: "Print the topics, groups and settings of a cluster as YAML",
+		Long: "Print the topics, consumer groups and settings of a cluster as YAML, for 'goddard cluster apply'.\n\n" +
+			"A topic or group that differs between brokers gets several entries. The settings are those that were changed for all brokers\n" +
+			"with 'goddard config set', not those in the files and flags of the servers. Messages, offsets and users are not included.",
+		Example: "  goddard cluster export > cluster.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			a, done, err := f.openWhole(cmd)
+			if err != nil {
+				return err
+			}
+			defer done()
+			d, err := a.Defined(cmd.Context(), f.target)
+			if err != nil {
+				return f.explain(err)
+			}
+			text, err := definitions.Write(d)
+			if err == nil && f.output.value == "json" {
+				text, err = definitions.ToJSON(text)
+			}
+			if err != nil {
+				return err
+			}
+			for _, key := range slices.Sorted(maps.Keys(d.Others)) {
+				var values []string
+				for _, broker := range slices.Sorted(maps.Keys(d.Others[key])) {
+					values = append(values, d.Others[key][broker]+" at "+broker)
+				}
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "goddard: not exported, because it is set for single brokers: %s is %s\n", key, strings.Join(values, ", "))
+			}
+			_, err = cmd.OutOrStdout().Write(text)
+			return err
+		},
+	}
+	f.addTo(cmd)
+	return cmd
+}
+
+// openWhole is open for a command that concerns all brokers of a cluster.
+func (f *clusterFlags) openWhole(cmd *cobra.Command) (*admin.Admin, func(), error) {
+	if f.target.Broker != "" {
+		return nil, nil, fmt.Errorf("--broker cannot be used: '%s' concerns a whole cluster", cmd.CommandPath())
+	}
+	return f.open()
+}

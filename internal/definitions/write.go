@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package definitions
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+)
+
+// Write returns the file for a cluster. It leaves out defaults, and the brokers of what all of them have in the same way.
+func Write(d *admin.Defined) ([]byte, error) {
+	root := &yaml.Node{Kind: yaml.MappingNode}
+	add(root, "settings", mapping(d.Settings))
+	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers))
+	add(root, "groups", writeEntries(&groups, d.Groups, d.Brokers))
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	err := errors.Join(encoder.Encode(root), encoder.Close())
+	return out.Bytes(), err
+}
+
+// name returns a text that other programs must not take for a number or a truth value.
+func name(text string) *yaml.Node {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+}
+
+// value returns a text that may look like a number or a truth value.
+func value(text string) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Value: text}
+	if number, err := strconv.Atoi(text); text != "true" && text != "false" && (err != nil || strconv.Itoa(number) != text) {
+		return name(text)
+	}
+	return n
+}
+
+func add(mapping *yaml.Node, key string, n *yaml.Node) {
+	mapping.Content = append(mapping.Content, name(key), n)
+}
+
+func mapping(values map[string]string) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.MappingNode}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		add(n, key, value(values[key]))
+	}
+	return n
+}
+
+// variant is settings, with the brokers that have them.
+type variant[C any] struct {
+	config  *C
+	brokers []string
+}
+
+// variants groups brokers by their settings.
+func variants[C any](k *kind[C], byBroker map[string]*C, brokers []string) (list []variant[C]) {
+	for _, b := range brokers {
+		c := byBroker[b]
+		i := slices.IndexFunc(list, func(v variant[C]) bool {
+			return v.config == c || v.config != nil && c != nil && k.describe(v.config, c, false) == ""
+		})
+		if i < 0 {
+			i, list = len(list), append(list, variant[C]{config: c})
+		}
+		list[i].brokers = append(list[i].brokers, b)
+	}
+	return list
+}
+
+func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers []string) *yaml.Node {
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		defaults := k.create(key)
+		for _, v := range variants(k, all[key], brokers) {
+			if v.config == nil {
+				continue
+			}
+			n := &yaml.Node{Kind: yaml.MappingNode}
+			add(n, "name", name(key))
+			for _, d := range k.differences(defaults, v.config) {
+				if d.value != "" {
+					add(n, d.key, value(d.value))
+				}
+			}
+			if attributes := *k.attributes(v.config); len(attributes) > 0 {
+				add(n, "attributes", mapping(attributes))
+			}
+			if len(v.brokers) < len(brokers) {
+				names := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
+				for _, b := range v.brokers {
+					names.Content = append(names.Content, name(b))
+				}
+				add(n, "brokers", names)
+			}
+			list.Content = append(list.Content, n)
+		}
+	}
+	return list
+}
+
+// ToJSON converts the result of Write to JSON, which Parse reads, too.
+func ToJSON(text []byte) ([]byte, error) {
+	var v map[string]any
+	if err := yaml.Unmarshal(text, &v); err != nil {
+		return nil, err
+	}
+	b, err := json.Marshal(v)
+	return append(b, '\n'), err
+}

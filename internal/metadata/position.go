@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package metadata
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+)
+
+// Position is a revision of the table with a source. Servers pass it on to wait for a change that another one has made.
+type Position struct {
+	Source   string
+	Revision int64
+}
+
+// String returns the text for ParsePosition.
+func (p Position) String() string { return p.Source + ":" + strconv.FormatInt(p.Revision, 10) }
+
+// ParsePosition returns the zero Position for an invalid text.
+func ParsePosition(text string) Position {
+	source, number, _ := strings.Cut(text, ":")
+	revision, err := strconv.ParseInt(number, 10, 64)
+	if err != nil {
+		return Position{}
+	}
+	return Position{source, revision}
+}
+
+// Position returns up to where the Store has the changes.
+func (s *Store) Position() Position {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return Position{s.source, s.table.revision}
+}
+
+// ErrOtherSource is returned by WaitFor for a position in the table of another cluster.
+var ErrOtherSource = errors.New("this server has the metadata of another cluster")
+
+// WaitFor blocks until the Store has the changes up to a position. The error is ErrOtherSource or ErrUnavailable.
+func (s *Store) WaitFor(ctx context.Context, p Position) error {
+	other := false
+	err := s.wait(ctx, func() bool {
+		other = s.source != p.Source
+		return other && s.standing != undecided || !other && s.table.revision >= p.Revision
+	})
+	if err == nil && other {
+		return ErrOtherSource
+	}
+	return err
+}
+
+// BrokerGroups returns the broker groups on the servers of the cluster, each with the name of its broker cluster. The caller may modify the map.
+func (s *Store) BrokerGroups() map[string]string {
+	s.mu.RLock()
+	cluster := s.cluster
+	s.mu.RUnlock()
+	if cluster == nil {
+		return map[string]string{}
+	}
+	return cluster.BrokerGroups()
+}
