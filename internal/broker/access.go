@@ -59,13 +59,14 @@ func requestRights() map[int32]router.Rights {
 
 	// Tools.
 	set(router.Rights{Topic: topic},
-		protocol.GetTopicDefinition, protocol.GetResends, protocol.AddResends,
+		protocol.GetTopicDefinition, protocol.AddResends,
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho, protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)
-	set(router.Rights{Topic: topic, Or: auth.Sub}, protocol.GetTopicStatsInfo)
+	set(router.Rights{Topic: topic, Or: auth.Sub}, protocol.GetTopicStatsInfo, protocol.GetResends)
 	set(router.Rights{Topic: []string{"parentTopic"}}, protocol.GetLiteTopicInfo)
 	set(router.Rights{Find: inBody(needTopicList)}, protocol.UpdateAndCreateTopicList)
+	set(router.Rights{Find: inBody(needDefinitions), Note: "also Get on the cluster, and Update on it for settings"}, protocol.ApplyDefinitions)
 	set(router.Rights{Group: group, Or: auth.Sub}, protocol.GetSubscriptionGroupConfig)
 	set(router.Rights{Group: group}, protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo, protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
@@ -190,6 +191,22 @@ func needGroupList(n needs, b *protocol.SubscriptionGroupListBody) {
 	for _, c := range b.GroupConfigList {
 		if c != nil {
 			n.group(c.GroupName)
+		}
+	}
+}
+
+func needDefinitions(n needs, b *protocol.Definitions) {
+	if n.check.Need(auth.Get, auth.Cluster, nil); len(b.Settings) > 0 {
+		n.check.Need(auth.Update, auth.Cluster, nil)
+	}
+	for _, t := range b.Topics {
+		if t.Config != nil {
+			n.topic(t.Config.TopicName)
+		}
+	}
+	for _, g := range b.Groups {
+		if g.Config != nil {
+			n.group(g.Config.GroupName)
 		}
 	}
 }

@@ -3,7 +3,7 @@
 
 package cli
 
-// Access control together with tiered storage, deduplication, placement and the load tool.
+// Access control together with tiered storage, deduplication, placement, definitions and the load tool.
 
 import (
 	"fmt"
@@ -128,6 +128,58 @@ func TestBenchSignsItsRequests(t *testing.T) {
 	for _, words := range []string{"produce orders --rate 100", "produce orders --rate 100 --binary --transactions", "consume orders --group load"} {
 		if ok, text := g.as(keys, "bench "+words+briefly); !ok || strings.Contains(text, "NO_PERMISSION") || strings.Contains(text, `"messages":0,`) {
 			t.Errorf("bench %s: %s", words, text)
+		}
+	}
+}
+
+// 'cluster apply' needs the same rights as the commands that make its changes one by one.
+func TestApplyNeedsTheRightsToItsChanges(t *testing.T) {
+	t.Parallel()
+	key := writeFile(t, filepath.Join(t.TempDir(), "key"), strings.Repeat("0123456789abcdef", 4))
+	const inner = `innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"between the servers"}`
+	g := startGuarded(t, "--auth", "--console=false", "--cluster-key-file", key, "--set", inner)
+	second := start(t, quiet(t, "server", "--auth", "--console=false", "--cluster-key-file", key, "--set", inner, "--join", g.says["name server"])...)
+	eventually(t, "the servers share their metadata", func() bool {
+		return strings.Contains(g.stderr.String()+second.stderr.String(), "the servers of the cluster now share")
+	})
+	eventually(t, "both brokers are in sync", func() bool {
+		_, text := g.as(g.admin, "cluster describe --output json")
+		return strings.Count(text, `"inSync":true`) == 2
+	})
+	viewer, operator := g.keys("user create eve --role viewer"), g.keys("user create op --role operator")
+	g.do("acl grant op --deny --resource Topic:salaries --action Create")
+	creator := g.keys("acl grant creator --resource * --action Create,Get,List")
+	apply := func(text string) string {
+		return "cluster apply " + writeFile(t, filepath.Join(t.TempDir(), "cluster.yaml"), text)
+	}
+	const orders = "topics: [{name: orders, queues: 1}]\ngroups: [{name: billing}]\n"
+	g.expect(viewer, apply(orders), false, "has no permission to access Topic:orders")
+	g.expect(operator, apply("topics: [{name: salaries, queues: 1}]"), false, "the decision is deny")
+	g.expect(operator, apply(orders), true, "topic orders created")
+	g.expect(creator, apply("settings: {fileReservedTime: 720}"), false, "has no permission to access Cluster:")
+	g.expect(g.admin, apply("settings: {fileReservedTime: 720}"), true, "fileReservedTime")
+	g.expect(g.admin, apply("settings: {flushDiskType: ASYNC_FLUSH}"), false, "needs the key of this cluster")
+	g.expect(g.admin, apply("settings: {authenticationEnabled: false}"), false, "authenticationEnabled")
+
+	_, export := g.as(viewer, "cluster export")
+	if !strings.Contains(export, "fileReservedTime: 720") || strings.Contains(export, "salaries") || strings.Contains(export, "between the servers") || strings.Contains(export, operator.SecretKey) {
+		t.Errorf("the export:\n%s", export)
+	}
+}
+
+// Dead letters that are marked as resent are left out by the next resend.
+func TestOnlyMembersMarkDeadLettersAsResent(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	dead := named{protocol.DeadLetterTopic(own.group), own.group}
+	routes := []int32{protocol.GetResends, protocol.AddResends}
+	for words, want := range map[string][]int32{
+		"user create eve --role viewer":                      routes[:1],
+		"user create op --role operator":                     routes,
+		"acl grant billing --consume orders --group billing": routes,
+	} {
+		if got := admitted(t, g.says["broker"], g.keys(words), routes, dead, dead, ""); !slices.Equal(got, want) {
+			t.Errorf("%s: admitted are %v, want %v", words, got, want)
 		}
 	}
 }
