@@ -133,6 +133,7 @@ func (l *Lane) startLocked(j *job) {
 
 // work handles j, then waiting requests until there are none.
 func (l *Lane) work(j *job) {
+	growStack(0)
 	for ok := true; ok; j, ok = l.next() {
 		if l.cfg.ForClient && j.x.Conn.PeerClosed() {
 			j.x.ReplyTo().Skip()
@@ -140,6 +141,15 @@ func (l *Lane) work(j *job) {
 		}
 		j.router.handle(j.route, j.x, true)
 	}
+}
+
+// growStack makes the stack of a new goroutine large enough for a handler, while there are no frames to move. Growing it in steps, deep in a
+// handler, took 7 % of the CPU time of pulls.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	return frame[i]
 }
 
 // next returns the next job after refusing those that have waited too long. It returns false if the worker has to end.
