@@ -291,6 +291,13 @@ func TestWindowShrinks(t *testing.T) {
 	}
 	repeats(t, kept, r.send(small, "a", props("UNIQ_KEY=U")))
 	repeats(t, last, r.send(large, "a", props("UNIQ_KEY=U99")))
+	r.untilSeries("goddard_broker_duplicate_sends_total", "topic", map[string]float64{"topic=" + small: 1, "topic=" + large: 1})
+	status := r.windows.Status(large)
+	r.untilSeries("goddard_broker_dedup_ids", "topic", map[string]float64{"topic=" + small: 1, "topic=" + large: float64(status.IDs)})
+	r.untilSeries("goddard_broker_dedup_shrinks_total", "topic", map[string]float64{"topic=" + small: 0, "topic=" + large: float64(status.Shrinks)})
+	if s := r.series("goddard_broker_dedup_window_seconds", "topic"); s["topic="+small] != 3600 || s["topic="+large] >= 3600 {
+		t.Errorf("lengths of the windows: %v", s)
+	}
 	isNew(t, r.send(large, "a", props("UNIQ_KEY=U0")))
 }
 

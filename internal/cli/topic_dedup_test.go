@@ -51,3 +51,18 @@ func TestTopicWithDeduplicationWindow(t *testing.T) {
 		t.Errorf("a window on three groups: %+v", s)
 	}
 }
+
+// The dead letter has the id and the keys of a message in the window, and so have its copies.
+func TestResendsPassTheWindow(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	id := deadLetters(t, c, 1)[0]
+	for _, by := range []string{"id", "key"} {
+		must(t, c, "", "topic", "update", "orders", "--dedup-window", "1h", "--dedup-by", by)
+		for range 2 {
+			must(t, c, "", "dlq", "resend", "billing", "--id", id, "--to-topic")
+		}
+	}
+	if got := bodies(t, c, "orders"); len(got) != 5 {
+		t.Errorf("the topic has %q, want the message and four copies", got)
+	}
+}
