@@ -132,6 +132,7 @@ type PullConfig struct {
 	ShortPolling time.Duration `rmq:"shortPollingTimeMills,ms,min=1"` // how long a pull is held without LongPolling
 	LitePull     bool          `rmq:"litePullMessageEnable"`
 	SlaveRead    bool          `rmq:"slaveReadEnable"`          // refer consumers that are far behind to a slave
+	ByHeap       bool          `rmq:"transferMsgByHeap"`        // false: large messages go from their file to the socket, without a check of their bodies
 	QueryMax     int32         `rmq:"defaultQueryMaxNum,min=1"` // maximum number of messages that a query by unique key returns
 }
 

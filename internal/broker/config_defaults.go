@@ -67,7 +67,7 @@ func DefaultConfig() Config {
 		},
 		Pop: pop.DefaultConfig(),
 		Pull: PullConfig{
-			LongPolling: true, ShortPolling: time.Second, LitePull: true, QueryMax: 32,
+			LongPolling: true, ShortPolling: time.Second, LitePull: true, ByHeap: true, QueryMax: 32,
 		},
 		Filter: FilterConfig{Keep: 24 * time.Hour, BloomErrors: 20, BloomGroups: 32},
 		Offsets: OffsetConfig{

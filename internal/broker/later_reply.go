@@ -54,6 +54,9 @@ func (r *laterReply) Flush(many bool) {
 // Answer sends the response to a pull (consume.Reply).
 func (r *laterReply) Answer(a *consume.Result) {
 	r.command = remoting.Command{Code: a.Code, Remark: a.Remark, Header: &a.Header, EmptyFields: a.Header.Refused, Body: a.Body}
+	if a.InPlace != nil {
+		r.command.File = a.InPlace
+	}
 	switch {
 	case a.Waited:
 		r.to.Held().Send(&r.command)

@@ -34,7 +34,7 @@ func (b *Broker) newReadFilters() *consume.Filters {
 func pullSettings(c *Config) consume.Settings {
 	return consume.Settings{
 		Broker: c.Identity.Name, IP: c.Identity.IP, Perm: c.Identity.Perm,
-		LongPolling: c.Pull.LongPolling, ShortPolling: c.Pull.ShortPolling, LitePull: c.Pull.LitePull, SlaveRead: c.Pull.SlaveRead,
+		LongPolling: c.Pull.LongPolling, ShortPolling: c.Pull.ShortPolling, LitePull: c.Pull.LitePull, SlaveRead: c.Pull.SlaveRead, InPlace: !c.Pull.ByHeap,
 		RejectPull: c.Groups.RejectPull, Broadcast: c.Offsets.Broadcast, CheckOffsets: c.Replication.CheckOffsets,
 		FilterProperties: c.Filter.Properties, FilterRetry: c.Filter.Retry,
 	}
@@ -57,6 +57,7 @@ func (h *pullHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, erro
 
 func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	req := consume.Request{Peer: x.Conn, Arrived: x.Arrived, Lite: x.Request.Code == protocol.LitePullMessage, Inline: inline}
+	req.SendsFiles = !inline && x.Conn.SendsFiles()
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}

@@ -54,6 +54,8 @@ type Command struct {
 	// class have one.
 	EmptyFields bool
 	Body        []byte
+	// File, if set, replaces Body in a response. Sending then waits for the disk.
+	File FileBody
 }
 
 // IsResponse reports whether c is a response.

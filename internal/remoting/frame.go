@@ -97,9 +97,9 @@ func (e *encoder) frame(c *Command, m meta, withBody bool) error {
 		e.jsonHeader(c, m)
 	}
 	n := len(e.b) - start - prefixBytes
-	length := int64(n) + lengthBytes + int64(len(c.Body))
+	length := int64(n) + lengthBytes + int64(c.BodyLen())
 	if e.err == nil && (n > maxHeaderBytes || length > math.MaxInt32) {
-		e.err = fmt.Errorf("%w: header of %d, body of %d bytes", ErrTooLarge, n, len(c.Body))
+		e.err = fmt.Errorf("%w: header of %d, body of %d bytes", ErrTooLarge, n, c.BodyLen())
 	}
 	if e.err != nil {
 		e.b = e.b[:start]

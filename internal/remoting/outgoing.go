@@ -88,7 +88,11 @@ func (o *outgoing) init(c *Conn, nc net.Conn, raw syscall.RawConn) {
 func (c *Conn) write(cmd *Command, m meta, flush bool) error {
 	o := &c.out
 	o.mu.Lock()
-	direct := o.raw != nil && !o.sending && len(cmd.Body) >= directBodyBytes
+	direct := o.raw != nil && !o.sending && (len(cmd.Body) >= directBodyBytes || cmd.File != nil)
+	if cmd.File != nil && !direct {
+		o.mu.Unlock()
+		return c.writeCopy(cmd, m, flush)
+	}
 	if err := o.appendLocked(cmd, m, direct); err != nil {
 		o.mu.Unlock()
 		switch err {
@@ -104,6 +108,8 @@ func (c *Conn) write(cmd *Command, m meta, flush bool) error {
 		o.responses.Add(1)
 	}
 	switch {
+	case cmd.File != nil:
+		o.sendFile(cmd.File)
 	case direct:
 		o.send(cmd.Body)
 	case !o.sending && (flush && !o.held || len(o.enc.b) >= flushBytes):
@@ -118,7 +124,7 @@ func (c *Conn) write(cmd *Command, m meta, flush bool) error {
 // appendLocked encodes a command into the buffer, without its body if direct is set. After an error the buffer is unchanged.
 func (o *outgoing) appendLocked(cmd *Command, m meta, direct bool) error {
 	cfg := o.conn.cfg
-	body := len(cmd.Body)
+	body := cmd.BodyLen()
 	switch {
 	case o.closed:
 		return ErrClosed

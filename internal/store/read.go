@@ -90,9 +90,11 @@ type reading struct {
 	fault     error         // a temporary failure to read the unit or record at Next
 	lostUnit  error         // why the next unit is lost
 	filtering time.Duration // time spent in the filter, if that is limited
-	cold      *coldBlock
+	ahead     readAhead
+	fromFile  bool   // a record was not in the tail
 	extBlock  []byte // last block of ConsumeQueueExt that was read
 	extStart  int64  // its address
+	head      [message.PosPhysicalOffset + 8]byte
 	units     [unitBatch * consumequeue.BatchUnitSize]byte
 }
 
@@ -108,9 +110,12 @@ func (s *Store) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult)
 	if r.MaxBytes > 0 {
 		x.maxBytes = min(max(r.MaxBytes, minReadBytes), maxReadBytes)
 	}
+	began := time.Now()
 	x.run()
+	if x.fromFile {
+		s.log.YieldToSyncs(time.Since(began) - x.filtering)
+	}
 	dst = x.dst
-	x.cold.release()
 	*x = reading{extBlock: x.extBlock[:0]}
 	readings.Put(x)
 	return dst
@@ -191,7 +196,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		if offset >= x.limit && res.Next == x.r.Offset {
 			res.Next = x.limit // a batch queue with a long gap
 		}
-		if offset >= x.limit || x.full(u) {
+		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
 			return done, true
 		}
 		done++
@@ -205,6 +210,14 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		if !may {
 			continue
 		}
+		if x.leaveInPlace(u, n+int64(done-1), checkTags) {
+			x.fromFile = true
+			continue
+		}
+		if x.r.InPlace.Len() > 0 { // the next read begins with this record
+			res.Next = max(before, offset)
+			return done - 1, true
+		}
 		if again := x.readRecord(u, n+int64(done-1), units, checkTags); again || x.fault != nil {
 			res.Next = max(before, offset)
 			return done - 1, false
@@ -216,20 +229,19 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// full reports whether the message of u exceeds a limit of the read.
-func (x *reading) full(u consumequeue.Unit) bool {
-	res := x.res
-	if res.Count == 0 {
+// full reports whether the message of u exceeds a limit of a read that has so many messages and bytes.
+func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
+	if count == 0 {
 		return false
 	}
-	bytes := res.Bytes + int(u.Size)
-	if res.Bytes >= x.maxBytes || res.Count+u.Messages() > x.r.MaxCount || bytes > x.maxBytes {
+	after := bytes + int(u.Size)
+	if bytes >= x.maxBytes || count+u.Messages() > x.r.MaxCount || after > x.maxBytes {
 		return true
 	}
 	if u.PhysicalOffset >= x.recent {
-		return bytes > int(x.cfg.MemoryBytes) || res.Count >= int(x.cfg.MemoryCount)
+		return after > int(x.cfg.MemoryBytes) || count >= int(x.cfg.MemoryCount)
 	}
-	return bytes > int(x.cfg.DiskBytes) || res.Count >= int(x.cfg.DiskCount)
+	return after > int(x.cfg.DiskBytes) || count >= int(x.cfg.DiskCount)
 }
 
 // readRecord appends the record of u to the result if it matches the filter. u has number n and is the first of units. again: see
@@ -240,8 +252,10 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	var err error
 	inMemory := log.InTail(u.PhysicalOffset)
 	if inMemory {
+		x.ahead = readAhead{}
 		x.dst, err = log.Read(x.dst, u.PhysicalOffset, int(u.Size))
 	} else {
+		x.fromFile = true
 		x.dst, err = x.readCold(u, units)
 	}
 	if err == nil {
@@ -253,9 +267,7 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	}
 	if err != nil {
 		if err = x.s.repairForClient(u.PhysicalOffset, err); err == nil {
-			if x.cold != nil {
-				x.cold.b = x.cold.b[:0] // it is from before
-			}
+			x.ahead = readAhead{} // it is from before
 			if x.dst, err = log.Read(x.dst[:had], u.PhysicalOffset, int(u.Size)); err == nil {
 				err = checkRecord(x.dst[had:], u, true)
 			}
@@ -286,12 +298,15 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 // longFilter is the time for one message after which a filter yields to other goroutines.
 const longFilter = 50 * time.Microsecond
 
+// filtersRecords reports whether the filter has to see the properties of each record.
+func (x *reading) filtersRecords() bool { return x.r.Filter != nil && x.r.Filter.NeedsProperties() }
+
 // matchesProperties reports whether the properties of record b match the filter.
 func (x *reading) matchesProperties(b []byte) bool {
-	f := x.r.Filter
-	if f == nil || !f.NeedsProperties() {
+	if !x.filtersRecords() {
 		return true
 	}
+	f := x.r.Filter
 	if x.r.FilterTime == 0 {
 		return f.MatchProperties(propertiesOf(b))
 	}

@@ -96,6 +96,7 @@ func (t tiered) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 		return records, res
 	}
 	res = ReadResult{}
+	r.InPlace.Reset()
 	if res.Min, res.Max = join(low, end, first, next); !checkOffset(&res, r.Offset) {
 		return records[:len(dst)], res
 	}

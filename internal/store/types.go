@@ -243,6 +243,8 @@ type ReadRequest struct {
 	FilterTime time.Duration
 	// Inspection is set if a tool reads, not a consumer. Its messages do not count as transferred.
 	Inspection bool
+	// InPlace, if not nil, must be empty. It may get large records instead of dst: then all records of the result are there.
+	InPlace *InPlace
 }
 
 // ReadResult is the result of a read.

@@ -24,14 +24,17 @@ type Request struct {
 	Arrived time.Time
 	Lite    bool // of a lite pull consumer
 	Inline  bool // the calling goroutine must not block: it gets ErrWouldBlock instead
+	// SendsFiles is set if the reply can send Result.InPlace without copying it, and may wait for the disk.
+	SendsFiles bool
 }
 
 // Result is the answer to a pull.
 type Result struct {
-	Code   int32
-	Remark string
-	Header protocol.PullResponse
-	Body   []byte // the records of the messages
+	Code    int32
+	Remark  string
+	Header  protocol.PullResponse
+	Body    []byte         // the records of the messages
+	InPlace *store.InPlace // if not nil, it has the records instead of Body. Only for a request with SendsFiles
 
 	Resumed bool // Reader.Pull has not made the result itself: another goroutine has
 	Waited  bool // with Resumed: the pull was held until there was a message, or until its time was over
@@ -39,7 +42,7 @@ type Result struct {
 
 // Reply receives the result of a pull.
 type Reply interface {
-	// Answer must not block. r is valid during the call.
+	// Answer must not block, except to read r.InPlace. r is valid during the call.
 	Answer(r *Result)
 }
 
@@ -63,6 +66,7 @@ type pulling struct {
 	answer  Result
 	names   []byte // of the group and the topic of a held pull
 	body    []byte
+	inPlace store.InPlace
 }
 
 var pullings = sync.Pool{New: func() any { return new(pulling) }}
@@ -75,7 +79,8 @@ func (p *pulling) release() {
 	if cap(body) > maxKeptBody {
 		body = nil
 	}
-	*p = pulling{body: body, names: p.names[:0]}
+	p.inPlace.Reset()
+	*p = pulling{body: body, inPlace: p.inPlace, names: p.names[:0]}
 	pullings.Put(p)
 }
 
@@ -154,6 +159,9 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 		return false, ErrWouldBlock
 	} else {
 		p.cold = p.cold || heldSlow && !h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
+		if p.cfg.InPlace && first && p.req.SendsFiles {
+			p.read.InPlace = &p.inPlace
+		}
 		p.body, p.result = h.d.Store.Read(p.body[:0], &p.read)
 		p.wasRead = true
 		h.keepOffset(p)
@@ -234,14 +242,16 @@ func (h *Reader) complete(p *pulling) {
 		p.answer.Remark = r.Err.Error()
 	}
 	if r.Status == store.Found {
-		p.answer.Body = p.body
+		if p.answer.Body = p.body; p.inPlace.Len() > 0 {
+			p.answer.InPlace = &p.inPlace
+		}
 		h.count(p)
 	}
 }
 
 // count adds the messages of the answer to the statistics.
 func (h *Reader) count(p *pulling) {
-	group, topic, messages, bytes := p.group.GroupName, p.topic.TopicName, p.result.Count, len(p.body)
+	group, topic, messages, bytes := p.group.GroupName, p.topic.TopicName, p.result.Count, len(p.body)+p.inPlace.Len()
 	h.d.Stats.Get(group, topic, messages, bytes)
 	h.d.Stats.GetTook(group, topic, p.read.QueueID, time.Since(p.req.Arrived))
 	if p.cold {

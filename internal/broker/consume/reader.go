@@ -24,6 +24,7 @@ type Settings struct {
 	ShortPolling time.Duration // how long a pull is held without LongPolling
 	LitePull     bool
 	SlaveRead    bool // refer consumers that are far behind to a slave
+	InPlace      bool // leave large records in their files: see Result.InPlace
 	RejectPull   bool // refuse pulls of clients that are not members
 	Broadcast    bool // track the offsets of clients in broadcasting mode
 	CheckOffsets bool // a slave corrects offsets outside its queues like a master

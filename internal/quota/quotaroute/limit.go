@@ -129,7 +129,7 @@ type delivery struct {
 
 // Answered implements remoting.Observer.
 func (d *delivery) Answered(resp *remoting.Command, a remoting.Answer) {
-	d.pass.Delivered(len(resp.Body), time.Now())
+	d.pass.Delivered(resp.BodyLen(), time.Now())
 	if d.next != nil {
 		d.next.Answered(resp, a)
 	}

@@ -67,6 +67,7 @@ type Log struct {
 	epoch    time.Time
 	tail     *tail
 	releaser releaser
+	priority syncPriority
 
 	mu           sync.Mutex
 	pos          int64 // of the next record

@@ -83,10 +83,12 @@ func (l *Log) syncGroup(g *group) error {
 		// sync, so that master and followers would sync one after the other.
 		runtime.Gosched()
 	}
+	began := time.Since(l.epoch)
 	if err := l.SyncTo(g.end); err != nil {
 		l.notifyWaiters(g, ServiceNotAvailable, err)
 		return err
 	}
+	l.priority.synced(began, time.Since(l.epoch))
 	return nil
 }
 

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+import (
+	"fmt"
+
+	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+)
+
+// InPlace holds records that a read has left in the files of the log, so that the kernel can copy them to a socket. Only their headers are checked.
+// The zero value is empty.
+type InPlace struct {
+	files *segment.Files
+	parts []filePart
+	size  int
+}
+
+// filePart is a run of records in one file.
+type filePart struct {
+	offset int64
+	size   int
+}
+
+// minInPlace is the size from which records stay in their files. For smaller ones, the read of the header costs more than is saved.
+const minInPlace = 16 << 10
+
+// Reset makes p empty, and keeps its memory. p may be nil.
+func (p *InPlace) Reset() {
+	if p != nil {
+		*p = InPlace{parts: p.parts[:0]}
+	}
+}
+
+// Len returns the size of the records. p may be nil.
+func (p *InPlace) Len() int {
+	if p == nil {
+		return 0
+	}
+	return p.size
+}
+
+// SendTo writes the records to a non-blocking socket, as far as that works without waiting for the peer, and returns the number of bytes.
+func (p *InPlace) SendTo(socket uintptr) (sent int) {
+	for _, part := range p.parts {
+		n := p.files.SendTo(socket, part.offset, part.size)
+		if sent += n; n < part.size {
+			break
+		}
+	}
+	return sent
+}
+
+// ReadEnd fills b with the last bytes of the records.
+func (p *InPlace) ReadEnd(b []byte) error {
+	for i := len(p.parts) - 1; len(b) > 0; i-- {
+		part := p.parts[i]
+		n := min(part.size, len(b))
+		at := part.offset + int64(part.size-n)
+		if _, err := p.files.ReadAt(b[len(b)-n:], at); err != nil {
+			return fmt.Errorf("read the log at physical offset %d: %w", at, err)
+		}
+		b = b[:len(b)-n]
+	}
+	return nil
+}
+
+// leaveInPlace adds the record of u, which has number n, to ReadRequest.InPlace, and reports whether it has. Records that are small, in memory
+// or suspicious, and those that a filter has to see, must be read. So must all that follow them.
+func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) bool {
+	p, log := x.r.InPlace, x.s.log
+	if p == nil || p.size < x.res.Bytes || u.Size < minInPlace || checkTags || x.filtersRecords() || log.InTail(u.PhysicalOffset) {
+		return false
+	}
+	files := log.Files()
+	start, end := files.Start(u.PhysicalOffset), u.PhysicalOffset+int64(u.Size)
+	if end > min(log.Confirmed(), start+files.FileSize()) {
+		return false
+	}
+	head, err := log.Read(x.head[:0], u.PhysicalOffset, len(x.head))
+	if err != nil || checkRecord(head, u, false) != nil || !x.q.isAt(head, n) && x.q.numbersRecords() {
+		return false
+	}
+	if last := len(p.parts) - 1; last >= 0 && p.parts[last].offset+int64(p.parts[last].size) == u.PhysicalOffset && u.PhysicalOffset != start {
+		p.parts[last].size += int(u.Size)
+	} else {
+		p.parts = append(p.parts, filePart{u.PhysicalOffset, int(u.Size)})
+	}
+	p.files, p.size = files, p.size+int(u.Size)
+	x.missed, x.res.Count, x.res.Bytes = false, x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)
+	return true
+}
