@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # Copyright The Goddard Authors
-"""Sends a message to the topic orders and receives it. Usage: hello.py [ENDPOINT]"""
+"""Sends a message to the topic orders and receives it. Usage: hello.py [ENDPOINT]
 
+For a server with access control, set GODDARD_ACCESS_KEY and GODDARD_SECRET_KEY.
+"""
+
+import os
 import sys
 
 import rocketmq
@@ -38,7 +42,8 @@ def receive(config: rocketmq.ClientConfiguration) -> None:
 
 def main() -> None:
     endpoint = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:8081"
-    config = rocketmq.ClientConfiguration(endpoint, rocketmq.Credentials(), request_timeout=10)
+    keys = rocketmq.Credentials(os.getenv("GODDARD_ACCESS_KEY", ""), os.getenv("GODDARD_SECRET_KEY", ""))
+    config = rocketmq.ClientConfiguration(endpoint, keys, request_timeout=10)
     send(config)
     receive(config)
 

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,49 +27,84 @@ sys.argv = sys.argv[1:]
 runpy.run_path(sys.argv[0], run_name="__main__")
 `
 
-// The programs in examples send, receive and acknowledge a message. Their clients are installed next to them, where Git ignores them.
+// example is a program that sends, receives and acknowledges a message.
+type example struct {
+	language, dir string
+	install       [][]string
+	command       []string
+}
+
+// The clients of the programs in examples are installed next to them, where Git ignores them. With keys, a program has only the rights that
+// goddard acl grant gives to producers and consumers.
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		language string
-		install  [][]string
-		command  []string
-	}{
-		{"Python", [][]string{
+	built := t.TempDir()
+	for _, e := range []example{
+		{"Python", "../../examples/python", [][]string{
 			{"sh", "-c", "test -x venv/bin/pip || python3 -m venv venv"},
 			{"venv/bin/python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile", "-r", "requirements.txt"},
 		}, []string{"venv/bin/python", "-c", withLocalAddress, "hello.py"}},
-		{"Node", [][]string{{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"}}, []string{"node", "hello.js"}},
+		{"Node", "../../examples/node", [][]string{{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"}}, []string{"node", "hello.js"}},
+		{"Java", "../../examples/java", [][]string{
+			{"mvn", "-q", "-B", "dependency:copy-dependencies"},
+			{"javac", "-Xlint:all,-path", "-Werror", "-proc:none", "-cp", "lib/*", "-d", built, "Hello.java"},
+		}, []string{"java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + built, "-cp", built + ":lib/*", "Hello"}},
+		{"Go", "grpchello", [][]string{{"go", "build", "-o", built, "."}}, []string{filepath.Join(built, "grpchello")}},
 	} {
-		t.Run(c.language, func(t *testing.T) {
+		t.Run(e.language, func(t *testing.T) {
 			t.Parallel()
-			name := strings.ToLower(c.language)
-			for _, command := range c.install {
-				runInExample(t, name, nil, command...)
+			for _, command := range e.install {
+				runInExample(t, e.dir, nil, command...)
 			}
-			nameServer, grpc := rig.StartSingle(t)
-			rig.Goddard(t, "topic", "create", "orders", "-n", nameServer)
-			// The clients write logs into the home directory, and gRPC would use a proxy also for loopback.
-			env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
-			out := runInExample(t, name, env, append(c.command, grpc)...)
-			ids := regexp.MustCompile(`(?m)^sent (\w+)\nreceived (\w+) hello from ` + c.language + `$`).FindStringSubmatch(out)
-			if ids == nil || ids[1] != ids[2] {
-				t.Errorf("the example has not received its message:\n%s", out)
-			}
-			if group := rig.Goddard(t, "group", "describe", "hello-"+name, "-n", nameServer); !strings.Contains(group, " 0 messages behind, 0 in flight") {
-				t.Errorf("the message is not acknowledged:\n%s", group)
-			}
+			t.Run("open", func(t *testing.T) { e.run(t, false) })
+			t.Run("keys", func(t *testing.T) { e.run(t, true) })
 		})
 	}
 }
 
+func (e *example) run(t *testing.T, withKeys bool) {
+	t.Parallel()
+	group := "hello-" + strings.ToLower(e.language)
+	// The clients write logs into the home directory, and gRPC would use a proxy also for loopback.
+	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
+	var flags, root []string
+	if withKeys {
+		flags = []string{"--auth", "--set", `initAuthenticationUser={"username":"root","password":"secret-of-root"}`}
+		root = []string{"GODDARD_ACCESS_KEY=root", "GODDARD_SECRET_KEY=secret-of-root"}
+		env = append(env, "GODDARD_ACCESS_KEY=shop", "GODDARD_SECRET_KEY=secret-of-shop")
+	}
+	nameServer, grpc := rig.StartSingle(t, flags...)
+	goddard := func(line string) string {
+		t.Helper()
+		return rig.GoddardWith(t, root, append(strings.Fields(line), "-n", nameServer)...)
+	}
+	goddard("topic create orders")
+	if withKeys {
+		goddard("mqadmin createUser -c DefaultCluster -u shop -p secret-of-shop")
+		goddard("acl grant shop --produce orders --consume orders --group " + group)
+	}
+	out := runInExample(t, e.dir, env, append(slices.Clip(e.command), grpc)...)
+	ids := regexp.MustCompile(`(?m)^sent (\w+)\nreceived (\w+) hello from ` + e.language + `$`).FindStringSubmatch(out)
+	if ids == nil || ids[1] != ids[2] {
+		t.Errorf("the example has not received its message:\n%s", out)
+	}
+	if state := goddard("group describe " + group); !strings.Contains(state, " 0 messages behind, 0 in flight") {
+		t.Errorf("the message is not acknowledged:\n%s", state)
+	}
+	if withKeys { // clients ignore the refusal of a heartbeat or a sign-off
+		if refused := goddard("audit --refused --via grpc -o json"); strings.Contains(refused, "{") {
+			t.Errorf("calls were refused:\n%s", refused)
+		}
+	}
+}
+
 // runInExample runs a command in the directory of an example and returns its output. A nil env is the environment of the test.
-func runInExample(t *testing.T, name string, env []string, command ...string) string {
+func runInExample(t *testing.T, dir string, env []string, command ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Dir, cmd.Env = filepath.Join("..", "..", "examples", name), env
+	cmd.Dir, cmd.Env = dir, env
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%q in %s: %v\n%s", command, cmd.Dir, err, out)

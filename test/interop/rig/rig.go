@@ -72,13 +72,21 @@ var built = sync.OnceValues(func() (string, error) {
 // Goddard runs a command of the built binary and returns its output.
 func Goddard(t *testing.T, args ...string) string {
 	t.Helper()
+	return GoddardWith(t, nil, args...)
+}
+
+// GoddardWith is Goddard with further environment variables.
+func GoddardWith(t *testing.T, env []string, args ...string) string {
+	t.Helper()
 	bin, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, args...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, bin, args...)
+	cmd.Env = append(cmd.Environ(), env...)
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("goddard %s: %v: %s", strings.Join(args, " "), err, out)
 	}

@@ -6,15 +6,15 @@ package rig
 import "testing"
 
 // StartSingle starts goddard server, and stops it when the test ends. It returns the addresses of the name server and of gRPC.
-func StartSingle(t *testing.T) (nameServer, grpc string) {
+func StartSingle(t *testing.T, flags ...string) (nameServer, grpc string) {
 	t.Helper()
 	bin, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	nameServer, grpc = FreeAddr(t), FreeAddr(t)
-	startAll(t, []*process{{args: []string{bin, "server", "--data", t.TempDir(), "--nameserver-listen", nameServer,
-		"--broker-listen", FreeAddr(t, -2, 1), "--http-listen", "127.0.0.1:0", "--grpc-listen", grpc}}})
+	startAll(t, []*process{{args: append([]string{bin, "server", "--data", t.TempDir(), "--nameserver-listen", nameServer,
+		"--broker-listen", FreeAddr(t, -2, 1), "--http-listen", "127.0.0.1:0", "--grpc-listen", grpc}, flags...)}})
 	if err := registered(nameServer); err != nil {
 		t.Fatal(err)
 	}
