@@ -257,6 +257,33 @@ func (a *Admin) TopicsOnlyAt(ctx context.Context, p *protocol.Placement, group s
 	return only, keyed, nil
 }
 
+// UnreadAt returns the topics of applications that have messages at a master which are not consumed. Unlike Remaining, it includes topics without a
+// consumer group, and consumer groups that have offsets at other brokers only.
+func (a *Admin) UnreadAt(ctx context.Context, master Broker) (map[string]*NotEmptyError, error) {
+	tables, err := a.ownTopicsAt(ctx, []Broker{master}, 1)
+	if err != nil {
+		return nil, err
+	}
+	var names []topicName
+	for name := range tables[0] {
+		names = append(names, topicName(name))
+	}
+	results, err := each("look for unread messages", names, func(name topicName) (*NotEmptyError, error) {
+		_, err := a.removable(ctx, string(name), []QueueChange{{Broker: master}}, 0)
+		if unread, found := errors.AsType[*NotEmptyError](err); found || errors.Is(err, ErrNoTopic) {
+			return unread, nil
+		}
+		return nil, err
+	})
+	unread := map[string]*NotEmptyError{}
+	for i, e := range results {
+		if e != nil && len(e.Unread) > 0 {
+			unread[string(names[i])] = e
+		}
+	}
+	return unread, err
+}
+
 // orderEntries returns the entries of ORDER_TOPIC_CONFIG by topic.
 func (a *Admin) orderEntries(ctx context.Context) (map[string]string, error) {
 	resp, err := a.askNameServer(ctx, &remoting.Command{

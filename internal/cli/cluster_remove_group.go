@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,8 +34,9 @@ func newClusterRemoveGroup() *cobra.Command {
 		Long: "Remove a broker group from a cluster with --replicas. Producers stop writing to it, and the command waits until consumers have\n" +
 			"consumed what it has, as 'goddard broker drain' does. Then its brokers stop on all servers. Their stores are kept: delete the\n" +
 			"directories store-GROUP when you no longer need them.\n\n" +
-			"This is refused while a topic has queues in no other group, or the group has dead letters. Keys of ordered topics go to other\n" +
-			"queues. After Ctrl-C, run the command again, or 'goddard broker drain GROUP --undo'.",
+			"This is refused while a topic has queues in no other group, or the group has dead letters or messages of a topic without a\n" +
+			"consumer group. Keys of ordered topics go to other queues. After Ctrl-C, run the command again, or\n" +
+			"'goddard broker drain GROUP --undo'.",
 		Example: "  goddard cluster remove-group broker-f",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := r.open()
@@ -73,7 +76,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 	}
 	question := fmt.Sprintf("Remove group %s with the messages that it has not delivered?", group)
 	if !r.force {
-		keyed, err := checkGroupRemoval(cmd, a, group)
+		keyed, err := checkGroupRemoval(cmd, a, group, false)
 		if err != nil {
 			return err
 		}
@@ -97,7 +100,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 		if err := drainGroup(cmd, a, group, r.settle.time); err != nil {
 			return err
 		}
-		if _, err := checkGroupRemoval(cmd, a, group); err != nil { // the wait may have taken hours
+		if _, err := checkGroupRemoval(cmd, a, group, true); err != nil { // the wait may have taken hours
 			return err
 		}
 	}
@@ -123,12 +126,13 @@ func masterOfGroup(ctx context.Context, a *admin.Admin, group string) (admin.Bro
 	return admin.Broker{}, nil, fmt.Errorf("group %s has no master: start its servers, or use --force if they are lost", group)
 }
 
-// checkGroupRemoval returns an error if topics or dead letters would leave with a group. keyed are its ordered and deduplicated topics.
-func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string) (keyed []string, err error) {
+// checkGroupRemoval returns an error if topics, dead letters or unread messages would leave with a group. Until the group is drained, consumer groups
+// may be behind. keyed are its ordered and deduplicated topics.
+func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string, drained bool) (keyed []string, err error) {
 	ctx := cmd.Context()
-	var only []string
-	var hasDead bool
-	err = waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() error {
+	force := fmt.Sprintf("run 'goddard broker drain %s', and repeat this command with --force", group)
+	err = waitAtMost(cmd, failoverWait, "waiting: ", func() error {
+		var only []string
 		master, p, err := masterOfGroup(ctx, a, group)
 		if err == nil {
 			only, keyed, err = a.TopicsOnlyAt(ctx, p, group)
@@ -136,20 +140,32 @@ func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string) (keyed 
 		if err != nil {
 			return unlessRefused(err)
 		}
-		dead, err := a.AllDeadLetters(ctx, admin.Target{Cluster: master.Cluster, Broker: group})
-		hasDead = len(dead) > 0
-		return unlessRefused(err)
+		if len(only) > 0 {
+			return fmt.Errorf("no other group has the topics %s. Use 'goddard topic expand' or 'goddard topic delete' first", strings.Join(only, ", "))
+		}
+		if dead, err := a.AllDeadLetters(ctx, admin.Target{Cluster: master.Cluster, Broker: group}); err != nil {
+			return unlessRefused(err)
+		} else if len(dead) > 0 {
+			return fmt.Errorf("it has dead letters, see 'goddard dlq list -b %s'. Resend or export them, %s", group, force)
+		}
+		unread, err := a.UnreadAt(ctx, master)
+		if err != nil {
+			return unlessRefused(err)
+		}
+		for _, topic := range slices.Sorted(maps.Keys(unread)) {
+			err := fmt.Errorf("topic %s: %v. If nobody needs such messages, %s", topic, unread[topic], force)
+			if unread[topic].Unread[""] > 0 {
+				return err
+			} else if drained {
+				return waiting{err} // for the first commit of a consumer group
+			}
+		}
+		return nil
 	})
-	switch {
-	case err != nil:
-		return nil, err
-	case len(only) > 0:
-		return nil, fmt.Errorf("%s was not removed: no other group has the topics %s. Use 'goddard topic expand' or 'goddard topic delete' first", group, strings.Join(only, ", "))
-	case !hasDead:
-		return keyed, nil
+	if err != nil {
+		return nil, fmt.Errorf("%s was not removed: %w", group, err)
 	}
-	return nil, fmt.Errorf("%s was not removed: it has dead letters, see 'goddard dlq list -b %[1]s'. Resend or export them, run 'goddard broker drain %[1]s', "+
-		"and repeat this command with --force", group)
+	return keyed, nil
 }
 
 // drainGroup is drain for a group whose master can change. Another master may not know that producers must not write to it.
