@@ -36,9 +36,10 @@ func storedLineOf(m *admin.Stored) storedLine {
 		OriginalTopic: m.OriginalTopic(), OriginalID: m.OriginID(), Reason: m.FailureReason(), Flag: m.Flag,
 	}
 	line.Properties, line.System = map[string]string{}, map[string]string{}
+	binary := map[string]string{}
 	for name, value := range message.ParseProperties(m.Properties) {
 		if !utf8.ValidString(name) || !utf8.ValidString(value) {
-			line.Binary = message.AppendProperty(line.Binary, name, value)
+			binary[name] = value
 		}
 		if message.IsReserved(name) {
 			line.System[name] = value
@@ -46,6 +47,7 @@ func storedLineOf(m *admin.Stored) storedLine {
 			line.Properties[name] = value
 		}
 	}
+	line.Binary = message.AppendProperties(nil, binary)
 	body, err := m.Content()
 	if err != nil {
 		body, line.Fault = m.Body, err.Error()
