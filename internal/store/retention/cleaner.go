@@ -192,7 +192,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why)
 		delete(c.times, starts[0])
-		if !Pause(ctx, r.cfg.LogPause) {
+		if !Pause(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg { // a limit may have been raised: the next round decides
 			return
 		}
 	}
