@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz e2e soak simulation model crash faults disk console screenshots databases interop conformance s3 bench
+.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz e2e upgrade soak simulation model crash faults disk console screenshots databases interop conformance s3 bench
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -68,6 +68,10 @@ fuzz: ## run each fuzz target for FUZZTIME
 
 e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 ./test/e2e/...
+
+upgrade: build ## upgrade a cluster server by server; needs OLD=absolute path of the program of build 2f01b67
+	@test -x "$(OLD)" || { echo "set OLD to the absolute path of the program of build 2f01b67" >&2; exit 1; }
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_OLD_BINARY=$(OLD) $(GO) test -count=1 -run '^TestRollingUpgrade$$' -v ./test/e2e
 
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -count=1 -run '^TestSoak$$' -v ./test/e2e
