@@ -19,10 +19,10 @@ type syncPriority struct {
 }
 
 const (
-	reserveFactor = 3                      // so syncs are delayed for about a quarter of the time
+	reserveFactor = 9                      // so syncs are delayed for about a tenth of the time
 	maxReserve    = 100 * time.Millisecond // ahead of now
 	minDiskRead   = 500 * time.Microsecond // a quicker read has not waited for a busy disk
-	maxPauseRatio = 10                     // of a pause to the read before it: readers advance even if syncs are slow for another reason
+	maxPauseRatio = 20                     // of a pause to the read before it: readers advance even if syncs are slow for another reason
 )
 
 // synced records a sync. The times are since the epoch.

@@ -21,11 +21,11 @@ func TestReadersPauseWhileSyncsAreDelayed(t *testing.T) {
 	}{
 		{name: "no syncs", read: 20 * ms},
 		{name: "a slow disk that is not busy", usual: 10 * ms, last: 15 * ms, count: 5, read: 20 * ms},
-		{name: "a delayed sync", usual: ms, last: 12 * ms, count: 1, read: 20 * ms, want: 30 * ms},
-		{name: "two delayed syncs", usual: ms, last: 12 * ms, count: 2, read: 20 * ms, want: 48 * ms},
-		{name: "the delay is over", usual: ms, last: 12 * ms, count: 1, read: 20 * ms, then: 31 * ms},
+		{name: "a delayed sync", usual: ms, last: 12 * ms, count: 1, read: 20 * ms, want: 90 * ms},
+		{name: "two delayed syncs", usual: ms, last: 6 * ms, count: 2, read: 20 * ms, want: 66 * ms},
+		{name: "the delay is over", usual: ms, last: 12 * ms, count: 1, read: 20 * ms, then: 91 * ms},
 		{name: "a read from the page cache", usual: ms, last: 12 * ms, count: 1, read: ms / 10},
-		{name: "a short read", usual: ms, last: 12 * ms, count: 1, read: ms, want: 10 * ms},
+		{name: "a short read", usual: ms, last: 12 * ms, count: 1, read: ms, want: 20 * ms},
 		{name: "the disk hung", usual: ms, last: time.Minute, count: 1, read: time.Minute, want: 100 * ms},
 		{name: "the disk has become slower for good", usual: ms, last: 10 * ms, count: 1000, read: 20 * ms},
 	} {
