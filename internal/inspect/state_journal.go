@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/statefile"
@@ -47,6 +48,9 @@ func (s *StateFile) readJournals() error {
 
 // apply applies a change to the table, unless the file already contains it or another server has written the file since.
 func (s *StateFile) apply(c Table) (counts bool, fault string) {
+	if filepath.Base(s.Path) == "table.json" && number(c, "number") > 0 {
+		return s.applyMetadata(c), ""
+	}
 	version, ok := c["version"].(Table)
 	if !ok {
 		return false, "change without a version"
@@ -73,6 +77,27 @@ func (s *StateFile) apply(c Table) (counts bool, fault string) {
 		s.Table["dataVersion"] = version
 	}
 	return fault == "", fault
+}
+
+// applyMetadata applies an update of the metadata, unless the file already contains it. A deletion stays as an entry.
+func (s *StateFile) applyMetadata(c Table) (counts bool) {
+	if s.Table == nil || number(c, "number") <= number(s.Table, "number") {
+		return false
+	}
+	entries, _ := s.Table["entries"].([]any)
+	if c["whole"] == true {
+		entries = nil
+	}
+	changed, _ := c["entries"].([]any)
+	for _, e := range changed {
+		entry, _ := e.(Table)
+		entries = append(slices.DeleteFunc(entries, func(e any) bool {
+			old, _ := e.(Table)
+			return textOf(old, "kind") == textOf(entry, "kind") && textOf(old, "key") == textOf(entry, "key")
+		}), e)
+	}
+	s.Table["entries"], s.Table["number"], s.Table["revision"] = entries, c["number"], c["revision"]
+	return true
 }
 
 // change adds the entry in a change to a table, or deletes the one that it names.
