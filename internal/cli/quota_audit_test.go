@@ -137,6 +137,16 @@ func TestQuotas(t *testing.T) {
 		expect(t, call(sendRequest("limited")), protocol.Success, "")
 	})
 
+	t.Run("gRPC counts once", func(t *testing.T) {
+		g.do(t, "topic create once")
+		g.do(t, "quota set --topic once --bytes 1")
+		for _, want := range []pb.Code{pb.Code_OK, pb.Code_TOO_MANY_REQUESTS} {
+			if status := sendCall(t, service, "once"); status.Code != want {
+				t.Errorf("%v, want %v", status, want)
+			}
+		}
+	})
+
 	t.Run("user", func(t *testing.T) {
 		bob := g.user(t, "bob")
 		g.do(t, "quota set --user bob --bytes 1B")
@@ -230,6 +240,14 @@ func TestAuditLogHasAllEntryPointsAndNoSecrets(t *testing.T) {
 	g := startCertified(t)
 	alice := g.user(t, "alice")
 	g.do(t, "topic create orders")
+	definitions := filepath.Join(t.TempDir(), "cluster.yaml")
+	if err := os.WriteFile(definitions, []byte(strings.ReplaceAll(g.do(t, "cluster export"), "orders", "applied")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.do(t, "cluster apply "+definitions)
+	if out := g.do(t, "audit definitions"); !strings.Contains(out, "topics=applied") {
+		t.Errorf("the entry of cluster apply does not name the topic:\n%s", out)
+	}
 	g.do(t, "quota set --topic orders --messages 100")
 	g.do(t, "mqadmin updateKvConfig -s space -k key -v value")
 	g.do(t, "mqadmin updateBrokerConfig -c DefaultCluster -k metricsGrpcExporterHeader -v token:secret-of-collector")
@@ -267,7 +285,10 @@ func TestAuditLogHasAllEntryPointsAndNoSecrets(t *testing.T) {
 
 	_, metrics := g.https(t, "/metrics")
 	_, commandLine := g.https(t, "/debug/pprof/cmdline")
-	_, dumped, _ := command(t, nil, "dump", "config", filepath.Join(g.data, "metadata"))
+	dumped := g.do(t, "dump config "+filepath.Join(g.data, "metadata"))
+	if !strings.Contains(dumped, `"key":"alice"`) {
+		t.Errorf("the dump lacks alice:\n%s", dumped)
+	}
 	files, _ := os.ReadFile(filepath.Join(g.data, "console", "audit.log"))
 	for name, text := range map[string]string{
 		"audit": out + string(files), "log": g.stderr.String(), "metrics": metrics, "command line": commandLine,

@@ -9,11 +9,13 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/router"
@@ -108,6 +110,8 @@ func describe(req *remoting.Command) (object string, details json.RawMessage) {
 		for _, s := range settings {
 			add(s.Key, s.Value)
 		}
+	case req.Code == protocol.ApplyDefinitions:
+		describeDefinitions(req.Body, add)
 	case slices.Contains(withJSON, req.Code):
 		var members map[string]json.RawMessage
 		_ = json.Unmarshal(req.Body, &members)
@@ -126,4 +130,28 @@ func describe(req *remoting.Command) (object string, details json.RawMessage) {
 		details, _ = json.Marshal(fields)
 	}
 	return strings.Join(names, " "), details
+}
+
+// describeDefinitions adds the names and the settings in the body of APPLY_DEFINITIONS.
+func describeDefinitions(body []byte, add func(name, value string)) {
+	var d protocol.Definitions
+	if javajson.Unmarshal(body, &d) != nil {
+		return
+	}
+	var topics, groups []string
+	for _, t := range d.Topics {
+		if t.Config != nil {
+			topics = append(topics, t.Config.TopicName)
+		}
+	}
+	for _, g := range d.Groups {
+		if g.Config != nil {
+			groups = append(groups, g.Config.GroupName)
+		}
+	}
+	add("topics", strings.Join(topics, ","))
+	add("groups", strings.Join(groups, ","))
+	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
+		add(key, d.Settings[key])
+	}
 }
