@@ -119,6 +119,7 @@ func TestMessageRoundTrip(t *testing.T) {
 				t.Fatalf("%d messages", len(got))
 			}
 			m.NoWait = false // not part of a copy
+			m.Resend = true
 			if diff := cmp.Diff(&m, got[0].Message(), cmp.Comparer(bytes.Equal), cmpopts.EquateEmpty(), cmp.AllowUnexported(client.Delivery{})); diff != "" {
 				t.Errorf("(-sent +received):\n%s", diff)
 			}

@@ -8,6 +8,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -17,12 +18,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/route"
 )
 
+// ErrDuplicate is wrapped by the error of [Producer.SendInTransaction] and [Producer.Request] if the deduplication window of the topic has
+// another message with the same keys. Nothing was stored. Other sends return no error then, see [SendResult.Duplicate].
+var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
+
+// refuseDuplicate returns an error if res describes the message of another send, and not an earlier attempt to send o.
+func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
+	if !res.Duplicate || res.ID == o.id {
+		return nil
+	}
+	return &Error{Code: CodeClient, Op: op, Err: fmt.Errorf("%w, %s: %s", ErrDuplicate, res.ID, consequence)}
+}
+
 // homeOf returns the broker group for a message with keys and an id, or "" if no group accepts messages.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
-	if r.DedupByKey && len(keys) > 0 {
-		id = strings.Join(keys, message.KeySeparator)
-	}
-	return p.homes.Of(r, id, time.Now())
+	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
 // homeQueue returns the next queue of a group. If the group has no master, a send to the queue fails.
@@ -101,13 +111,12 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces changes the results of a batch, at the given indexes, if it contained duplicates. An inner batch has one place for all its messages.
+// setPlaces changes the results of a batch, at the given indexes, if it contained duplicates.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
+	if len(places) != len(indexes) {
+		return
+	}
 	for i, at := range indexes {
-		if len(places) == len(indexes) {
-			results[at].setPlace(places[i])
-		} else if len(places) > 0 {
-			results[at].Duplicate = true
-		}
+		results[at].setPlace(places[i])
 	}
 }

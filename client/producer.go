@@ -115,6 +115,7 @@ func (p *Producer) beginSend(op string) (end func(), err error) {
 //
 // If the topic has a deduplication window, all attempts go to the broker group of the message's id or keys, or to its chosen queue, and
 // are repeated there until SendTimeout while there is no response or no master. The message is stored once, see [SendResult.Duplicate].
+// Each call gives the message a new id, so only a window by key recognizes a message that the application sends again.
 //
 // After some errors the message may be stored nevertheless, see [Error.MaybeStored] and
 // [ErrNotDurable].

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
 // hasSeparator reports whether text contains a byte that must not occur in properties.
@@ -49,6 +50,9 @@ func propertyBytes(m *Message) int {
 	for _, key := range m.Keys {
 		n += len(key) + 1
 	}
+	if m.Resend {
+		n += len(message.PropCluster) + len(protocol.ResendNewID) + 2
+	}
 	if len(m.Properties) > 0 {
 		for name, value := range m.Properties {
 			n += len(name) + len(value) + 2
@@ -73,6 +77,9 @@ func appendProperties[ID string | []byte](dst []byte, m *Message, id ID) []byte 
 	}
 	if name, value := m.delivery().property(); name != "" {
 		dst = message.AppendProperty(dst, name, value)
+	}
+	if m.Resend {
+		dst = message.AppendProperty(dst, message.PropCluster, protocol.ResendNewID)
 	}
 	dst = append(append(append(dst, message.PropUniqueKey...), '\x01'), id...)
 	dst = append(dst, '\x02')

@@ -85,6 +85,7 @@ func TestPropertiesRoundTrip(t *testing.T) {
 			got.setProperties(string(text))
 			sent := test.m
 			sent.Delivery, sent.NoWait = Delivery{}, false // not part of a copy
+			sent.Resend = true
 			if diff := cmp.Diff(&sent, got.Message(), cmpopts.EquateEmpty(), cmp.AllowUnexported(Delivery{})); diff != "" || got.ID != "ID" {
 				t.Errorf("read back, id %q (-sent +got):\n%s", got.ID, diff)
 			}

@@ -131,6 +131,7 @@ func (r *Received) FailureReason() string { return r.Property(message.PropFailur
 
 // Message returns a message with the same content, which can be sent to the same or another topic.
 // It has the application's properties, and is delivered immediately. That of a dead letter has the topic where the message was before.
+// [Message.Resend] is set. Clear it to forward messages to a topic whose deduplication window should drop repeated keys.
 func (r *Received) Message() *Message {
 	topic := r.Topic
 	if protocol.IsDeadLetterTopic(topic) {
@@ -138,5 +139,6 @@ func (r *Received) Message() *Message {
 	}
 	return &Message{
 		Topic: topic, Body: r.Body, Tag: r.Tag, Keys: r.Keys(), ShardingKey: r.ShardingKey(), Properties: r.Properties(), Flag: r.Flag,
+		Resend: true,
 	}
 }

@@ -21,7 +21,8 @@ import (
 
 // Request sends a message and blocks until a consumer has replied with [Producer.Reply]. It waits until
 // the deadline of ctx, or for SendTimeout if there is none. If no reply arrives in time, the error has
-// CodeNoReply; a consumer may have processed the message nevertheless.
+// CodeNoReply; a consumer may have processed the message nevertheless. If a deduplication window drops the message,
+// the error wraps [ErrDuplicate].
 func (p *Producer) Request(ctx context.Context, m *Message) (*Received, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	reply, res, err := p.request(ctx, m)
@@ -65,6 +66,9 @@ func (p *Producer) request(ctx context.Context, m *Message) (reply *Received, re
 	res, failed := p.sendEncoded(ctx, m, o, Queue{})
 	if failed != nil && failed.Result == nil {
 		return nil, res, failed
+	}
+	if duplicate := refuseDuplicate(op, o, res, "this request was not stored, and gets no reply"); duplicate != nil {
+		return nil, res, duplicate
 	}
 	select {
 	case reply = <-replied:

@@ -30,7 +30,8 @@ var ErrUndecided = errors.New("outcome unknown")
 // if this process ends, or cannot reach the broker, before the outcome is stored there. Consumers may
 // then receive later messages first.
 //
-// local is not called if the message cannot be stored. m must not be delayed.
+// local is not called if the message cannot be stored. Nor is it called if the deduplication window of the topic has a committed
+// transaction with the same keys: then the error wraps [ErrDuplicate], and the result describes the first message. m must not be delayed.
 func (p *Producer) SendInTransaction(ctx context.Context, m *Message, local func(context.Context) error) (SendResult, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	res, err := p.sendInTransaction(ctx, m, local)
@@ -54,6 +55,9 @@ func (p *Producer) sendInTransaction(ctx context.Context, m *Message, local func
 	p.checks.begin(o.id)
 	defer p.checks.end(o.id)
 	res, failed := p.sendEncoded(ctx, m, o, Queue{})
+	if duplicate := refuseDuplicate(opSend(m), o, res, "its transaction is committed, so the local transaction was not run"); duplicate != nil {
+		return res, duplicate
+	}
 	if failed != nil && failed.Result != nil {
 		_ = p.endTransaction(ctx, o, &res, message.TransactionRollback)
 		return res, &Error{
@@ -111,9 +115,6 @@ const endPause = 100 * time.Millisecond
 // message twice that is committed twice. If the transaction check will decide, the failure is logged
 // and the result is nil.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
-	if res.ID != o.id { // a duplicate by key of a transaction that is committed
-		return nil
-	}
 	op := "commit message " + res.ID + " to topic " + o.topic
 	if outcome == message.TransactionRollback {
 		op = "roll back message " + res.ID + " to topic " + o.topic

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/message"
 )
 
 // Config describes an [Inbox].
@@ -33,11 +34,11 @@ type Config struct {
 	TxOptions *sql.TxOptions
 }
 
-// ByKeys returns the keys of a message, all together, or its id if it has none. Two messages of a topic with the same keys are then handled
+// ByKeys returns the keys of a message, all together and sorted, or its id if it has none. Two messages of a topic with the same keys are then handled
 // once, whatever their bodies are.
 func ByKeys(m *client.Received) string {
-	if keys := m.Keys(); len(keys) > 0 {
-		return strings.Join(keys, " ")
+	if keys := message.KeySet([]byte(m.Property(message.PropKeys))); keys != nil {
+		return string(keys)
 	}
 	return " " + m.ID // no key begins with a space
 }

@@ -68,6 +68,18 @@ func (a *Admin) oneGroup(ctx context.Context, t Target, topic string, there []Br
 	return t, err
 }
 
+// homeQueues returns the writable queues of the group to which producers send a message with an id and keys, if the topic has a window.
+// Otherwise, or if that group has no master, it returns all writable queues.
+func homeQueues(rt *route.Route, id, keys string) []protocol.MessageQueue {
+	if rt.Dedup {
+		home := route.Home(rt.Homes, rt.Identity(id, keys))
+		if at := slices.DeleteFunc(slices.Clone(rt.Write), func(q protocol.MessageQueue) bool { return q.BrokerName != home }); len(at) > 0 {
+			return at
+		}
+	}
+	return rt.Write
+}
+
 // DedupWarning returns which duplicates can pass the window of a topic that has these settings at its groups, or "" if there is one group
 // or no window. moves is set if the groups that can be written change.
 func DedupWarning(topic string, configs map[string]*protocol.TopicConfig, moves bool) string {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/message"
@@ -138,18 +137,7 @@ func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string
 	if m.Queue >= 0 {
 		return im.successor(protocol.MessageQueue{Topic: rt.Topic, BrokerName: m.Broker, QueueID: m.Queue})
 	}
-	queues := rt.Write
-	if rt.Dedup {
-		identity := properties[message.PropUniqueKey]
-		if keys := properties[message.PropKeys]; rt.DedupByKey && strings.TrimSpace(keys) != "" {
-			identity = keys
-		}
-		home := route.Home(rt.Homes, identity)
-		if at := slices.DeleteFunc(slices.Clone(queues), func(q protocol.MessageQueue) bool { return q.BrokerName != home }); len(at) > 0 {
-			queues = at
-		}
-	}
-	return im.next(queues)
+	return im.next(homeQueues(rt, properties[message.PropUniqueKey], properties[message.PropKeys]))
 }
 
 // successor returns the queue for the messages of an exported queue: the one with the same name if the topic has it.

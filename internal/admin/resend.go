@@ -331,7 +331,7 @@ var staysBehind = []string{
 // copiedProperties returns the properties with which a stored message is sent again.
 func copiedProperties(stored []byte) []byte {
 	p := message.NormalizeProperties(nil, stored, staysBehind...)
-	return message.AppendProperty(p, message.PropCluster, "resend") // passes a deduplication window; the broker replaces the value
+	return message.AppendProperty(p, message.PropCluster, protocol.ResendAlways)
 }
 
 // properties returns the properties of the copy.

@@ -4,6 +4,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type outgoing struct {
 	born          int64 // ms
 	properties    []byte
 	body          []byte
+
+	firstID string // set by store if a deduplication window has dropped the message: the id of the message that it had
 }
 
 // store sends a message to one queue, -1 for any. The code is SUCCESS, or the reason why a stored message is not yet on disk or on
@@ -57,6 +60,9 @@ func (a *Admin) store(ctx context.Context, b Broker, q protocol.MessageQueue, m 
 	if err != nil {
 		return p, 0, 0, unanswered{fmt.Errorf("read the answer of %s: %w", b, err)}
 	}
+	if len(h.Duplicates) > 0 {
+		m.firstID = string(h.TransactionID)
+	}
 	return Place{b.Name, h.QueueID, h.QueueOffset}, resp.Code, physicalOffset, nil
 }
 
@@ -67,7 +73,7 @@ type Note struct {
 	Queue            *QueueRef // nil: any
 }
 
-// Sent is a note that was stored.
+// Sent is a note that was stored, or the first message of which the note is a duplicate.
 type Sent struct {
 	ID   string
 	At   Place
@@ -85,7 +91,9 @@ func (a *Admin) Send(ctx context.Context, n *Note) (*Sent, error) {
 	if len(rt.Write) == 0 {
 		return nil, fmt.Errorf("topic %s: %w", n.Topic, ErrNotWritable)
 	}
-	q := rt.Write[rand.IntN(len(rt.Write))]
+	id := message.NewUniqueID()
+	queues := homeQueues(rt, id, n.Keys)
+	q := queues[rand.IntN(len(queues))]
 	if n.Queue != nil {
 		q = protocol.MessageQueue{Topic: n.Topic, BrokerName: n.Queue.Broker, QueueID: n.Queue.ID}
 		if !slices.Contains(rt.Write, q) {
@@ -93,7 +101,6 @@ func (a *Admin) Send(ctx context.Context, n *Note) (*Sent, error) {
 		}
 	}
 	b, _ := rt.Broker(q.BrokerName)
-	id := message.NewUniqueID()
 	properties := message.AppendProperty(nil, message.PropUniqueKey, id)
 	for _, p := range []struct{ name, value string }{{message.PropTags, n.Tag}, {message.PropKeys, n.Keys}, {message.PropWait, "true"}} {
 		if p.value != "" {
@@ -101,10 +108,13 @@ func (a *Admin) Send(ctx context.Context, n *Note) (*Sent, error) {
 		}
 	}
 	start := time.Now()
-	at, code, _, err := a.store(ctx, Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q,
-		&outgoing{born: start.UnixMilli(), properties: properties, body: n.Body})
+	m := &outgoing{born: start.UnixMilli(), properties: properties, body: n.Body}
+	at, code, _, err := a.store(ctx, Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
 	if err != nil {
 		return nil, fmt.Errorf("send to topic %s: %w", n.Topic, err)
 	}
-	return &Sent{ID: id, At: at, Code: code, Took: time.Since(start)}, nil
+	if m.firstID != "" && a.notice != nil {
+		a.notice(fmt.Sprintf("the message is a duplicate of message %q, so topic %s has not stored it", m.firstID, n.Topic))
+	}
+	return &Sent{ID: cmp.Or(m.firstID, id), At: at, Code: code, Took: time.Since(start)}, nil
 }

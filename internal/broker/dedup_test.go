@@ -59,7 +59,7 @@ func TestWhatIsADuplicate(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, by      string
-		first, second string // body and properties
+		first, second string // body and properties; + is a space in a value
 		more          ext    // of the second send
 		duplicate     bool
 	}{
@@ -77,6 +77,12 @@ func TestWhatIsADuplicate(t *testing.T) {
 		{"retried by a consumer", "key", "a UNIQ_KEY=U KEYS=k", "a UNIQ_KEY=U KEYS=k", ext{"j": 1}, false},
 		{"the same key", "key", "a UNIQ_KEY=U KEYS=k", "b UNIQ_KEY=V KEYS=k", nil, true},
 		{"the same key, and only the first is timed", "key", "a UNIQ_KEY=U KEYS=k TIMER_DELAY_SEC=3600", "b UNIQ_KEY=V KEYS=k", nil, true},
+		{"the same keys in another order", "key", "a UNIQ_KEY=U KEYS=l+k", "b UNIQ_KEY=V KEYS=k+l", nil, true},
+		{"the same key with a space after it", "key", "a UNIQ_KEY=U KEYS=k", "b UNIQ_KEY=V KEYS=k+", nil, true},
+		{"one key more", "key", "a UNIQ_KEY=U KEYS=k", "a UNIQ_KEY=U KEYS=k+l", nil, false},
+		{"resent with a new id", "key", "a UNIQ_KEY=U KEYS=k", "a UNIQ_KEY=V KEYS=k CLUSTER=resend-new-id", nil, false},
+		{"another attempt to resend", "key", "a UNIQ_KEY=V KEYS=k CLUSTER=resend-new-id", "a UNIQ_KEY=V KEYS=k CLUSTER=resend-new-id", nil, true},
+		{"resent with a colliding id", "key", "a UNIQ_KEY=V KEYS=k", "b UNIQ_KEY=V KEYS=k CLUSTER=resend-new-id", nil, false},
 		{"another key", "key", "a UNIQ_KEY=U KEYS=k", "a UNIQ_KEY=U KEYS=l", nil, false},
 		{"no key, the same id", "key", "a UNIQ_KEY=U", "a UNIQ_KEY=U", nil, true},
 		{"no key, another id", "key", "a UNIQ_KEY=U", "a UNIQ_KEY=V", nil, false},
@@ -85,6 +91,7 @@ func TestWhatIsADuplicate(t *testing.T) {
 			t.Run(fmt.Sprint(c.name, ", restart ", restart), func(t *testing.T) {
 				t.Parallel()
 				r := start(t)
+				props := func(pairs string) ext { return ext{"i": strings.ReplaceAll(string(propertyText(pairs)), "+", " ")} }
 				topic, other := r.windowed(c.by, ""), r.windowed(c.by, "")
 				body, pairs, _ := strings.Cut(c.first, " ")
 				first := r.sendPatiently(topic, body, props(pairs))
@@ -199,7 +206,7 @@ func TestDuplicatesInBatches(t *testing.T) {
 	first := sendBatch(topic, a, b)
 	repeats(t, first, sendBatch(topic, a, b))
 	mixed := sendBatch(topic, b, c, item("c again", "UNIQ_KEY=E KEYS=c"), d, d)
-	if got, want := mixed.ext("duplicates"), "0:1:B,0:2,0:2:,0:3,0:4"; got != want {
+	if got, want := mixed.ext("duplicates"), "0:1:B,0:2,0:2:C,0:3,0:4"; got != want {
 		t.Errorf("places are %q, want %q", got, want)
 	}
 	r.readable(topic, 0, 5)
@@ -218,7 +225,13 @@ func TestDuplicatesInBatches(t *testing.T) {
 	r.stop()
 	r = startWith(t, r.cfg)
 	repeats(t, first, sendBatch(inner, a, b))
-	isNew(t, sendBatch(inner, a, c))
+	if got := sendBatch(inner, a, c).ext("duplicates"); got != "0:0:A,0:2" {
+		t.Errorf("places in a topic with batch queues: %q", got)
+	}
+	// Java gives a list of messages a new id each time that it is sent.
+	if got := r.sendPatiently(inner, batchOf(a, b), ext{"m": true, "i": string(propertyText("UNIQ_KEY=B2"))}).ext("duplicates"); got != "0:0:A,0:1:B" {
+		t.Errorf("places of the same messages in a batch with another id: %q", got)
+	}
 	if got := sendBatch(topic, c, a).ext("duplicates"); got != "0:2:C,0:0:A" {
 		t.Errorf("places after a restart: %q", got)
 	}

@@ -25,6 +25,13 @@ const (
 	DedupByKey = "key"
 )
 
+// Values of the property CLUSTER with which a message is sent again on purpose. Any other value counts as ResendAlways: the sender has read the
+// message from a broker. Brokers replace the value, except in batches.
+const (
+	ResendAlways = "resend"        // the message is never a duplicate
+	ResendNewID  = "resend-new-id" // the message has a new id, and is a duplicate only of an earlier attempt with that id
+)
+
 // Limits of a deduplication window.
 const (
 	MinDedupWindow = time.Second

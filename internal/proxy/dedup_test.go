@@ -6,6 +6,7 @@ package proxy_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,12 +34,13 @@ func TestDuplicatesReachTheSameGroup(t *testing.T) {
 	for _, by := range []string{"id", "key"} {
 		r.windowedTopic(by, by)
 		for n := range 20 {
-			keyed := func(p *pb.SystemProperties) { p.Keys = []string{fmt.Sprint("order-", n)} }
+			keyed := func(p *pb.SystemProperties) { p.Keys = []string{fmt.Sprint("order-", n), "customer-7"} }
 			m := newMessage(by, "x", keyed)
 			m.UserProperties = map[string]string{"a": "1", "b": "2", "c": "3"}
 			first := c.send(m)
 			if by == "key" {
 				m = newMessage(by, "y", keyed)
+				slices.Reverse(m.SystemProperties.Keys)
 			}
 			if again := c.send(m); again.MessageId != first.MessageId || again.Offset != first.Offset {
 				t.Errorf("by %s: first %v, then %v", by, first, again)

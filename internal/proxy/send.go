@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -133,11 +132,7 @@ func (c *cluster) queueFor(r *topicRoute, m *outgoing, failed []string) (broker 
 	case m.key != "":
 		broker, id, ok = r.queueOfKey(m.key)
 	case r.dedup != nil:
-		identity := m.id
-		if r.dedup.DedupByKey && strings.TrimSpace(m.keys) != "" {
-			identity = m.keys
-		}
-		home := c.homes.Of(r.dedup, identity, time.Now())
+		home := c.homes.Of(r.dedup, r.dedup.Identity(m.id, m.keys), time.Now())
 		if broker, id, ok = r.queueAt(func(g *brokerGroup) bool { return g.name == home }, r.next); !ok && home != "" {
 			return "", 0, fmt.Errorf("%w: broker group %s, which has the deduplication window for this message, has no master", remoting.ErrNotSent, home)
 		}

@@ -9,7 +9,19 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/message"
 )
+
+// Identity returns the text that chooses the group of a message with an id and a list of keys, in a topic with a deduplication window.
+func (r *Route) Identity(id, keys string) string {
+	if r.DedupByKey {
+		if set := message.KeySet([]byte(keys)); set != nil {
+			return string(set)
+		}
+	}
+	return id
+}
 
 // Homes chooses the broker group for a message of a topic with a deduplication window, so that a repeated message reaches the window
 // that has the first one. The zero value is ready, and its methods may be called concurrently.
@@ -30,7 +42,7 @@ type topicHomes struct {
 // lostHomeTime is how long a group keeps its messages after all its brokers have left the route. They are probably restarting.
 const lostHomeTime = 2 * time.Minute
 
-// Of returns the group of a message with an id or keys. The group may have no master now. It returns "" if no group accepts messages.
+// Of returns the group of a message with an identity, see Route.Identity. The group may have no master now. It returns "" if no group accepts messages.
 func (h *Homes) Of(r *Route, identity string, now time.Time) string {
 	return Home(h.groups(r, now), identity)
 }

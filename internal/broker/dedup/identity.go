@@ -13,10 +13,10 @@ import (
 )
 
 // identity is what a message has in common with its duplicates. It is read from the form in which the message is stored, so that
-// the send and its record have the same. The slices alias the message.
+// the send and its record have the same. The slices may alias the message.
 type identity struct {
 	half bool   // a half message is never a duplicate of an ordinary message, nor the other way round
-	keys []byte // in a window by key; nil: id and content count
+	keys []byte // in a window by key, see message.KeySet; nil: id and content count
 	id   []byte
 
 	flag       int32
@@ -40,8 +40,8 @@ func (i *identity) read(byKey, half bool, flag int32, body, properties []byte) (
 		case message.PropUniqueKey:
 			i.id = value
 		case message.PropKeys:
-			if byKey && len(bytes.TrimSpace(value)) > 0 {
-				i.keys = value
+			if byKey {
+				i.keys = message.KeySet(value)
 			}
 		}
 		if isContent(name) { // a sum, because clients write properties in any order
@@ -76,7 +76,12 @@ func (i *identity) equal(o *identity) bool {
 	if i.half != o.half || !bytes.Equal(i.keys, o.keys) {
 		return false
 	}
-	return i.keys != nil || i.flag == o.flag && bytes.Equal(i.body, o.body) && maps.Equal(i.content(), o.content())
+	return i.keys != nil || i.sameContent(o)
+}
+
+// sameContent reports whether two messages have the same id and content.
+func (i *identity) sameContent(o *identity) bool {
+	return i.flag == o.flag && bytes.Equal(i.body, o.body) && maps.Equal(i.content(), o.content())
 }
 
 // content returns the properties that are content, which include the id.

@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// Send is a message or a batch on its way through a window. It can be reused after Reset, and then allocates nothing for new messages. The
+// Send is a message or a batch on its way through a window. It can be reused after Reset, and then allocates only to sort keys. The
 // calls are Read, then Windows.Append and Windows.Verify in turn, until the message is appended or Complete reports that nothing is left.
 type Send struct {
 	topic   string
@@ -32,6 +32,7 @@ type item struct {
 	hash    uint64
 	known   bool   // it has an identity
 	resent  bool   // it is stored in any case
+	newID   bool   // it is resent with a new id: its keys do not make it a duplicate
 	suspect int64  // physical offset that the window has for the hash; -1: none
 	cleared int64  // a suspect that is another message, or too old
 	first   *First // not nil: it is a duplicate of a stored message
@@ -39,6 +40,11 @@ type item struct {
 }
 
 func (it *item) duplicate() bool { return it.first != nil || it.twin >= 0 }
+
+// repeats reports whether the item is a duplicate of another message of its topic.
+func (it *item) repeats(o *identity) bool {
+	return it.known && !it.resent && it.equal(o) && (!it.newID || it.sameContent(o))
+}
 
 // First is the stored message of which a send is a duplicate.
 type First struct {
@@ -54,7 +60,7 @@ type First struct {
 // properties as the client has sent them.
 func (s *Send) Read(t *topic.Config, m *store.Message, sent []byte) {
 	s.topic, s.byKey, s.message, s.status = t.TopicName, t.Dedup.ByKey, m, store.OK
-	if !m.Batch || m.InnerBatch {
+	if !m.Batch {
 		s.add(m.Flag, m.Body, m.Properties, sent)
 		return
 	}
@@ -63,7 +69,7 @@ func (s *Send) Read(t *topic.Config, m *store.Message, sent []byte) {
 	}
 	_ = message.EachBatchItem(m.Body, func(b message.BatchItem) error { // the batch was checked
 		it := s.add(b.Flag, b.Body, b.Properties, b.Properties)
-		if i, ok := s.seen[it.hash]; ok && it.known && !it.resent && it.equal(&s.items[i].identity) {
+		if i, ok := s.seen[it.hash]; ok && it.repeats(&s.items[i].identity) {
 			it.twin = i
 			s.fresh--
 		} else {
@@ -75,20 +81,23 @@ func (s *Send) Read(t *topic.Config, m *store.Message, sent []byte) {
 }
 
 func (s *Send) add(flag int32, body, properties, sent []byte) *item {
-	s.items = append(s.items, item{suspect: -1, cleared: -1, twin: -1, resent: s.message.ReconsumeTimes > 0 || wasStored(sent)})
+	s.items = append(s.items, item{suspect: -1, cleared: -1, twin: -1})
 	s.fresh++
 	it := &s.items[len(s.items)-1]
+	it.resent, it.newID = resendOf(sent)
+	it.resent = it.resent || s.message.ReconsumeTimes > 0
 	it.hash, it.known = it.read(s.byKey, s.message.Topic == protocol.TopicTransHalf, flag, body, properties)
 	return it
 }
 
 var storedMarks = []string{message.PropCluster, message.PropMinOffset}
 
-// wasStored reports whether a client sends a message that it has read from a broker. It does that on purpose.
-func wasStored(sent []byte) bool {
+// resendOf reports whether a client sends a message again on purpose, such as one that it has read from a broker: as it was, or with a new id.
+func resendOf(sent []byte) (always, newID bool) {
 	var v [2][]byte
 	message.FindProperties(sent, storedMarks, v[:])
-	return v[0] != nil || v[1] != nil
+	newID = string(v[0]) == protocol.ResendNewID
+	return v[0] != nil && !newID || v[1] != nil, newID
 }
 
 // removeDuplicates leaves only the new messages in a batch.
@@ -127,6 +136,7 @@ type Place struct {
 	First     *First // nil: among the appended messages
 	Index     int    // there
 	Duplicate bool
+	FirstID   string // of a duplicate: the id of the message that is stored instead
 }
 
 // Places returns the place of each message, or nil if no duplicate was found so far.
@@ -139,9 +149,11 @@ func (s *Send) Places() []Place {
 		switch it := &s.items[i]; {
 		case it.twin >= 0:
 			places[i] = places[it.twin]
-			places[i].Duplicate = true
+			if !places[i].Duplicate {
+				places[i].Duplicate, places[i].FirstID = true, string(s.items[it.twin].id)
+			}
 		case it.first != nil:
-			places[i] = Place{First: it.first, Duplicate: true}
+			places[i] = Place{First: it.first, Duplicate: true, FirstID: it.first.ID}
 		default:
 			places[i].Index = appended
 			appended++

@@ -95,7 +95,7 @@ func (w *Windows) verify(win *window, s *Send, it *item, deadline time.Time) err
 	}
 	var stored identity
 	stored.readRecord(s.byKey, &r)
-	if string(sentTo(&r)) != s.topic || w.d.Now().UnixMilli()-r.StoreTimestamp > win.Window.Milliseconds() || !it.equal(&stored) {
+	if string(sentTo(&r)) != s.topic || w.d.Now().UnixMilli()-r.StoreTimestamp > win.Window.Milliseconds() || !it.repeats(&stored) {
 		return nil
 	}
 	if it.half {

@@ -22,7 +22,7 @@ var errBatchTooLarge = errors.New("batch is too large")
 // in RocketMQ's broker.
 //
 // In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, an inner batch. Clients of consumers
-// split it.
+// split it. A deduplication window compares and drops single messages, so with a window each gets its own record.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p, m := &s.sent, &s.message
 	if len(t.TopicName) > protocol.MaxTopicLength {
@@ -35,7 +35,7 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0
+	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0 && !t.Dedup.On()
 	flagged := p.innerNum || m.SysFlag&message.FlagInnerBatch != 0
 	if level > 0 || message.Transaction(m.SysFlag) != 0 || flagged && !m.InnerBatch {
 		return h.illegal(s.cfg)

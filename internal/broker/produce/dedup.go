@@ -86,7 +86,7 @@ func (d *duplicates) answer(p *Pending, a *store.Appended, r *Result) {
 		}
 		h.MessageID = message.AppendOffsetID(h.MessageID, at.StoreHost, at.PhysicalOffset)
 		h.Duplicates = protocol.AppendSentPlace(h.Duplicates,
-			protocol.SentPlace{QueueID: at.QueueID, QueueOffset: at.QueueOffset, FirstID: at.ID, Duplicate: place.Duplicate})
+			protocol.SentPlace{QueueID: at.QueueID, QueueOffset: at.QueueOffset, FirstID: place.FirstID, Duplicate: place.Duplicate})
 	}
 	if len(d.places) > 1 {
 		return
