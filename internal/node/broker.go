@@ -96,6 +96,10 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		n.log.Warn("the fast port is in use by another process; clients older than 4.5 cannot send messages",
 			"addr", hostPort(cfg.Identity.Bind, cfg.Identity.Port-fastBelow))
 	}
+	if p.slavesFault != nil {
+		n.log.Warn("the broker accepts slaves on another port until its next start, because the usual one is in use, possibly by an outgoing connection: a firewall may block it",
+			"broker", cfg.Identity.Name, "addr", p.slaves.Addr().String(), "err", p.slavesFault)
+	}
 	n.health.set(name, "opening the store")
 	groups := 0
 	if c := n.cfg.Cluster; c != nil && n.inServerGroup() {

@@ -208,6 +208,10 @@ func (d *diagnosis) checkPorts(ctx context.Context) {
 		free = false
 		d.add("ports", Warning, "free this port if there are such clients", "port %d is in use; clients older than 4.5 cannot send messages", cfg.Broker.Identity.Port-fastBelow)
 	}
+	if p.broker.slavesFault != nil {
+		free = false
+		d.add("ports", Warning, "free it, or choose another one with --ha-listen", "%v; slaves would connect to a random port", p.broker.slavesFault)
+	}
 	if p.grpcFault != nil {
 		free = false
 		d.add("ports", Warning, "choose another --grpc-listen, or give gRPC clients the port of the name server", "%v", p.grpcFault)

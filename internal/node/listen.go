@@ -69,6 +69,8 @@ type brokerPorts struct {
 	main   net.Listener
 	fast   net.Listener // nil: its port is in use
 	slaves net.Listener // nil: it can have none
+
+	slavesFault error // why slaves has another port than the one after main
 }
 
 // openPorts opens all ports or none. The error is a ListenErrors.
@@ -122,12 +124,12 @@ func openBrokerPorts(ctx context.Context, cfg *broker.Config) (p brokerPorts, er
 	if p.main, p.fast, err = listenTwice(ctx, c.Bind, c.Port); err != nil {
 		return brokerPorts{}, err
 	}
-	c.Bind, c.Port = bound(c.Bind, p.main), portOf(p.main)
-	if p.slaves, err = listenForSlaves(ctx, cfg); err != nil {
+	c.Bind = bound(c.Bind, p.main)
+	if err := p.listenForSlaves(ctx, cfg); err != nil {
 		p.close()
 		return brokerPorts{}, err
 	}
-	c.HAPort = portOf(p.slaves)
+	c.Port, c.HAPort = portOf(p.main), portOf(p.slaves)
 	return p, nil
 }
 
@@ -158,16 +160,17 @@ func listenTwice(ctx context.Context, host string, port int32) (main, fast net.L
 
 // listenForSlaves opens the port to which slaves connect. Without haListenPort it is the one after the main port or, if that is in
 // use, any free one: slaves get it from the name server. A slave needs it when it becomes the master.
-func listenForSlaves(ctx context.Context, cfg *broker.Config) (net.Listener, error) {
+func (p *brokerPorts) listenForSlaves(ctx context.Context, cfg *broker.Config) (err error) {
 	c := &cfg.Identity
 	host := cmp.Or(c.HABind, c.Bind)
-	if c.HAPort != 0 {
-		return listen(ctx, RoleBroker, hostPort(host, c.HAPort))
+	if p.slaves, err = listen(ctx, RoleBroker, hostPort(host, cmp.Or(c.HAPort, portOf(p.main)+1))); err == nil || c.HAPort != 0 {
+		return err
 	}
-	if l, err := listen(ctx, RoleBroker, hostPort(host, c.Port+1)); err == nil {
-		return l, nil
+	if c.Port != 0 { // otherwise nobody expects a certain port
+		p.slavesFault = err
 	}
-	return listen(ctx, RoleBroker, hostPort(host, 0))
+	p.slaves, err = listen(ctx, RoleBroker, hostPort(host, 0))
+	return err
 }
 
 func listen(ctx context.Context, role, addr string) (net.Listener, error) {

@@ -103,3 +103,25 @@ func TestListenErrorWithoutNumber(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// The system may have given the port for slaves to an outgoing connection.
+func TestPortForSlavesInUse(t *testing.T) {
+	t.Parallel()
+	main := testport.Listen(t)
+	_ = main.Close()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(portOf(main)) + 1}}
+	if conn, err := dialer.Dial("tcp", listenLocal(t, "127.0.0.1:0").Addr().String()); err == nil { // else somebody else uses it
+		defer conn.Close()
+	}
+	cfg := Defaults(false, true)
+	cfg.Broker.Identity.Bind, cfg.Broker.Identity.Port = "127.0.0.1", portOf(main)
+	p, err := openBrokerPorts(t.Context(), cfg.Broker)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.close()
+	if moved := portOf(p.slaves) != portOf(main)+1; moved != errors.Is(p.slavesFault, syscall.EADDRINUSE) || cfg.Broker.Identity.HAPort != portOf(p.slaves) {
+		t.Errorf("main port %d, slaves at %d, haListenPort %d, reason %v", portOf(main), portOf(p.slaves), cfg.Broker.Identity.HAPort, p.slavesFault)
+	}
+	t.Log(p.slavesFault)
+}
