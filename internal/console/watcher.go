@@ -37,6 +37,7 @@ type watcher struct {
 	changes int           // number of changes of the cluster with the console, and one for the start
 	seen    int           // changes that snaps contains
 	round   chan struct{} // closed after the current round
+	read    time.Time     // when a request has last read snaps
 
 	clusters map[string]*clusterWatch // used by run only
 }
@@ -84,7 +85,9 @@ type clusterWatch struct {
 	resets   *resets
 	jobs     *jobs // see watcher
 	last     *snapshot
-	slowNext time.Time          // when to ask for all groups and topics again
+	watched  bool      // a request has read a snapshot lately
+	slowAt   time.Time // when it has last asked for all groups and topics
+	slowTook time.Duration
 	ends     counters           // of topics: sums of the end offsets
 	consumed counters           // of groups: sums of the offsets
 	puts     map[string][]int64 // of nodes: appends by duration
@@ -185,7 +188,7 @@ func (w *watcher) run(ctx context.Context) {
 // ask runs a round.
 func (w *watcher) ask(ctx context.Context) {
 	w.mu.Lock()
-	changes, all := w.changes, w.changes > w.seen
+	changes, all, watched := w.changes, w.changes > w.seen, time.Since(w.read) < slowRounds*w.interval
 	w.mu.Unlock()
 	defer func() {
 		w.mu.Lock()
@@ -214,6 +217,7 @@ func (w *watcher) ask(ctx context.Context) {
 		if w.clusters[name] == nil {
 			w.clusters[name] = &clusterWatch{resets: w.resets, jobs: w.jobs, ends: counters{}, consumed: counters{}, puts: map[string][]int64{}, refused: counters{}}
 		}
+		w.clusters[name].watched = watched
 		s := w.clusters[name].ask(ctx, w.admin, name, w.interval, all)
 		s.Known = w.known.update(name, s.Nodes, s.Drained, s.At)
 		s.setState(state)
@@ -261,6 +265,7 @@ func (w *watcher) snapshots(ctx context.Context) ([]*snapshot, error) {
 	timeout := time.After(3 * time.Second)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.read = time.Now()
 	for waiting := true; waiting && w.seen < w.changes; {
 		round := w.round
 		w.mu.Unlock()
@@ -289,7 +294,7 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Admin, name string, int
 	}
 	w.setRefused(s)
 	s.Replicas, _ = a.Replications(ctx, target) // RocketMQ 4 does not know the request; a broken node is reported above
-	if old := w.last; old != nil && !all && s.At.Before(w.slowNext) && slices.Equal(s.masters(), old.masters()) {
+	if old := w.last; old != nil && !all && s.At.Sub(w.slowAt) < w.slowPause() && slices.Equal(s.masters(), old.masters()) {
 		s.Topics, s.TopicRate, s.TopicGroups, s.Groups, s.DeadLetters, s.DeadSpans, s.Faults, s.Drained = old.Topics, old.TopicRate, old.TopicGroups, old.Groups, old.DeadLetters, old.DeadSpans, old.Faults, old.Drained
 		w.last = s
 		return s
@@ -311,10 +316,22 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Admin, name string, int
 	}
 	slices.SortFunc(s.Faults, func(a, b protocol.GroupFault) int { return cmp.Compare(b.Waiting, a.Waiting) })
 	s.Drained, _ = a.Drained(ctx, target)
-	// At most a twentieth of the time is spent on these requests, but they are repeated after 20 rounds at the latest.
-	w.slowNext = began.Add(max(20*min(time.Since(began), interval), interval) - interval/2)
+	w.slowAt, w.slowTook = began, time.Since(began)
 	w.last = s
 	return s
+}
+
+// slowRounds is the number of rounds after which all groups and topics are requested again at the latest.
+const slowRounds = 20
+
+// slowPause returns the time between two requests for all groups and topics. They take at most a twentieth of the time, and a tenth of that
+// while nobody uses the console.
+func (w *clusterWatch) slowPause() time.Duration {
+	pause := 20 * w.slowTook
+	if !w.watched {
+		pause *= 10
+	}
+	return min(max(pause, w.interval), slowRounds*w.interval) - w.interval/2
 }
 
 func (w *clusterWatch) setRefused(s *snapshot) {

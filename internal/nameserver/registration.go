@@ -338,7 +338,7 @@ func (t *routeTable) touch(cluster, addr string, now time.Time) {
 }
 
 // dataVersion returns the data version of a broker's last registration and counts as a heartbeat. It returns false if the
-// broker is not registered, or if routes lack topics of that registration.
+// broker is not registered, or if routes lack its address or topics of that registration.
 func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.DataVersion, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -347,7 +347,8 @@ func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.
 		return protocol.DataVersion{}, false
 	}
 	l.lastUpdate = now
-	return l.version, !l.lacksTopics
+	g := t.brokers[l.name]
+	return l.version, !l.lacksTopics && g != nil && g.data.BrokerAddrs[l.id] == addr
 }
 
 // minID returns the smallest broker id. addrs must not be empty.

@@ -376,3 +376,16 @@ func TestQueryDataVersion(t *testing.T) {
 		}
 	}
 }
+
+// A broker that only asks for its data version has to learn that another one has taken its id.
+func TestDataVersionOfAReplacedBroker(t *testing.T) {
+	t.Parallel()
+	w := newTestTable(t)
+	w.register(broker{version: 3})
+	w.register(broker{version: 3, addr: "other:0", conn: 2})
+	for addr, want := range map[string]bool{"a:0": false, "other:0": true} {
+		if _, ok := w.table.dataVersion("C", addr, w.now); ok != want {
+			t.Errorf("%s is current: %t, want %t", addr, ok, want)
+		}
+	}
+}

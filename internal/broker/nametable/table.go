@@ -95,6 +95,9 @@ func (t *Table[V]) Delete(name string) *V {
 // Len returns the number of names.
 func (t *Table[V]) Len() int { return int(t.count.Load()) }
 
+// Changes returns a number that grows with each change, after the change is visible.
+func (t *Table[V]) Changes() uint64 { return t.changes.Load() }
+
 // Each calls f for each name, in no order, until f returns false. Names that are added or removed meanwhile may be skipped.
 func (t *Table[V]) Each(f func(name string, v *V) bool) {
 	for i := range t.parts {

@@ -28,6 +28,10 @@ const (
 	// repeatFactor limits how much of a slow network registrations use: the same topics are sent again only after this multiple of the time
 	// that it took to send them. Until then, the name server is only asked whether it has them.
 	repeatFactor = 20
+	// repeatPerTopic limits the CPU time of an idle broker likewise: a periodic registration sends the same topics again only after this time
+	// for each of them, and after maxRepeat at the latest. With the default period, this matters from 1,000 topics on.
+	repeatPerTopic = 30 * time.Millisecond
+	maxRepeat      = 10 * time.Minute
 )
 
 // Options configures a Registrar.
@@ -64,9 +68,10 @@ type nameServer struct {
 	addr string
 	wake chan struct{} // has an element if there are changes to register
 	stop context.CancelFunc
-	// The connection on which all topics were sent last, and when they may be sent again without a change. Used by keepRegistered only.
-	sentOn   *remoting.Conn
-	repeatAt time.Time
+	// The connection on which all topics were sent last, the time of that, and when they may be sent again without a change. Used by
+	// keepRegistered only.
+	sentOn           *remoting.Conn
+	sentAt, repeatAt time.Time
 
 	role       bool                // the next registration has few topics, because the role of the broker has changed
 	full       bool                // the next registration is full
@@ -258,6 +263,7 @@ func (r *Registrar) pause(ctx context.Context, n *nameServer, period time.Durati
 // update is the content of one registration.
 type update struct {
 	full     bool
+	periodic bool     // nothing has changed since the last registration, which has succeeded
 	names    []string // of changed topics; only if not full
 	revision uint64
 }
@@ -276,6 +282,7 @@ func (r *Registrar) nextUpdate(n *nameServer) update {
 		return update{names: []string{b.Cluster, b.Name}, revision: n.registered} // name servers may refuse a single topic
 	}
 	u := update{full: n.full || len(n.changed) == 0, names: slices.Sorted(maps.Keys(n.changed)), revision: r.revision}
+	u.periodic = n.registered == r.revision && !n.failed
 	n.full = false
 	clear(n.changed)
 	select { // the changes behind this wakeup are in u

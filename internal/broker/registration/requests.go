@@ -21,7 +21,7 @@ import (
 // register sends an update to a name server, in several requests if it is large.
 func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.Conn, u update) error {
 	addr, cfg, broker := n.addr, r.Config(), r.Broker()
-	if u.full && (!cfg.ForceRegister || conn == n.sentOn && time.Now().Before(n.repeatAt)) {
+	if u.full && (!cfg.ForceRegister || conn == n.sentOn && r.tooEarly(n, u)) {
 		if current, err := r.isCurrent(ctx, addr, cfg, &broker); err != nil || current {
 			return err
 		}
@@ -30,7 +30,7 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 	resp, err := r.sendParts(ctx, addr, cfg, &broker, u)
 	// After a timeout, the request still arrives if the connection stays open.
 	if u.full && (err == nil && resp.Code == protocol.Success || errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, remoting.ErrNotSent)) {
-		n.sentOn, n.repeatAt = conn, time.Now().Add(repeatFactor*time.Since(began))
+		n.sentOn, n.sentAt, n.repeatAt = conn, began, time.Now().Add(repeatFactor*time.Since(began))
 	}
 	if err != nil {
 		return err
@@ -60,6 +60,11 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 		r.setOrdered(resp.Body)
 	}
 	return nil
+}
+
+// tooEarly reports whether the topics are not sent again yet if the name server has them, see repeatFactor and repeatPerTopic.
+func (r *Registrar) tooEarly(n *nameServer, u update) bool {
+	return time.Now().Before(n.repeatAt) || u.periodic && time.Since(n.sentAt) < min(time.Duration(r.Topics.Len())*repeatPerTopic, maxRepeat)
 }
 
 // sendParts sends the topics of an update. It returns the response to the last request, or to the first one that failed.

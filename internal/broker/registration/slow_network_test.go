@@ -5,6 +5,7 @@ package registration
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -58,17 +59,20 @@ func (s *slowNameServer) dial(context.Context, string) (net.Conn, error) {
 	return near, nil
 }
 
-// Unchanged topics are sent again less often if that takes long. Otherwise registrations would use a slow network completely.
+// Unchanged topics are sent again less often if that takes long, or if they are many. Otherwise registrations would use a slow network
+// completely, or keep an idle server busy.
 func TestSlowRegistrations(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name        string
 		delay       time.Duration
+		topics      int
 		least, most int32 // registrations in an hour
 	}{
-		{"fast", time.Millisecond, 119, 121},
-		{"slow", 10 * time.Second, 10, 18},
-		{"slower than the timeout", 40 * time.Second, 3, 8},
+		{"fast", time.Millisecond, 0, 119, 121},
+		{"many topics", time.Millisecond, 4000, 23, 25},
+		{"slow", 10 * time.Second, 0, 10, 18},
+		{"slower than the timeout", 40 * time.Second, 0, 3, 8},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -81,6 +85,13 @@ func TestSlowRegistrations(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer topics.Close()
+				var many []topic.Replacement
+				for i := range tt.topics {
+					many = append(many, topic.Replacement{New: &protocol.TopicConfig{TopicName: fmt.Sprint("t", i), ReadQueueNums: 1, WriteQueueNums: 1, Perm: protocol.PermReadWrite}})
+				}
+				if err := topics.Swap(many); err != nil {
+					t.Fatal(err)
+				}
 				var running sync.WaitGroup
 				defer running.Wait()
 				s := &slowNameServer{delay: tt.delay, conns: make(chan net.Conn, 1)}

@@ -94,6 +94,10 @@ func TestReserved(t *testing.T) {
 	if d := cmp.Diff(map[string]time.Duration{"short": time.Hour, "long": 100 * time.Hour}, table.Reserved()); d != "" {
 		t.Error(d)
 	}
+	update(t, table, config("short", 1), "+reserve.time=2,+tiered.local.time=1")
+	if reserved, tiered := table.Reserved(), table.Tiered(); reserved["short"] != 2*time.Hour || tiered["short"] != time.Hour {
+		t.Errorf("after a change: %v, tiered %v", reserved, tiered)
+	}
 }
 
 func FuzzParseChanges(f *testing.F) {

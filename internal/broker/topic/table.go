@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
@@ -62,6 +63,8 @@ type Table struct {
 	missing faultlog.Fault // messages to topics that do not exist
 	full    faultlog.Fault // no more topics are created by use
 	hooks   Hooks          // set by SetHooks
+
+	retention atomic.Pointer[retentionTimes] // as of the last call of retentionTimes
 
 	mu       sync.Mutex          // serializes changes, so that names, version and journal agree
 	removing map[string]struct{} // see BeginRemoval
@@ -161,18 +164,6 @@ func (t *Table) All() (protocol.DataVersion, []*Config) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.version, t.names.Sorted()
-}
-
-// Reserved returns the topics that have their own retention time.
-func (t *Table) Reserved() map[string]time.Duration {
-	own := make(map[string]time.Duration)
-	t.names.Each(func(name string, c *Config) bool {
-		if c.Reserved > 0 {
-			own[name] = c.Reserved
-		}
-		return true
-	})
-	return own
 }
 
 // Page returns part of All (see versioned.Page) and the total number of topics.

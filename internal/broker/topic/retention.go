@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topic
+
+import (
+	"maps"
+	"strconv"
+	"time"
+)
+
+// attrLocalTime makes a topic tiered. It is the time in hours for which its messages stay in the log at least; -1: the topic is not tiered.
+// The attribute reserve.time is then the time for which they stay in the tiered store. Goddard's own.
+const attrLocalTime = "tiered.local.time"
+
+// retentionTimes has the retention times of topics by name, after a number of changes of the table. It is immutable.
+type retentionTimes struct {
+	changes          uint64
+	reserved, tiered map[string]time.Duration
+}
+
+// Reserved returns the topics that have their own retention time.
+func (t *Table) Reserved() map[string]time.Duration { return maps.Clone(t.retentionTimes().reserved) }
+
+// Tiered returns the tiered topics with their local retention time.
+func (t *Table) Tiered() map[string]time.Duration { return maps.Clone(t.retentionTimes().tiered) }
+
+// retentionTimes reads all topics only after a change, because periodic tasks call it.
+func (t *Table) retentionTimes() *retentionTimes {
+	changes := t.names.Changes()
+	if r := t.retention.Load(); r != nil && r.changes == changes {
+		return r
+	}
+	r := &retentionTimes{changes: changes, reserved: map[string]time.Duration{}, tiered: map[string]time.Duration{}}
+	t.names.Each(func(name string, c *Config) bool {
+		if c.Reserved > 0 {
+			r.reserved[name] = c.Reserved
+		}
+		if text, ok := c.Attributes[attrLocalTime]; ok && !c.IsSystem() {
+			if hours, err := strconv.ParseInt(text, 10, 64); err == nil && hours >= 0 {
+				r.tiered[name] = time.Duration(min(hours, mostHours)) * time.Hour
+			}
+		}
+		return true
+	})
+	t.retention.Store(r)
+	return r
+}
