@@ -80,24 +80,29 @@ func homeQueues(rt *route.Route, id, keys string) []protocol.MessageQueue {
 	return rt.Write
 }
 
-// DedupWarning returns which duplicates can pass the window of a topic that has these settings at its groups, or "" if there is one group
-// or no window. moves is set if the groups that can be written change.
-func DedupWarning(topic string, configs map[string]*protocol.TopicConfig, moves bool) string {
-	groups := slices.Sorted(maps.Keys(configs))
-	i := slices.IndexFunc(groups, func(name string) bool { return protocol.DedupOf(configs[name].Attributes).On() })
+// DedupWarning returns which duplicates can pass the window of a topic whose settings at its groups change from before to after, or "" if it then
+// has one group or no window. before is nil if the earlier settings are unknown.
+func DedupWarning(topic string, before, after map[string]*protocol.TopicConfig) string {
+	groups := slices.Sorted(maps.Keys(after))
+	i := slices.IndexFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes).On() })
 	if i < 0 || len(groups) < 2 {
 		return ""
 	}
-	window := protocol.DedupOf(configs[groups[i]].Attributes)
+	window := protocol.DedupOf(after[groups[i]].Attributes)
 	text := fmt.Sprintf("topic %s is on %d broker groups, and each has its own deduplication window. A message is stored twice if it is repeated at "+
 		"another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group", topic, len(groups))
-	if moves {
-		text += fmt.Sprintf(", but for %s after this change they too can repeat a message at another group", window.Window)
+	if !maps.EqualFunc(before, after, sameHomes) {
+		text += fmt.Sprintf(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too", protocol.DedupWindowText(window.Window))
 	}
-	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(configs[name].Attributes) == window }); len(other) > 0 {
+	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes) == window }); len(other) > 0 {
 		text += ". The window is missing or different at " + strings.Join(other, ", ")
 	}
 	return text
+}
+
+// sameHomes reports whether clients choose the same groups for their messages with two settings of a topic at a group.
+func sameHomes(a, b *protocol.TopicConfig) bool {
+	return protocol.CanWrite(a.Perm) == protocol.CanWrite(b.Perm) && protocol.DedupOf(a.Attributes).RouteFlags(0) == protocol.DedupOf(b.Attributes).RouteFlags(0)
 }
 
 // NoticeDedup passes the DedupWarning of a topic to Config.Notice, if changes of its attributes have set a window.
@@ -105,23 +110,24 @@ func (a *Admin) NoticeDedup(ctx context.Context, changed *protocol.TopicConfig) 
 	if !setsWindow(changed.Attributes) || a.notice == nil {
 		return
 	}
-	if warning := a.DedupWarningAfter(ctx, changed.TopicName, nil); warning != "" {
+	configs, _ := a.TopicConfigs(ctx, Target{}, changed.TopicName) // the change itself reports brokers that fail
+	if warning := DedupWarning(changed.TopicName, nil, configs); warning != "" {
 		a.notice(warning)
 	}
 }
 
-// DedupWarningAfter returns DedupWarning for a topic as it is, or as it will be after changes of its queues. It returns "" if the settings are not
-// available.
+// DedupWarningAfter returns DedupWarning for changes of the queues of a topic. It returns "" if the settings are not available.
 func (a *Admin) DedupWarningAfter(ctx context.Context, topic string, changes []QueueChange) string {
 	if data, err := a.TopicRoute(ctx, topic); err != nil || len(changes) > 0 && !route.New(topic, data).Dedup {
 		return ""
 	}
-	configs, _ := a.TopicConfigs(ctx, Target{}, topic) // the change itself reports brokers that fail
-	moves := false
+	after, _ := a.TopicConfigs(ctx, Target{}, topic) // the change itself reports brokers that fail
+	before := maps.Clone(after)
 	for _, c := range changes {
-		if c.From == 0 && configs != nil {
-			configs[c.Broker.Name], moves = c.config, true
+		if c.From == 0 && after != nil {
+			after[c.Broker.Name] = c.config
+			delete(before, c.Broker.Name)
 		}
 	}
-	return DedupWarning(topic, configs, moves)
+	return DedupWarning(topic, before, after)
 }

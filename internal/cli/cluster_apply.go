@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/definitions"
+	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/textfile"
 )
 
@@ -103,6 +104,14 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		if err != nil {
 			return err
 		}
+	}
+	for _, t := range plan.Topics {
+		before, after := old.Topics[t.Config.TopicName], map[string]*protocol.TopicConfig{}
+		maps.Copy(after, before)
+		for _, b := range t.Brokers {
+			after[b] = t.Config
+		}
+		warnOfDuplicates(cmd, admin.DedupWarning(t.Config.TopicName, before, after))
 	}
 	return f.print(cmd, old, plan)
 }

@@ -18,7 +18,7 @@ func newMQAdmin(began *bool) *cobra.Command {
 		Short:              "Run a command of RocketMQ's mqadmin, without a JVM",
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var c connection
+			c := connection{errOut: cmd.ErrOrStderr}
 			open := func(addrs string) (*admin.Admin, error) {
 				*began = true
 				err := c.useDefault(splitAddrs(addrs))

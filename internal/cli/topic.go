@@ -95,8 +95,8 @@ func addAttributes(changes map[string]string, texts []string, mayRemove bool) er
 	return nil
 }
 
-// topicText returns a short description of the settings.
-func topicText(cfg *protocol.TopicConfig) string {
+// topicText returns a short description of the settings. old are the attributes before the changes in cfg.
+func topicText(cfg *protocol.TopicConfig, old map[string]string) string {
 	queues := counted(int64(cfg.WriteQueueNums), "queue")
 	if cfg.ReadQueueNums != cfg.WriteQueueNums {
 		queues = fmt.Sprintf("%d queues for reading, %d for writing", cfg.ReadQueueNums, cfg.WriteQueueNums)
@@ -106,7 +106,7 @@ func topicText(cfg *protocol.TopicConfig) string {
 	if cfg.Order {
 		text += ", ordered"
 	}
-	return text + dedupText(cfg.Attributes)
+	return text + dedupText(cfg, old)
 }
 
 // reportDone prints the brokers that applied a change.

@@ -63,7 +63,7 @@ func createTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 		if len(brokers) > 0 && f.target.Broker != "" { // other groups may have the topic
 			a.NoticeDedup(cmd.Context(), cfg)
 		}
-		return errors.Join(reportDone(cmd, f.output.value, "created", topic, brokers, ": "+topicText(cfg)), err)
+		return errors.Join(reportDone(cmd, f.output.value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:
 		return nil
 	case len(exists.Missing) > 0:

@@ -21,65 +21,78 @@ import (
 
 // dedupFlags holds the flags for the deduplication window of a topic.
 type dedupFlags struct {
-	window time.Duration
-	by     string
+	window dedupWindow
+	by     dedupBy
 }
 
 func (d *dedupFlags) addTo(flags *pflag.FlagSet) {
-	flags.DurationVar(&d.window, "dedup-window", 0, "store a message once if it is sent again within this time, from 1s to 7d; 0: no deduplication")
-	flags.StringVar(&d.by, "dedup-by", protocol.DedupByID, "what makes a message a duplicate: id (the same id and content) or key (the same keys)")
+	d.by = protocol.DedupByID
+	flags.Var(&d.window, "dedup-window", "store a message once if it is sent again within this `duration`, from 1s to 7d; 0: no deduplication")
+	flags.Var(&d.by, "dedup-by", "what makes a message a duplicate: id (the same id and content) or key (the same keys)")
+}
+
+// dedupWindow is the value of --dedup-window.
+type dedupWindow time.Duration
+
+func (w *dedupWindow) Type() string { return "window" }
+
+func (w *dedupWindow) String() string {
+	if *w == 0 {
+		return "0"
+	}
+	return protocol.DedupWindowText(time.Duration(*w))
+}
+
+func (w *dedupWindow) Set(text string) error {
+	d, err := protocol.ParseDedupWindow(text)
+	if err != nil {
+		return errors.New("want 1s to 7d with a unit, such as 10m, or 0 for no deduplication")
+	}
+	*w = dedupWindow(d)
+	return nil
+}
+
+// dedupBy is the value of --dedup-by.
+type dedupBy string
+
+func (b *dedupBy) Type() string   { return "id|key" }
+func (b *dedupBy) String() string { return string(*b) }
+
+func (b *dedupBy) Set(text string) error {
+	if text != protocol.DedupByID && text != protocol.DedupByKey {
+		return errors.New("want id or key")
+	}
+	*b = dedupBy(text)
+	return nil
 }
 
 // apply adds the given flags to changes of attributes. old are the attributes before.
 func (d *dedupFlags) apply(flags *pflag.FlagSet, changes, old map[string]string) error {
 	if flags.Changed("dedup-window") {
-		if d.window != 0 && (d.window < protocol.MinDedupWindow || d.window > protocol.MaxDedupWindow) {
-			return fmt.Errorf("--dedup-window %s: want 1s to 7d, or 0 for no deduplication", windowText(d.window))
-		}
-		changes["+"+protocol.AttrDedupWindow] = windowText(d.window)
+		changes["+"+protocol.AttrDedupWindow] = d.window.String()
 	}
 	if !flags.Changed("dedup-by") {
 		return nil
 	}
-	if d.by != protocol.DedupByID && d.by != protocol.DedupByKey {
-		return fmt.Errorf("--dedup-by %s: want id or key", d.by)
-	}
 	if _, given := changes["+"+protocol.AttrDedupWindow]; !given && !protocol.DedupOf(old).On() {
 		return errors.New("--dedup-by needs a window: add --dedup-window, such as --dedup-window 10m")
 	}
-	changes["+"+protocol.AttrDedupBy] = d.by
+	changes["+"+protocol.AttrDedupBy] = d.by.String()
 	return nil
 }
 
-// windowText returns a duration without zeros at its end: 10m.
-func windowText(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
+// dedupText describes the window after the changes of attributes in cfg, if they concern it. old are the attributes before.
+func dedupText(cfg *protocol.TopicConfig, old map[string]string) string {
+	concerned := slices.ContainsFunc(slices.Collect(maps.Keys(cfg.Attributes)), func(change string) bool {
+		return change[1:] == protocol.AttrDedupWindow || change[1:] == protocol.AttrDedupBy
+	})
+	switch d := protocol.DedupOf(withChanges(cfg, old).Attributes); {
+	case !concerned:
+		return ""
+	case d.On():
+		return ", deduplication by " + d.By() + " within " + protocol.DedupWindowText(d.Window)
 	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
-
-// dedupText describes the window that changes of attributes set, for topicText.
-func dedupText(changes map[string]string) string {
-	text, given := changes["+"+protocol.AttrDedupWindow]
-	window, _ := protocol.ParseDedupWindow(text) // brokers refuse an invalid one
-	by := ""
-	if value, ok := changes["+"+protocol.AttrDedupBy]; ok {
-		by = " by " + value
-	}
-	switch {
-	case window > 0:
-		return ", deduplication" + by + " within " + windowText(window)
-	case given:
-		return ", no deduplication"
-	case by != "":
-		return ", deduplication" + by
-	}
-	return ""
+	return ", no deduplication"
 }
 
 // withChanges returns settings whose attributes are old with the changes in cfg.
@@ -112,9 +125,9 @@ func printWindows(out io.Writer, windows map[string]*protocol.DedupStatus) error
 	t := table{head: []string{"BROKER", "DEDUP WINDOW", "BY", "REMEMBERED", "DUPLICATES"}}
 	for _, broker := range slices.Sorted(maps.Keys(windows)) {
 		w := windows[broker]
-		length := windowText(time.Duration(w.WindowMillis) * time.Millisecond)
+		length := protocol.DedupWindowText(time.Duration(w.WindowMillis) * time.Millisecond)
 		if w.EffectiveMillis < w.WindowMillis {
-			length += ", shrunk to " + windowText(time.Duration(w.EffectiveMillis/1000)*time.Second) + " by dedupMaxIds"
+			length += ", shrunk to " + protocol.DedupWindowText(time.Duration(w.EffectiveMillis/1000)*time.Second) + " by dedupMaxIds"
 		}
 		t.add(broker, length, w.By, strconv.FormatInt(w.IDs, 10), strconv.FormatInt(w.Duplicates, 10))
 	}

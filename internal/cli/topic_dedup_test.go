@@ -38,7 +38,7 @@ func TestTopicWithDeduplicationWindow(t *testing.T) {
 	if s := do("topic expand pay --queues 9"); strings.Count(s.out, "expanded") != 1 || s.err != "" {
 		t.Errorf("more queues: %+v", s)
 	}
-	if s := do("topic expand pay"); strings.Count(s.out, "expanded") != 2 || !strings.Contains(s.err, warning) || !strings.Contains(s.err, "for 24h0m0s after this change") {
+	if s := do("topic expand pay"); strings.Count(s.out, "expanded") != 2 || !strings.Contains(s.err, warning) || !strings.Contains(s.err, "for 24h after this change") {
 		t.Errorf("more groups: %+v", s)
 	}
 	if s := do("topic update pay --dedup-window 0 -b broker-c"); !strings.Contains(s.err, "missing or different at broker-c") {

@@ -59,7 +59,7 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 	if f.target.Broker != "" && configs != nil {
 		after, _ = a.TopicConfigs(cmd.Context(), admin.Target{Cluster: f.target.Cluster}, topic) // only for a warning
 	}
-	moves := false
+	before, texts := maps.Clone(after), map[string]string{}
 	for broker, old := range configs {
 		cfg := old.Clone()
 		if err := s.apply(flags, cfg, false); err != nil {
@@ -71,9 +71,9 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 		if cfg.ReadQueueNums < old.ReadQueueNums {
 			removed[broker] = cfg.ReadQueueNums
 		}
-		configs[broker] = cfg
+		configs[broker], texts[broker] = cfg, topicText(cfg, old.Attributes)
 		if after != nil {
-			after[broker], moves = withChanges(cfg, old.Attributes), moves || protocol.CanWrite(cfg.Perm) != protocol.CanWrite(old.Perm)
+			after[broker] = withChanges(cfg, old.Attributes)
 		}
 	}
 	if !force && len(removed) > 0 {
@@ -81,13 +81,13 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 			return err
 		}
 	}
-	warnOfDuplicates(cmd, admin.DedupWarning(topic, after, moves))
+	warnOfDuplicates(cmd, admin.DedupWarning(topic, before, after))
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}
 	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return a.UpdateTopic(cmd.Context(), f.target, configs) })
 	for _, b := range brokers {
-		errs = append(errs, reportDone(cmd, f.output.value, done, topic, []admin.Broker{b}, ": "+topicText(configs[b.Name])))
+		errs = append(errs, reportDone(cmd, f.output.value, done, topic, []admin.Broker{b}, ": "+texts[b.Name]))
 	}
 	return errors.Join(append(errs, err)...)
 }

@@ -41,3 +41,46 @@ func (c *call) dedupRows(ctx context.Context, topic string, configs map[string]*
 	}
 	return rows, c.partial(err)
 }
+
+// Window returns the deduplication window of the topic. The lengths are 0 if it has none. The result is nil if the brokers differ.
+func (p *topicPage) Window() *dedupRow {
+	if len(p.Dedup) == 0 {
+		return &dedupRow{By: protocol.DedupByID}
+	}
+	first := &p.Dedup[0]
+	if len(p.Dedup) != len(p.Settings) || slices.ContainsFunc(p.Dedup, func(r dedupRow) bool { return r.Window != first.Window || r.By != first.By }) {
+		return nil
+	}
+	return first
+}
+
+// dedupChange is a change of the deduplication window of a topic.
+type dedupChange struct {
+	Seconds *int32 `json:"dedupSeconds" doc:"length of the deduplication window; 0 removes it"`
+	By      string `json:"dedupBy" enum:"id|key" doc:"what makes a message a duplicate"`
+}
+
+// of returns the window that a topic with these attributes has after the change.
+func (d dedupChange) of(attributes map[string]string) (protocol.Dedup, error) {
+	window := protocol.DedupOf(attributes)
+	if d.Seconds != nil {
+		if window.Window = time.Duration(*d.Seconds) * time.Second; window.Window < 0 || window.Window > protocol.MaxDedupWindow {
+			return window, invalid("dedupSeconds=%d: want 1 to 604800, or 0 for no deduplication", *d.Seconds)
+		}
+	}
+	if d.By != "" {
+		window.ByKey = d.By == protocol.DedupByKey
+	}
+	switch {
+	case window.On():
+		return window, nil
+	case d.By != "" && d.Seconds == nil:
+		return window, invalid("dedupBy needs a window: set dedupSeconds")
+	}
+	return protocol.Dedup{}, nil
+}
+
+// dedupAttributes returns the changes of attributes that give a topic a window.
+func dedupAttributes(d protocol.Dedup) map[string]string {
+	return map[string]string{"+" + protocol.AttrDedupWindow: protocol.DedupWindowText(d.Window), "+" + protocol.AttrDedupBy: d.By()}
+}

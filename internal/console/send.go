@@ -29,10 +29,11 @@ type sendInput struct {
 
 type sentMessage struct {
 	done
-	ID      string `json:"id"`
-	Place   string `json:"place,omitempty" doc:"broker:queue@offset; empty for messages that are delivered later"`
-	Handle  string `json:"handle,omitempty" doc:"cancels a message that is delivered later"`
-	Warning string `json:"warning,omitempty" doc:"the message is stored, but not yet as safely as the broker is configured"`
+	ID        string `json:"id"`
+	Duplicate bool   `json:"duplicate,omitempty" doc:"the deduplication window had the message, and nothing was stored; id, place and handle are those of the first message"`
+	Place     string `json:"place,omitempty" doc:"broker:queue@offset; empty for messages that are delivered later"`
+	Handle    string `json:"handle,omitempty" doc:"cancels a message that is delivered later"`
+	Warning   string `json:"warning,omitempty" doc:"the message is stored, but not yet as safely as the broker is configured"`
 }
 
 func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, error) {
@@ -69,13 +70,19 @@ func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, err
 		}
 		return nil, err
 	}
-	sent := &sentMessage{ID: r.ID, Handle: r.RecallHandle}
+	sent := &sentMessage{ID: r.ID, Duplicate: r.Duplicate, Handle: r.RecallHandle}
 	if err != nil {
 		sent.Warning = err.Error()
 	}
 	doubts := in.doubts(c)
 	c.warnings = append(c.warnings, doubts...)
-	defer func() { sent.Message = strings.Join(append([]string{sent.Message}, doubts...), " ") }()
+	defer func() {
+		if sent.Duplicate {
+			sent.Message = c.say("The message is a duplicate of an earlier one, and was not stored.")
+			c.note("duplicate", true)
+		}
+		sent.Message = strings.Join(append([]string{sent.Message}, doubts...), " ")
+	}()
 	if !m.Delivery.Immediate() {
 		sent.Message = c.say("The message was stored and will be delivered later.")
 		if in.overdue() {

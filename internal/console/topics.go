@@ -258,11 +258,11 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
 		cfg.Attributes["+message.type"] = in.Type
 	}
 	if in.Dedup != 0 {
-		window := fmt.Sprintf("%ds", in.Dedup)
-		if _, err := protocol.ParseDedupWindow(window); err != nil {
-			return nil, invalid("dedupSeconds=%d: want 1 to 604800, or 0 for no deduplication", in.Dedup)
+		window, err := dedupChange{&in.Dedup, in.By}.of(nil)
+		if err != nil {
+			return nil, err
 		}
-		cfg.Attributes["+"+protocol.AttrDedupWindow], cfg.Attributes["+"+protocol.AttrDedupBy] = window, cmp.Or(in.By, protocol.DedupByID)
+		maps.Copy(cfg.Attributes, dedupAttributes(window))
 	}
 	_, err := c.admin.CreateTopic(ctx, target, cfg)
 	if _, exists := errors.AsType[*admin.ExistsError](err); exists {
@@ -278,6 +278,7 @@ type topicChange struct {
 	topicName
 	Queues     int32 `json:"queues" doc:"number of queues at each broker; more than before"`
 	Permission int32 `json:"permission" doc:"2: write, 4: read, 6: both"`
+	dedupChange
 }
 
 // changeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
@@ -289,6 +290,19 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 	if _, known := accesses[in.Permission]; !known {
 		return nil, invalid("permission=%d: want 2, 4 or 6", in.Permission)
 	}
+	windows := map[string]protocol.Dedup{} // those that change, by broker
+	for broker, cfg := range configs {
+		window, err := in.dedupChange.of(cfg.Attributes)
+		if err != nil {
+			return nil, err
+		}
+		if window != protocol.DedupOf(cfg.Attributes) {
+			windows[broker] = window
+		}
+	}
+	if !protocol.CanDedup(in.Topic) && len(windows) > 0 {
+		return nil, invalid("topic %s cannot have a deduplication window", in.Topic)
+	}
 	fewer := false // brokers with fewer queues than wanted
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		if n := configs[broker].WriteQueueNums; in.Queues != 0 && in.Queues < n {
@@ -298,7 +312,12 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 	}
 	old := map[string]any{}
 	for broker, cfg := range configs {
-		old[broker] = map[string]any{"queues": cfg.WriteQueueNums, "permission": cfg.Perm & 6}
+		values := map[string]any{"queues": cfg.WriteQueueNums, "permission": cfg.Perm & 6}
+		if _, changes := windows[broker]; changes {
+			window := protocol.DedupOf(cfg.Attributes)
+			values["dedupSeconds"], values["dedupBy"] = window.Window.Seconds(), window.By()
+		}
+		old[broker] = values
 	}
 	var changed []string
 	defer func() {
@@ -328,11 +347,15 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 	}
 	updates := map[string]*protocol.TopicConfig{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		if cfg := configs[broker]; in.Permission != 0 && cfg.Perm&6 != in.Permission {
-			next := cfg.Clone()
-			next.Perm, next.Attributes = cfg.Perm&^6|in.Permission, nil
-			updates[broker] = next
+		next := configs[broker].Clone()
+		next.Attributes = nil
+		if in.Permission != 0 && next.Perm&6 != in.Permission {
+			next.Perm, updates[broker] = next.Perm&^6|in.Permission, next
 			changed = append(changed, c.say("the access at %s", broker))
+		}
+		if window, changes := windows[broker]; changes {
+			next.Attributes, updates[broker] = dedupAttributes(window), next
+			changed = append(changed, c.say("the deduplication window at %s", broker))
 		}
 	}
 	if _, err := c.admin.UpdateTopic(ctx, c.target, updates); err != nil {
@@ -341,7 +364,12 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 	if len(changed) == 0 {
 		return &done{Message: c.say("Nothing to change.")}, nil
 	}
-	return &done{Message: c.say("Changed %s.", strings.Join(changed, ", "))}, nil
+	text := c.say("Changed %s.", strings.Join(changed, ", "))
+	if len(configs) > 1 && slices.ContainsFunc(slices.Collect(maps.Values(windows)), protocol.Dedup.On) {
+		text += " " + c.say("Each broker has its own window. Java remoting producers repeat a send at another broker, which stores it again.") +
+			" " + c.say("Duplicates of messages from before this change can be stored too.")
+	}
+	return &done{Message: text}, nil
 }
 
 func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/textvalue"
 )
 
 // Attributes of a topic with a deduplication window.
@@ -60,11 +62,23 @@ func DedupOf(attributes map[string]string) Dedup {
 // ParseDedupWindow parses the value of AttrDedupWindow. 0 is no window.
 func ParseDedupWindow(text string) (time.Duration, error) {
 	const longest = 32 // zeros before the number would be kept, however many
-	d, err := time.ParseDuration(text)
+	d, err := textvalue.Duration(text)
 	if err != nil || len(text) > longest || d != 0 && (d < MinDedupWindow || d > MaxDedupWindow) {
-		return 0, fmt.Errorf("the deduplication window is %.32q: want a duration from 1s to 168h, such as 10m, or 0 for none", text)
+		return 0, fmt.Errorf("the deduplication window is %.32q: want a duration from 1s to 7d, such as 10m, or 0 for none", text)
 	}
 	return d, nil
+}
+
+// DedupWindowText returns the length of a window without zeros at its end: 10m.
+func DedupWindowText(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
 }
 
 // CanDedup reports whether a topic can have a window. Retries, dead letters and the topics of the system repeat ids and keys on purpose.

@@ -17,6 +17,8 @@ func TestDedupOf(t *testing.T) {
 	}{
 		{"10m", "", Dedup{Window: 10 * time.Minute}},
 		{"168h", "key", Dedup{Window: MaxDedupWindow, ByKey: true}},
+		{"7d", "id", Dedup{Window: MaxDedupWindow}},
+		{"8d", "id", Dedup{}},
 		{"0", "key", Dedup{}},
 		{"999ms", "id", Dedup{}},
 		{"169h", "id", Dedup{}},
