@@ -69,7 +69,7 @@ func (f *entryFlags) entries() (entries []auth.Entry, err error) {
 	if err == nil && len(entries) == 0 {
 		err = errors.New("no right is named: give --produce, --consume with --group, or --resource with --action")
 	}
-	return entries, err
+	return entries, asUsage(err)
 }
 
 // implied returns what an application needs in addition: clients write traces, and read without a group as TOOLS_CONSUMER.
@@ -219,13 +219,13 @@ func newACLCheck() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			q := auth.Question{User: args[0]}
 			if q.Actions, err = auth.ParseActions(args[1]); err != nil || q.Actions == auth.All {
-				return cmp.Or(err, errors.New("name one action, such as Pub or Sub"))
+				return asUsage(cmp.Or(err, errors.New("name one action, such as Pub or Sub")))
 			}
 			if q.Resource, err = auth.ParseResource(args[2]); err != nil || q.Resource.Kind == auth.AnyKind || q.Resource.Prefix && q.Resource.Name != "" {
-				return cmp.Or(err, errors.New("name one resource, such as Topic:orders, or all of a kind, such as Topic:*"))
+				return asUsage(cmp.Or(err, errors.New("name one resource, such as Topic:orders, or all of a kind, such as Topic:*")))
 			}
 			if q.From, err = netip.ParseAddr(from); err != nil && from != "" {
-				return fmt.Errorf("--from=%s: want one IP address", from)
+				return usagef("--from=%s: want one IP address", from)
 			}
 			a, done, err := f.open()
 			if err != nil {

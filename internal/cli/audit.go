@@ -6,7 +6,6 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -31,10 +30,10 @@ func newAudit() *cobra.Command {
 		Example: "  goddard audit orders --from 24h\n  goddard audit --refused --user shop\n  goddard audit --max 10000 -o json",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Limit < 1 || q.Limit > audit.MaxLimit {
-				return fmt.Errorf("--max %d: want 1 to %d", q.Limit, audit.MaxLimit)
+				return usagef("--max %d: want 1 to %d", q.Limit, audit.MaxLimit)
 			}
 			if q.Since, q.Until, err = parseBounds(since, until, textvalue.Clock{Now: time.Now()}); err != nil {
-				return err
+				return asUsage(err)
 			}
 			q.Text, q.Via = strings.Join(args, ""), via.value
 			a, done, err := f.open()

@@ -43,7 +43,7 @@ func (f *quotaFlags) addTo(cmd *cobra.Command) {
 // change sends a change for the subject of the flags.
 func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, error) {
 	if (f.user == "") == (f.topic == "") {
-		return quota.Listing{}, errors.New("use either --user or --topic")
+		return quota.Listing{}, usagef("use either --user or --topic")
 	}
 	if c.Subject = (quota.Subject{Kind: quota.User, Name: f.user}); f.topic != "" {
 		c.Subject = quota.Subject{Kind: quota.Topic, Name: f.topic}
@@ -71,7 +71,7 @@ func newQuotaSet() *cobra.Command {
 		Example: "  goddard quota set --user shop --messages 5000 --read-bytes 20MiB --connections 50\n  goddard quota set --topic logs --bytes 1MiB",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c == (quota.Change{}) {
-				return errors.New("no limit: use --messages, --bytes, --read-bytes or --connections")
+				return usagef("no limit: use --messages, --bytes, --read-bytes or --connections")
 			}
 			listing, err := f.change(cmd, c)
 			return errors.Join(err, printQuotas(cmd, f.output.value, listing))

@@ -5,6 +5,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -41,7 +42,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	switch {
 	case err == nil:
 		return exitOK
-	case *began:
+	case *began && !errors.As(err, new(usageError)):
 		_, _ = fmt.Fprintf(errOut, "goddard: %v\n", err)
 		return exitFailed
 	default:

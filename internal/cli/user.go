@@ -152,11 +152,11 @@ func newUserUpdate() *cobra.Command {
 			command := auth.Command{Op: auth.OpUpdate, Name: args[0], Role: role.role}
 			switch {
 			case enable && disable:
-				return errors.New("--enable and --disable exclude each other")
+				return usagef("--enable and --disable exclude each other")
 			case enable || disable:
 				command.Disabled = &disable
 			case role.role == nil:
-				return errors.New("nothing to change: give --role, --enable or --disable")
+				return usagef("nothing to change: give --role, --enable or --disable")
 			}
 			return c.run(cmd, command, fixedText("changed"))
 		},
@@ -181,11 +181,11 @@ func newUserRotate() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case finish && (c.secret.stdin || cmd.Flags().Changed("grace")):
-				return errors.New("--finish makes no new key, so it takes neither --grace nor --secret-stdin")
+				return usagef("--finish makes no new key, so it takes neither --grace nor --secret-stdin")
 			case finish:
 				return c.run(cmd, auth.Command{Op: auth.OpRetire, Name: args[0]}, fixedText("has only its newest key now"))
 			case grace < 0:
-				return fmt.Errorf("--grace=%v: want 0 or more", grace)
+				return usagef("--grace=%v: want 0 or more", grace)
 			}
 			secret, err := c.secret.read(cmd)
 			if err != nil {

@@ -52,7 +52,7 @@ func newUserImport() *cobra.Command {
 			var left, err error
 			switch {
 			case (im.file == "") == (len(im.from) == 0):
-				return errors.New("give either --file or --from")
+				return usagef("give either --file or --from")
 			case im.file != "":
 				users, err = im.readFile()
 			default:
