@@ -346,18 +346,22 @@ type sentLine struct {
 
 	DeliverAt    string `json:"deliverAt,omitempty"`
 	RecallHandle string `json:"recallHandle,omitempty"` // for 'goddard timer cancel'
+	Duplicate    bool   `json:"duplicate,omitempty"`    // nothing was stored, and the other fields describe the first message
 }
 
 // print prints the position of a message. A delayed message gets its offset when it is delivered. If it can be cancelled
 // until then, print also prints its recall handle.
 func (f *produceFlags) print(out io.Writer, r client.SendResult, due time.Time, status string) error {
-	delayed := f.delayLevel > 0 || due.After(time.Now())
+	delayed := f.delayLevel > 0 || due.After(time.Now()) || r.RecallHandle != ""
 	if delayed {
 		r.Offset = -1
 	}
+	if r.Duplicate { // the first message has its own time
+		due = time.Time{}
+	}
 	if f.output.value == "json" {
 		return printJSON(out, sentLine{
-			r.ID, r.Queue.Topic, r.Queue.Broker, r.Queue.ID, r.Offset, r.OffsetID, status, momentJSON(due), r.RecallHandle,
+			r.ID, r.Queue.Topic, r.Queue.Broker, r.Queue.ID, r.Offset, r.OffsetID, status, momentJSON(due), r.RecallHandle, r.Duplicate,
 		})
 	}
 	if status == "SEND_OK" {
@@ -365,8 +369,13 @@ func (f *produceFlags) print(out io.Writer, r client.SendResult, due time.Time, 
 	} else {
 		status = "  " + status
 	}
+	if r.Duplicate {
+		status += "  duplicate: not stored again"
+	}
 	offset := fmt.Sprintf("offset %d", r.Offset)
 	switch {
+	case delayed && r.Duplicate:
+		offset = "delivered as first sent"
 	case delayed && !due.IsZero():
 		offset = "delivered at " + momentText(due)
 	case delayed:

@@ -50,6 +50,16 @@ func TestCommandsReportDuplicates(t *testing.T) {
 	}
 	first := run(t, c, "", "produce", "pay", "--keys", "k", "first").out
 	id, _, _ := strings.Cut(first, " ")
+	if again := run(t, c, "", "produce", "pay", "--keys", "k", "again").out; again != strings.TrimSpace(first)+"  duplicate: not stored again\n" {
+		t.Errorf("first %q, then %q", first, again)
+	}
+	lines := strings.Split(run(t, c, "", "produce", "pay", "--keys", "l", "-o", "json", "a", "b").out, "\n")
+	if len(lines) != 3 || strings.Contains(lines[0], "duplicate") || !strings.Contains(lines[1], `"duplicate":true`) {
+		t.Errorf("JSON: %q", lines)
+	}
+	if out := run(t, c, "", "produce", "pay", "--keys", "k", "--delay", "1h", "later").out; strings.Contains(out, "delivered at") || !strings.Contains(out, "duplicate") {
+		t.Errorf("the duplicate promises a time of its own: %q", out)
+	}
 	for range 4 { // the command must find the group of the key
 		if s := run(t, c, "", "mqadmin", "sendMessage", "-t", "pay", "-k", "k", "-p", "again"); !strings.Contains(s.out, id) || !strings.Contains(s.err, "is a duplicate") {
 			t.Errorf("mqadmin: %+v", s)
