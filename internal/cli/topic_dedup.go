@@ -75,7 +75,7 @@ func (d *dedupFlags) apply(flags *pflag.FlagSet, changes, old map[string]string)
 		return nil
 	}
 	if _, given := changes["+"+protocol.AttrDedupWindow]; !given && !protocol.DedupOf(old).On() {
-		return errors.New("--dedup-by needs a window: add --dedup-window, such as --dedup-window 10m")
+		return usagef("--dedup-by needs a window: add --dedup-window, such as --dedup-window 10m")
 	}
 	changes["+"+protocol.AttrDedupBy] = d.by.String()
 	return nil

@@ -13,7 +13,7 @@ import (
 func TestChangesOfADeduplicationWindow(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	must(t, c, "", "topic", "create", "pay")
-	for _, flags := range []string{"--dedup-window 8d", "--dedup-window 10", "--dedup-window 1m --dedup-by tag"} {
+	for _, flags := range []string{"--dedup-window 8d", "--dedup-window 10", "--dedup-window 1m --dedup-by tag", "--dedup-by key"} {
 		if s := run(t, c, "", strings.Fields("topic update pay "+flags)...); s.code != exitUsage {
 			t.Errorf("%s: %+v", flags, s)
 		}
