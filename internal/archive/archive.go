@@ -81,7 +81,7 @@ func (a *Archive) Create(ctx context.Context) error {
 
 // Put stores an object. Its name is stem followed by the hash of its content.
 func (a *Archive) Put(ctx context.Context, stem string, b *Builder) (Ref, error) {
-	ref := Ref{stem + hashOf(b.data), int64(len(b.data))}
+	ref := Ref{b.Name(stem), int64(len(b.data))}
 	return ref, a.put(ctx, ref.Name, b.data)
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 )
@@ -30,6 +31,9 @@ type Bucket interface {
 // ErrMissing is wrapped by the errors for objects that do not exist.
 var ErrMissing = errors.New("the object is missing")
 
+// ErrNoBucket is wrapped by errors if the S3 service does not have the bucket.
+var ErrNoBucket = errors.New("does not exist")
+
 // Location is a checked URL of an archive.
 type Location struct {
 	text string
@@ -48,7 +52,7 @@ const wantURL = "want file:///DIRECTORY or s3://BUCKET/PREFIX"
 // Parse checks a URL: file://DIRECTORY, or s3://BUCKET/PREFIX with the optional parameters endpoint and region.
 func Parse(text string) (Location, error) {
 	if dir, ok := strings.CutPrefix(text, "file://"); ok {
-		return parseDir(text, dir)
+		return parseDir(dir)
 	}
 	if !strings.HasPrefix(text, "s3://") {
 		if text != "" && !strings.Contains(text, ":") {
@@ -89,25 +93,33 @@ func Parse(text string) (Location, error) {
 	return l, nil
 }
 
-// parseDir returns the location of a directory. dir is taken as it is, without escapes, and may be relative.
-func parseDir(text, dir string) (Location, error) {
+// parseDir returns the location of a directory. dir is taken as it is, without escapes, and may be relative or begin with ~, which no
+// shell replaces in a URL. The URL of the result has the absolute path.
+func parseDir(dir string) (Location, error) {
 	if dir == "" {
 		return Location{}, errors.New("the directory is missing: " + wantURL)
 	}
 	if dir[0] == '/' && filepath.VolumeName(dir[1:]) != "" { // file:///C:/backup
 		dir = dir[1:]
 	}
+	if rest, ok := strings.CutPrefix(dir, "~"); ok {
+		home, err := os.UserHomeDir()
+		if err != nil || rest != "" && !os.IsPathSeparator(rest[0]) {
+			return Location{}, fmt.Errorf("the home directory in %.200q is not known: want file:///DIRECTORY", dir)
+		}
+		dir = home + rest
+	}
 	abs, err := filepath.Abs(filepath.FromSlash(dir))
 	if err != nil {
 		return Location{}, fmt.Errorf("directory of the archive: %w", err)
 	}
-	return Location{text: text, dir: abs}, nil
+	return Location{text: "file:///" + strings.TrimPrefix(filepath.ToSlash(abs), "/"), dir: abs}, nil
 }
 
 // Open returns the archive at the location. It does not access it. getenv returns the environment variables for S3.
 func (l Location) Open(getenv func(string) string) (*Archive, error) {
 	if l.dir != "" {
-		return New(dirBucket{l.dir}, l.text), nil
+		return New(abandoning{dirBucket{l.dir}}, l.text), nil
 	}
 	b, err := newS3(l, getenv)
 	if err != nil {

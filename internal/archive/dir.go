@@ -38,7 +38,7 @@ func (b dirBucket) Put(ctx context.Context, name string, data []byte) error {
 	if _, err = f.Write(data); err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil { // the caller may have changed data since ctx has ended
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {

@@ -87,6 +87,9 @@ func (b *Builder) Add(content []byte) Span {
 	return Span{int64(at), int64(len(b.data) - at)}
 }
 
+// Name returns the name that the object gets with a stem.
+func (b *Builder) Name(stem string) string { return stem + hashOf(b.data) }
+
 // Len returns the size of the object so far.
 func (b *Builder) Len() int { return len(b.data) }
 

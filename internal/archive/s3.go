@@ -166,7 +166,7 @@ func (b *s3Bucket) explain(err error) error {
 	case minio.NoSuchKey:
 		return ErrMissing
 	case minio.NoSuchBucket:
-		return fmt.Errorf("the bucket %s does not exist: create it", b.bucket)
+		return fmt.Errorf("the bucket %s %w: create it", b.bucket, ErrNoBucket)
 	case minio.AccessDenied, minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch:
 		return fmt.Errorf("the S3 service refuses the credentials, which need the rights to list, read, write and delete in the bucket %s: %w", b.bucket, err)
 	}
