@@ -167,7 +167,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	var before []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		if len(starts) < 2 || starts[1] > c.log.Confirmed() {
+		if len(starts) < 2 || starts[1] > c.log.Delivered() { // the queues show who needs the file
 			return
 		}
 		why := r.cause(starts[1], expire)

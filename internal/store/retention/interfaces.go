@@ -14,6 +14,7 @@ type Log interface {
 	Min() int64       // start of the first file
 	Max() int64       // end of what is written
 	Confirmed() int64 // end of what readers can see
+	Delivered() int64 // end of what the queues have; it follows Confirmed
 	Files() *segment.Files
 	// StoreTime returns the store time, in ms, of the record at an offset.
 	StoreTime(offset int64) (ms int64, err error)
