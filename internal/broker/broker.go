@@ -266,7 +266,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 			})
 		},
 		Key: b.key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened,
+		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use,
 	}, forStore)
 	return err
 }

@@ -7,7 +7,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
@@ -26,7 +28,7 @@ func (b *Broker) openTier(d *Deps, forStore *store.Deps) (_ state.Table, err err
 		}
 	}
 	t, err := tier.Open(tier.Deps{
-		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format},
+		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
 		Config: func() *tier.Config { return &b.cfg.Load().Tier },
 	})
 	if err != nil {
@@ -35,7 +37,7 @@ func (b *Broker) openTier(d *Deps, forStore *store.Deps) (_ state.Table, err err
 	b.tier, forStore.Tier = t, t
 	forStore.FreesSpace = func(content []byte) bool {
 		kind, _ := statelog.Decode(content)
-		return kind == tier.Kind
+		return kind == tier.Kind || kind == statelog.Topic && t.Keeping() // the topic may be deleted, or lose its attribute
 	}
 	return state.Table{
 		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
@@ -44,8 +46,9 @@ func (b *Broker) openTier(d *Deps, forStore *store.Deps) (_ state.Table, err err
 
 // tierLog implements tier.Log.
 type tierLog struct {
-	state  *state.State
-	format *dataformat.Gate
+	state   *state.State
+	format  *dataformat.Gate
+	offsets *offset.Table // its file says which state records the tables contain
 }
 
 func (l tierLog) Allow() error { return l.format.Require(dataformat.Tier) }
@@ -56,6 +59,8 @@ func (l tierLog) Record(change []byte) (wait func() error) {
 	}
 	return l.state.RecordAndWait(tier.Kind, change)
 }
+
+func (l tierLog) Save(end int64) bool { return l.offsets.FlushUpTo(end) }
 
 // queryBytes is the size of the records in the response to a query.
 const queryBytes = 15 << 20
@@ -84,7 +89,10 @@ func (h *queryHandler) addArchived(ctx context.Context, found *store.QueryResult
 	records, more, err := h.tier.Query(ctx, q)
 	found.Records, found.More = append(records, found.Records...), found.More || more
 	if err != nil && len(found.Records) == 0 {
-		return fmt.Errorf("query topic %s by key: %w. A shorter time range needs fewer objects", q.Topic, err)
+		if strings.Contains(err.Error(), protocol.TierFetching) {
+			err = fmt.Errorf("%w. A shorter time range needs fewer objects", err)
+		}
+		return fmt.Errorf("query topic %s by key: %w", q.Topic, err)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ type BrokerHAInfo struct {
 	MasterFlushed int64  `header:"masterFlushOffset,omitempty"`
 	LogBegin      int64  `header:"masterMinOffset,omitempty"` // start of its commit log. Goddard
 	LogFileSize   int64  `header:"masterFileSize,omitempty"`  // of its commit log, bytes. Goddard
+	Tiered        bool   `header:"tiered,omitempty"`          // the group has messages in a tiered store. Goddard
 	BrokerName    string `header:"brokerName,omitempty"`      // in the response. Goddard
 	Formats              // in the response. Goddard
 }

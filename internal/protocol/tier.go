@@ -11,3 +11,6 @@ const (
 	TierOverdueKey = "goddardTierOverdueMs" // for how long uploads have been late
 	TierFaultKey   = "goddardTierFault"     // why, if that is known
 )
+
+// TierFetching is part of the remark of a SYSTEM_ERROR if the broker has stopped waiting for the tiered store. The download goes on.
+const TierFetching = "the messages are being fetched from the tiered store: try again"

@@ -202,6 +202,16 @@ func (t *Table) Flush() error {
 	return nil
 }
 
+// FlushUpTo calls Flush if a start would apply state records below a physical offset. It reports whether a start needs none of them.
+func (t *Table) FlushUpTo(end int64) bool {
+	needed := func() bool { at := t.LogOffset(); return 0 <= at && at < end }
+	if !needed() {
+		return true
+	}
+	t.dirty.Store(true)
+	return t.Flush() == nil && !needed() // the periodic flush logs the error
+}
+
 // Encode returns all offsets as the body of the response to GET_ALL_CONSUMER_OFFSET (43): sorted, one key per line,
 // queue ids as bare numbers. Its pullOffsetTable is empty, because Java slaves cannot decode a full one.
 func (t *Table) Encode() []byte { return t.encode(false) }

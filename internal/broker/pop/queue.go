@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // queue is the state of a group in a queue. Each message before the cursor has a lease, or is done with: acknowledged, copied to the
@@ -23,8 +25,9 @@ type queue struct {
 	checkAt int64 // ms; table.ended has nothing to do here before
 
 	// Used by Service only.
-	reading   sync.Mutex // held by the pop that reads from the store
-	published int64      // the offset that the offset table has received from this queue
+	reading   sync.Mutex                // held by the pop that reads from the store
+	contended atomic.Pointer[time.Time] // since when other pops wait for it to read archived messages; nil: none does
+	published int64                     // the offset that the offset table has received from this queue
 }
 
 // floor returns the lowest offset that is not done with.

@@ -5,6 +5,7 @@ package pop
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,6 +20,8 @@ import (
 const (
 	maxResponse = 1 << 20               // bytes of messages after which a pop reads no further queue
 	maxScan     = 20 * time.Millisecond // time after which a pop stops passing over messages in a queue that its filter does not match
+
+	maxContention = 250 * time.Millisecond // see lockReading
 )
 
 // taking is an attempt to take messages for a pop.
@@ -119,12 +122,32 @@ func (t *taking) takeFrom(from source) (err error) {
 	q, cursor, leased := t.open(from.key)
 	_, end := t.d.Store.QueueRange(from.topic, from.id)
 	if t.room() > 0 && (cursor < end || leased) {
-		q.reading.Lock()
-		cursor, err = t.read(q, from)
-		q.reading.Unlock()
+		if err = t.lockReading(q, cursor); err == nil {
+			cursor, err = t.read(q, from)
+			q.contended.Store(nil)
+			q.reading.Unlock()
+		}
 	}
 	t.result.Rest += max(end-cursor, 0)
 	return err
+}
+
+// lockReading locks q.reading. The pop that holds it may be waiting for the tiered store. Then the others do not wait for long, because their
+// goroutines also serve local messages.
+func (t *taking) lockReading(q *queue, cursor int64) error {
+	for !q.reading.TryLock() {
+		if local, _ := t.d.Store.Local().Range(q.topic, q.id); cursor >= local {
+			q.reading.Lock()
+			break
+		}
+		if since := q.contended.Load(); since == nil {
+			q.contended.CompareAndSwap(nil, new(time.Now()))
+		} else if time.Since(*since) > maxContention {
+			return unreadable(q.key, cursor, errors.New(protocol.TierFetching))
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return nil
 }
 
 // open returns the state of the group in a queue, its cursor, and whether it may have messages to deliver again.

@@ -132,7 +132,7 @@ func (f *failover) origin(ctx context.Context) (origin replication.Origin, err e
 		err = fmt.Errorf("a broker of group %s runs at the address of the master, %s", info.BrokerName, info.MasterAddr)
 	}
 	if err == nil {
-		err = f.slave.compareFileSize(info.LogFileSize)
+		err = f.slave.compareSettings(&info)
 	}
 	if err != nil {
 		return origin, err

@@ -11,7 +11,11 @@ import (
 func (r *Role) HAInfo() *protocol.BrokerHAInfo {
 	begin, end := r.store.LogRange()
 	self := r.d.Broker()
-	return &protocol.BrokerHAInfo{MasterHAAddr: self.HAAddr, MasterAddr: self.Addr, MasterFlushed: end, LogBegin: begin, LogFileSize: r.d.Files.LogFileBytes, BrokerName: self.Name, Formats: r.formats()}
+	tiered, _ := r.d.Tier()
+	return &protocol.BrokerHAInfo{
+		MasterHAAddr: self.HAAddr, MasterAddr: self.Addr, MasterFlushed: end, LogBegin: begin, LogFileSize: r.d.Files.LogFileBytes, BrokerName: self.Name, Formats: r.formats(),
+		Tiered: tiered,
+	}
 }
 
 // HAStatus returns which slaves are connected and how far they are or, at a slave, the state of the connection to the master.

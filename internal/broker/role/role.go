@@ -43,6 +43,8 @@ type Deps struct {
 	Groups int
 	// Copying, if set, reports whether the group moves to this server, and returns the value of replication.Membership.Rate.
 	Copying func() (moving bool, rate int64)
+	// Tier reports whether the group has messages in a tiered store, and whether this broker has such a store.
+	Tier func() (needed, configured bool)
 
 	Key        *clusterkey.Key
 	Slaves     net.Listener // nil: there can be no slaves

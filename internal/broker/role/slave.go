@@ -5,6 +5,7 @@ package role
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -97,7 +98,7 @@ func (s *slave) findMaster(ctx context.Context) (origin replication.Origin, err 
 		return origin, err
 	}
 	if ha, err := s.exchangeHA(ctx); err == nil { // RocketMQ 4 does not know this request
-		if err := s.compareFileSize(ha.LogFileSize); err != nil {
+		if err := s.compareSettings(&ha); err != nil {
 			return origin, err
 		}
 		origin.Formats = ha.Formats
@@ -127,6 +128,16 @@ func (s *slave) exchangeHA(ctx context.Context) (info protocol.BrokerHAInfo, err
 		err = header.Decode(resp.Fields, &info)
 	}
 	return info, err
+}
+
+// compareSettings returns an error if this broker could not replace the master. A broker without a tiered store goes on copying a log that
+// it has begun, because the setting is added to one server after the other.
+func (s *slave) compareSettings(master *protocol.BrokerHAInfo) error {
+	_, configured := s.d.Tier()
+	if begin, end := s.store.LogRange(); master.Tiered && !configured && begin == end {
+		return errors.New("the group has messages in a tiered store, and tieredStoreURL is not set here: start this broker with the value of the master")
+	}
+	return s.compareFileSize(master.LogFileSize)
 }
 
 // compareFileSize returns an error if the log of the master has files of another size than the log of this broker. The records of a log with

@@ -245,7 +245,13 @@ func (s *State) limitOffsets(newMaster bool) {
 		if s.d.Topics.Get(name) == nil {
 			continue // an administrator may restore the settings of the topic
 		}
-		n := s.d.Offsets.TruncateTopic(name, newMaster, func(queue int32) int64 { return s.store.NextOffset(name, queue) })
+		n := s.d.Offsets.TruncateTopic(name, newMaster, func(queue int32) int64 {
+			if next := s.store.NextOffset(name, queue); next > 0 {
+				return next
+			}
+			_, end := s.store.QueueRange(name, queue) // a new replica lacks a queue whose messages are all in the tiered store
+			return end
+		})
 		if offsets += n; n > 0 {
 			last = name
 		}

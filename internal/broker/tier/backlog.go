@@ -66,12 +66,14 @@ func entryAt(s *store.Store, q store.QueueName, offset int64) store.QueueEntry {
 func (t *Tier) Topics() map[string]time.Duration { return t.d.Topics.Tiered() }
 
 // Keeps implements retention.Tier. It makes the master upload the messages that are in the way.
-func (t *Tier) Keeps(end int64) error {
+func (t *Tier) Keeps(end int64) (err error) {
+	defer func() { t.keeping.Store(err != nil) }()
 	s := t.store.Load()
 	if s == nil {
 		return errors.New("the broker is starting")
 	}
-	for name, b := range t.backlogs(s, t.catalog.Load()) {
+	c := t.catalog.Load()
+	for name, b := range t.backlogs(s, c) {
 		if b.first >= end {
 			continue
 		}
@@ -82,13 +84,20 @@ func (t *Tier) Keeps(end int64) error {
 		}
 		return fmt.Errorf("messages of the tiered topic %s are not uploaded yet", name)
 	}
+	begin, _ := s.LogRange()
+	if err := t.checkPresent(c, begin, end); err != nil {
+		return fmt.Errorf("they have messages of tiered topics: %w", err)
+	}
 	return t.Flush() // the log may have the only record of an upload
 }
+
+// Keeping reports whether retention waits for the tiered store. It does not block.
+func (t *Tier) Keeping() bool { return t.keeping.Load() }
 
 // Releases implements retention.Tier.
 func (t *Tier) Releases(end int64, age time.Duration) bool {
 	s, tiered := t.store.Load(), t.Topics()
-	if s == nil {
+	if s == nil || t.cache.ctx.Err() != nil {
 		return false
 	}
 	shortest := time.Duration(math.MaxInt64)
@@ -106,7 +115,7 @@ func (t *Tier) Releases(end int64, age time.Duration) bool {
 			return false
 		}
 	}
-	return true
+	return t.d.Log.Save(end) // the file can be so new that it has the only record of a POP lease
 }
 
 // onlyForDelivery reports whether the messages of a topic are needed only until the broker has delivered them. Retention waits for that.

@@ -4,12 +4,15 @@
 package tier
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
 // cache has the parts of objects that were used last. It loads each part on a goroutine of its own, which goes on if the request that needs
@@ -26,6 +29,9 @@ type cache struct {
 	used    list.List // of the loaded items, the least recently used first
 	bytes   int64
 	loading int
+	// silentSince is since when loads have run or failed without any answer of the archive; zero if the last one has ended with an answer.
+	silentSince time.Time
+	lastEnd     time.Time // of a load
 }
 
 // itemKey identifies a part of an object: the block at an offset or, if the offset is negative, the result of a look-up.
@@ -54,7 +60,11 @@ const (
 	maxDownloads = 16
 	loadTime     = 30 * time.Second
 	failureLife  = time.Second // for so long the error of a load is returned instead of a new attempt
-	itemBytes    = 300         // that an item takes besides its value
+	// After maxSilence, requests do not wait for loads. Otherwise a task that reads many messages, like the expiry of POP leases, would wait
+	// for each archived one before it gets to the local ones. Failures count until there was no load for silenceLife.
+	maxSilence  = 2 * time.Second
+	silenceLife = 5 * time.Second
+	itemBytes   = 300 // that an item takes besides its value
 )
 
 func newCache(limit func() int64) *cache {
@@ -75,7 +85,7 @@ func (c *cache) close() {
 type waiters chan struct{}
 
 // errPending is the error of a request that cannot wait for the archive.
-var errPending = errors.New("the messages are being fetched from the tiered store: try again")
+var errPending = errors.New(protocol.TierFetching)
 
 // get returns a value. It loads it if the cache does not have it.
 func (c *cache) get(ctx context.Context, key itemKey, w waiters, load loader) (any, error) {
@@ -95,6 +105,9 @@ func (c *cache) get(ctx context.Context, key itemKey, w waiters, load loader) (a
 		default:
 			return nil, pending(failure)
 		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, c.patientUntil())
+		defer cancel()
 	}
 	select {
 	case <-it.done:
@@ -102,6 +115,24 @@ func (c *cache) get(ctx context.Context, key itemKey, w waiters, load loader) (a
 	case <-ctx.Done():
 		return nil, pending(failure)
 	}
+}
+
+// patientUntil returns when requests stop waiting for loads.
+func (c *cache) patientUntil() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.silentSince, time.Now()).Add(maxSilence)
+}
+
+// spawn calls task on a goroutine that close ends. It reports false after close.
+func (c *cache) spawn(task func(context.Context)) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() != nil {
+		return false
+	}
+	c.loads.Go(func() { task(c.ctx) })
+	return true
 }
 
 // pending returns the error for a request that does not wait any longer. failure is that of the last attempt, or nil.
@@ -132,6 +163,9 @@ func (c *cache) start(key itemKey, load loader) (it *item, failure error) {
 	}
 	it = &item{key: key, done: make(chan struct{}), failure: failure}
 	c.items[key] = it
+	if c.loading == 0 && (c.silentSince.IsZero() || time.Since(c.lastEnd) > silenceLife) {
+		c.silentSince = time.Now()
+	}
 	c.loading++
 	c.loads.Go(func() { c.load(it, load) })
 	return it, failure
@@ -148,7 +182,12 @@ func (c *cache) load(it *item, load loader) {
 		c.removeLocked(c.used.Front().Value.(*item))
 	}
 	it.place = c.used.PushBack(it)
-	c.loading--
+	c.loading, c.lastEnd = c.loading-1, it.loaded
+	if isAnswer(err) {
+		if c.silentSince = it.loaded; c.loading == 0 {
+			c.silentSince = time.Time{}
+		}
+	}
 	close(it.done)
 }
 

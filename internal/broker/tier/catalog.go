@@ -22,6 +22,7 @@ type change struct {
 	Place  string        `json:"place"`
 	Number int64         `json:"number"` // of the newest object
 	Topics []topicChange `json:"topics"`
+	Spared []int64       `json:"spared,omitempty"` // numbers of objects that are never deleted: see cutToLog
 }
 
 type topicChange struct {
@@ -83,6 +84,7 @@ func decodeChange(b []byte) (*change, error) {
 type catalog struct {
 	place  string // "": the group has never uploaded anything
 	number int64
+	spared []int64
 	topics map[string]*archived
 }
 
@@ -103,6 +105,7 @@ type piece struct {
 // with returns the catalog after a change.
 func (c *catalog) with(ch *change) *catalog {
 	next := &catalog{place: ch.Place, number: max(c.number, ch.Number), topics: map[string]*archived{}}
+	next.spared = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.spared, ch.Spared))))
 	maps.Copy(next.topics, c.topics)
 	for i := range ch.Topics {
 		if t := &ch.Topics[i]; t.Deleted {
@@ -160,7 +163,7 @@ func (c *catalog) page(after string, limit int) (page *change, next string) {
 	var afterTopic string
 	var afterNumber int64
 	_, _ = fmt.Sscanf(after, pageKey, &afterTopic, &afterNumber)
-	page = &change{Place: c.place, Number: c.number}
+	page = &change{Place: c.place, Number: c.number, Spared: c.spared}
 	for _, name := range slices.Sorted(maps.Keys(c.topics)) {
 		if name < afterTopic {
 			continue

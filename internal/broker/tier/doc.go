@@ -13,9 +13,10 @@
 //	replica                                                                           └───────────> catalog
 //
 // An object counts when the catalog has it. A master that was replaced can upload objects, but cannot commit them, and the next master
-// deletes them. Each broker removes a log file only if the catalog on its own disk has all tiered messages of this file.
+// deletes them. Each broker removes a log file only if the catalog on its own disk has all tiered messages of this file, and if
+// the archive does not report their objects as missing.
 //
-// Lock order: Tier.saving, Tier.committing, Tier.mu, the locks of the log. cache.mu is never held with another lock.
+// Lock order: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before cache.mu, and neither with another.
 //
 // RocketMQ: TieredMessageStore, which has no back end for S3.
 package tier

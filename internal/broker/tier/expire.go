@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/archive"
@@ -76,10 +77,10 @@ func (u *uploader) sweep(ctx context.Context) error {
 		if _, err := fmt.Sscanf(path.Base(ref.Name), "%016d-", &number); err != nil || !archive.HasHash(ref.Name) || listed[ref.Name[len(c.place):]] {
 			return
 		}
-		if number <= c.number {
-			dead = append(dead, ref.Name)
-		} else {
+		if number > c.number {
 			u.uploads.garbage.Store(true)
+		} else if !slices.Contains(c.spared, number) {
+			dead = append(dead, ref.Name)
 		}
 	}); err != nil || len(dead) == 0 {
 		return err

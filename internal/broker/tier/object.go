@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+	"sort"
 
 	"github.com/goddard-mq/goddard/internal/archive"
 	"github.com/goddard-mq/goddard/internal/javajson"
@@ -192,6 +193,11 @@ func decodeRecords(data []byte) (*records, error) {
 		b.places, at = append(b.places, recordPlace{at, next}), at+n
 	}
 	return b, nil
+}
+
+// behind returns the number of the first record that has a message at a queue offset or behind it.
+func (b *records) behind(offset int64) int {
+	return sort.Search(len(b.places), func(n int) bool { return b.places[n].next > offset })
 }
 
 // each calls use for the records of the block.

@@ -76,7 +76,7 @@ func (t *Tier) Read(ctx context.Context, topic string, queueID int32, offset int
 		if err != nil {
 			return nil, err
 		}
-		n := sort.Search(len(loaded.places), func(n int) bool { return loaded.places[n].next > offset })
+		n := loaded.behind(offset)
 		if n == len(loaded.places) {
 			break
 		}
@@ -85,6 +85,9 @@ func (t *Tier) Read(ctx context.Context, topic string, queueID int32, offset int
 		}
 		if before != nil && n > len(loaded.places)/2 {
 			t.cache.consumed(itemKey{o, before.At.Offset})
+		}
+		if behind := loaded.behind(pieces[0].Next); behind < len(loaded.places) { // see cutToLog
+			return loaded.data[loaded.places[n].at:loaded.places[max(behind, n)].at], nil
 		}
 		return loaded.data[loaded.places[n].at:], nil
 	}
@@ -142,7 +145,11 @@ func (t *Tier) eachWithHash(ctx context.Context, o *object, hash uint32, w waite
 	for i := 0; i < len(blocks) && err == nil; i++ {
 		var loaded *records
 		if loaded, err = t.records(ctx, o, &blocks[i], w); err == nil {
-			loaded.each(use)
+			loaded.each(func(record []byte, r *message.Record) {
+				if r.PhysicalOffset <= o.Last { // see cutToLog
+					use(record, r)
+				}
+			})
 		}
 	}
 	return err
@@ -205,7 +212,7 @@ func (t *Tier) firstAt(ctx context.Context, pieces []piece, ms int64) (int64, er
 						offset = min(offset, first)
 					}
 				})
-				return offset, nil
+				return min(offset, p.Next), nil
 			}
 		}
 		return 0, t.d.Archive.Damaged(p.object.Name, errNotInIndex)

@@ -47,6 +47,14 @@ func (t *Tier) Status() (st Status, used bool) {
 	return st, true
 }
 
+// Use reports whether the catalog has objects, and whether the broker has an archive from which to read them.
+func (t *Tier) Use() (needed, configured bool) {
+	for _, a := range t.catalog.Load().topics {
+		needed = needed || len(a.objects) > 0
+	}
+	return needed, t.d.Archive != nil
+}
+
 // metric is a value that a Tier exports.
 type metric struct {
 	desc  *prometheus.Desc

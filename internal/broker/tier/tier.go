@@ -44,17 +44,21 @@ type Log interface {
 	// Record writes a change if this broker is a master with slaves. It does not block. wait blocks until the change is committed, or
 	// returns why it may not be.
 	Record(change []byte) (wait func() error)
+	// Save makes the files of all tables contain the state records below a physical offset, and reports whether they do. It may block.
+	Save(end int64) bool
 }
 
 // Tier is the tiered storage of a broker. The calls are: Open, store.Open, SetStore, the methods of a state.Table, Close. It implements
 // store.Tier.
 type Tier struct {
-	d       Deps
-	store   atomic.Pointer[store.Store] // nil while the store is opened
-	catalog atomic.Pointer[catalog]
-	cache   *cache
-	reads   reads
-	uploads uploads
+	d        Deps
+	store    atomic.Pointer[store.Store] // nil while the store is opened
+	catalog  atomic.Pointer[catalog]
+	cache    *cache
+	reads    reads
+	uploads  uploads
+	presence presence
+	keeping  atomic.Bool // the last call of Keeps has returned an error
 
 	saving sync.Mutex
 	saved  *catalog // in the file
@@ -177,22 +181,6 @@ func (t *Tier) Restore(pages [][]byte) error {
 	defer t.mu.Unlock()
 	if c.place != "" || t.catalog.Load().place != "" {
 		t.catalog.Store(c)
-	}
-	return nil
-}
-
-// Lead is called when the broker becomes the master. A replica that has joined after all messages of a queue had left the log lacks the
-// queue, and would begin it again at offset 0.
-func (t *Tier) Lead() error {
-	for name, a := range t.catalog.Load().topics {
-		if t.d.Topics.Get(name) == nil {
-			continue
-		}
-		for id, next := range a.ends {
-			if err := t.store.Load().Local().Continue(name, id, next); err != nil && !errors.Is(err, store.ErrNoTopic) {
-				return fmt.Errorf("continue queue %d of the tiered topic %s: %w", id, name, err)
-			}
-		}
 	}
 	return nil
 }

@@ -61,6 +61,9 @@ const (
 // Run uploads messages and deletes expired ones until ctx ends. It runs at the master.
 func (t *Tier) Run(ctx context.Context) error {
 	if t.d.Archive == nil {
+		if needed, _ := t.Use(); needed || len(t.Topics()) > 0 {
+			t.d.Logger.Error("tiered topics need tieredStoreURL: their old messages cannot be read, and their new ones stay on the local disk")
+		}
 		return nil
 	}
 	u := &uploader{Tier: t, s: t.store.Load()}

@@ -46,7 +46,7 @@ var attributes = map[string]attributeKind{
 	},
 	attrReserveTime: {fallback: "-1", low: -1, changeable: true}, // hours; -1 and 0: the broker's fileReservedTime
 	attrLiteExpiry:  {fallback: "-1", low: -1, changeable: true}, // minutes
-	attrLocalTime:   {fallback: "-1", low: -1, changeable: true}, // hours
+	attrLocalTime:   {fallback: "-1", parse: checkLocalTime, changeable: true},
 
 	protocol.AttrDedupWindow: {changeable: true, parse: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
 	protocol.AttrDedupBy:     {changeable: true, values: []string{protocol.DedupByID, protocol.DedupByKey}},

@@ -4,9 +4,12 @@
 package topic
 
 import (
+	"fmt"
 	"maps"
 	"strconv"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
 // attrLocalTime makes a topic tiered. It is the time in hours for which its messages stay in the log at least; -1: the topic is not tiered.
@@ -22,7 +25,7 @@ type retentionTimes struct {
 // Reserved returns the topics that have their own retention time.
 func (t *Table) Reserved() map[string]time.Duration { return maps.Clone(t.retentionTimes().reserved) }
 
-// Tiered returns the tiered topics with their local retention time.
+// Tiered returns the tiered topics with their local retention time. That includes the deduplication window, which is read from the log.
 func (t *Table) Tiered() map[string]time.Duration { return maps.Clone(t.retentionTimes().tiered) }
 
 // retentionTimes reads all topics only after a change, because periodic tasks call it.
@@ -38,11 +41,27 @@ func (t *Table) retentionTimes() *retentionTimes {
 		}
 		if text, ok := c.Attributes[attrLocalTime]; ok && !c.IsSystem() {
 			if hours, err := strconv.ParseInt(text, 10, 64); err == nil && hours >= 0 {
-				r.tiered[name] = time.Duration(min(hours, mostHours)) * time.Hour
+				r.tiered[name] = max(time.Duration(min(hours, mostHours))*time.Hour, c.Dedup.Window)
 			}
 		}
 		return true
 	})
 	t.retention.Store(r)
 	return r
+}
+
+func checkLocalTime(text string) error {
+	if hours, err := strconv.ParseInt(text, 10, 64); err != nil || hours < -1 || len(text) > maxDigits {
+		return fmt.Errorf("%s is %.64q: want a whole number of hours without a unit, or -1 for a topic that is not tiered", attrLocalTime, text)
+	}
+	return nil
+}
+
+// checkTieredTimes returns an error if messages would expire before their local time has passed.
+func checkTieredTimes(c *protocol.TopicConfig) error {
+	local, _ := strconv.ParseInt(attribute(c, attrLocalTime), 10, 64)
+	if total := int64(reserved(c) / time.Hour); total > 0 && min(local, mostHours) > total {
+		return fmt.Errorf("%s is %d hours, but messages are kept for only %d in total: raise %s", attrLocalTime, local, total, attrReserveTime)
+	}
+	return nil
 }

@@ -253,7 +253,10 @@ func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes
 			c.TopicName, c.ReadQueueNums, c.WriteQueueNums, protocol.MaxQueues)
 	}
 	next = c.Clone()
-	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err != nil {
+	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err == nil {
+		err = checkTieredTimes(next)
+	}
+	if err != nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}
 	}
 	return next, nil
