@@ -5,9 +5,11 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/header"
@@ -137,9 +139,11 @@ func (a *Admin) Messages(ctx context.Context, s QueueSpan) iter.Seq2[*Stored, er
 		read := a.pull
 		for at := s.First; at < s.End; {
 			msgs, next, err := read(ctx, &s, at)
-			if isCode(err, protocol.NoPermission) {
+			if refused := err; isCode(err, protocol.NoPermission) {
 				read = a.readByEntries
-				msgs, next, err = read(ctx, &s, at)
+				if msgs, next, err = read(ctx, &s, at); isCode(err, protocol.NoPermission) {
+					err = refused // it names the right that is usually meant
+				}
 			}
 			if err != nil {
 				yield(nil, fmt.Errorf("read %s of topic %s: %w", s.At(at), s.Topic, err))
@@ -198,9 +202,16 @@ func (a *Admin) readByEntries(ctx context.Context, s *QueueSpan, at int64) (msgs
 	if err != nil {
 		return nil, 0, err
 	}
+	switch {
+	case len(entries.QueueData) > 0:
+	case at < entries.MinQueueIndex:
+		return nil, entries.MinQueueIndex, nil
+	case at < entries.MaxQueueIndex:
+		return nil, 0, errors.New("the topic has no read permission, without which messages in the tiered store cannot be read: see 'goddard topic update --help'")
+	}
 	for _, e := range entries.QueueData {
 		m, err := a.view(ctx, s.Broker, s.Topic, e.PhysicOffset)
-		if isCode(err, protocol.SystemError) {
+		if isCode(err, protocol.SystemError) && !strings.Contains(err.Error(), "view message at") { // which begins a failure to read
 			continue // its log file was removed meanwhile
 		}
 		if err != nil {

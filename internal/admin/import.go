@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/message"
@@ -37,6 +39,7 @@ type Importer struct {
 	latest *route.Route // for addresses
 	moved  map[protocol.MessageQueue]protocol.MessageQueue
 	turn   int
+	limit  int // of a body, bytes; 0: not requested yet
 }
 
 // NewImporter returns an Importer for an existing topic.
@@ -93,6 +96,44 @@ func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed
 			im.latest = route.New(q.Topic, data)
 		}
 	}
+}
+
+// CheckSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
+// to this user.
+func (im *Importer) CheckSize(ctx context.Context, m *messagefile.Message) error {
+	if len(m.Body) <= compressAbove {
+		return nil
+	}
+	if im.limit == 0 {
+		im.limit = im.bodyLimit(ctx)
+	}
+	if len(m.Body) <= im.limit {
+		return nil
+	}
+	o, err := outgoingOf(m, nil)
+	if err == nil && len(o.body) > im.limit {
+		err = fmt.Errorf("the body has %d bytes, and is too large also when compressed: the limit is %d (maxMessageSize)", len(m.Body), im.limit)
+	}
+	return err
+}
+
+// bodyLimit returns the highest maxMessageSize of the masters of the topic, or math.MaxInt if one is not known.
+func (im *Importer) bodyLimit(ctx context.Context) (highest int) {
+	asked := map[string]bool{}
+	for _, q := range im.layout.Write {
+		if asked[q.BrokerName] {
+			continue
+		}
+		asked[q.BrokerName] = true
+		b, _ := im.layout.Broker(q.BrokerName)
+		values, _ := im.a.settingsAt(ctx, settingsServer{addr: b.Master(), get: protocol.GetBrokerConfig})
+		limit, err := strconv.Atoi(values["maxMessageSize"])
+		if err != nil {
+			return math.MaxInt
+		}
+		highest = max(highest, limit)
+	}
+	return highest
 }
 
 // passes reports whether the cause of a failed send usually ends by itself.

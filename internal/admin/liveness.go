@@ -84,8 +84,8 @@ func (a *Admin) checkServer(addr string, s *serverState) {
 	s.check = nil
 }
 
-// call sends a request to one server. It fails early if the server does not respond to other requests, either.
-func (a *Admin) call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+// callOnce sends a request to one server. It fails early if the server does not respond to other requests, either.
+func (a *Admin) callOnce(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	if addr == "" { // see Masters
 		return nil, errNoMaster
 	}

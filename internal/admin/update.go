@@ -57,9 +57,13 @@ func (a *Admin) UpdateTopic(ctx context.Context, t Target, configs map[string]*p
 			return nil, err
 		}
 	}
-	return updateAll(ctx, a, t, configs, func(masters []Broker, _ bool, cfg *protocol.TopicConfig) ([]Broker, error) {
+	changed, err := updateAll(ctx, a, t, configs, func(masters []Broker, _ bool, cfg *protocol.TopicConfig) ([]Broker, error) {
 		return a.setTopicAtAll(ctx, masters, cfg)
 	})
+	if len(changed) > 0 {
+		a.NoticeTier(ctx, t, configs[changed[0].Name])
+	}
+	return changed, err
 }
 
 // UpdateGroup is UpdateTopic for a consumer group.

@@ -180,7 +180,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	ctx := cmd.Context()
 	reached := false // the cluster answered
 	unreadable := int64(0)
-	warnings := retryWarnings{}
+	warnings, polled := retryWarnings{}, time.Now()
 	for {
 		messages, err := r.Poll(ctx)
 		switch {
@@ -194,6 +194,8 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 		case errors.Is(err, client.ErrUnreadable):
 			unreadable++
 			cmd.PrintErrf("goddard: %v\n", err)
+			continue
+		case err != nil && strings.Contains(err.Error(), protocol.TierFetching) && time.Since(polled) < tierPatience:
 			continue
 		case err != nil && f.follow && (reached || isOutage(err)):
 			warnings.print(cmd, err)
@@ -210,8 +212,12 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 		if err := p.out.Flush(); err != nil {
 			return err
 		}
+		polled = time.Now()
 	}
 }
+
+// tierPatience is how long the command waits without any message for a slow tiered store.
+const tierPatience = 15 * time.Second
 
 // member prints messages as a member of a group.
 func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Start, filter client.Filter, p *printer) error {

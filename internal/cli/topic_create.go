@@ -63,6 +63,9 @@ func createTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 		if len(brokers) > 0 && f.target.Broker != "" { // other groups may have the topic
 			a.NoticeDedup(cmd.Context(), cfg)
 		}
+		if len(brokers) > 0 {
+			a.NoticeTier(cmd.Context(), f.target, cfg)
+		}
 		return errors.Join(reportDone(cmd, f.output.value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:
 		return nil

@@ -57,13 +57,13 @@ func newTopicExport() *cobra.Command {
 func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 	if f.from != "" {
 		if _, err := parseTime(f.from, time.Now()); err != nil {
-			return fmt.Errorf("--from %s: %w", f.from, err)
+			return usagef("--from %s: %w", f.from, err)
 		}
 		f.choice.from = []string{f.from}
 	}
 	sel, err := f.choice.selection(time.Now())
 	if err != nil {
-		return err
+		return asUsage(err)
 	}
 	a, done, err := f.open()
 	if err != nil {
@@ -126,7 +126,7 @@ func (f *exportFlags) spans(ctx context.Context, a *admin.Admin, topic string, s
 	for _, text := range f.queues {
 		q, err := parseQueue(topic, text)
 		if err != nil {
-			return nil, err
+			return nil, asUsage(err)
 		}
 		i := slices.IndexFunc(all, func(s admin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID })
 		if i < 0 {

@@ -5,6 +5,7 @@ package cli
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -109,6 +110,11 @@ func TestImportNamesBadLines(t *testing.T) {
 	noise := make([]byte, 4<<20+1)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	large, _ := json.Marshal(map[string][]byte{"bodyBase64": noise})
+	var packed bytes.Buffer
+	zip := gzip.NewWriter(&packed)
+	if _, err := zip.Write([]byte(text)); err != nil || zip.Close() != nil {
+		t.Fatal(err)
+	}
 	const two = `{"topic":"x","body":"x"}` + "\n" + `{"topic":"y","body":"y"}`
 	for _, step := range []struct {
 		in, args string
@@ -124,7 +130,12 @@ func TestImportNamesBadLines(t *testing.T) {
 		{string(large), "t", 1, []string{"line 1: the broker refuses this message"}, "a a b b"},
 		{two, "t --dry-run", 1, []string{"line 2 has a message of topic y", "--source"}, "a a b b"},
 		{two, "t --source y", 0, []string{"imported 1 message"}, "a a b b y"},
-		{two, "t --source z", 0, []string{"--source selects no message"}, "a a b b y"},
+		{two, "t --source z", 1, []string{"--source selects no message"}, "a a b b y"},
+		{"", "t --source z", 0, []string{"imported 0 messages"}, "a a b b y"},
+		{two, "t --from-line 99", 1, []string{"no message from there on"}, "a a b b y"},
+		{string(large), "t --dry-run", 1, []string{"line 1: the body has 4194305 bytes", "would import 0"}, "a a b b y"},
+		{packed.String(), "t --dry-run", 1, []string{"line 5:", "would import 2 messages"}, "a a b b y"},
+		{packed.String()[:packed.Len()-4], "t --dry-run", 1, []string{"unexpected EOF"}, "a a b b y"},
 		{two, "missing", 1, []string{"goddard topic create"}, "a a b b y"},
 		{two, "%DLQ%g", 1, []string{"only brokers write"}, "a a b b y"},
 	} {

@@ -26,6 +26,8 @@ type importFlags struct {
 	sources         []string
 	fromLine        int
 	skipBad, dryRun bool
+
+	passedOver bool // --source has left out a message
 }
 
 // importResult is the result of an import, and its JSON form.
@@ -47,7 +49,7 @@ func newTopicImport() *cobra.Command {
 		Short: "Send the messages in a file of JSON Lines to a topic",
 		Long: "Send the messages in FILE or standard input to an existing topic, in their order. Each line is a JSON object with body or bodyBase64,\n" +
 			"and optionally id, tag, keys, shardingKey, flag and properties. 'goddard topic export', 'goddard dlq show --output json' and the\n" +
-			"console's export of dead letters write such lines.\n\n" +
+			"console's export of dead letters write such lines. The input may be compressed with gzip.\n\n" +
 			"A file is checked first: if it has bad lines, they are named and nothing is sent. From a pipe, the import stops at the first bad line.\n" +
 			"An import that stops prints the --from-line that continues it. Messages are delivered at once, also if a deduplication window has them.",
 		Example: "  goddard topic import orders orders.jsonl\n" +
@@ -56,7 +58,7 @@ func newTopicImport() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				if f.file != "" {
-					return errors.New("FILE and --file cannot be used together")
+					return usagef("FILE and --file cannot be used together")
 				}
 				f.file = args[1]
 			}
@@ -77,7 +79,7 @@ func newTopicImport() *cobra.Command {
 
 func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 	if f.fromLine < 1 {
-		return fmt.Errorf("--from-line=%d: want at least 1", f.fromLine)
+		return usagef("--from-line=%d: want at least 1", f.fromLine)
 	}
 	in := cmd.InOrStdin()
 	if f.file != "" && f.file != "-" {
@@ -101,8 +103,8 @@ func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 	}
 	result := importResult{Topic: topic, DryRun: f.dryRun}
 	if f.dryRun {
-		result.Imported, result.BadLines, err = f.check(cmd, in)
-	} else if err = f.checkFile(cmd, in); err == nil {
+		result.Imported, result.BadLines, err = f.check(cmd, importer, in)
+	} else if err = f.checkFile(cmd, importer, in); err == nil {
 		err = f.send(cmd, importer, in, &result)
 	}
 	if err != nil {
@@ -124,6 +126,7 @@ func (f *importFlags) messages(ctx context.Context, in io.Reader) iter.Seq2[*mes
 			case err != nil:
 			case len(f.sources) > 0:
 				if !slices.Contains(f.sources, m.Topic) {
+					f.passedOver = true
 					continue
 				}
 			case first == "":
@@ -152,7 +155,7 @@ func readerUntil(ctx context.Context, in io.Reader) io.Reader {
 }
 
 // checkFile returns an error if in is a regular file with bad lines. It leaves the position of the file unchanged.
-func (f *importFlags) checkFile(cmd *cobra.Command, in io.Reader) error {
+func (f *importFlags) checkFile(cmd *cobra.Command, importer *admin.Importer, in io.Reader) error {
 	file, ok := in.(*os.File)
 	if !ok || f.skipBad {
 		return nil
@@ -165,7 +168,7 @@ func (f *importFlags) checkFile(cmd *cobra.Command, in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, bad, err := f.check(cmd, io.NewSectionReader(file, at, info.Size()-at))
+	_, bad, err := f.check(cmd, importer, io.NewSectionReader(file, at, info.Size()-at))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w\nNothing was imported", err)
@@ -176,8 +179,13 @@ func (f *importFlags) checkFile(cmd *cobra.Command, in io.Reader) error {
 }
 
 // check counts messages and bad lines, and names the first bad lines.
-func (f *importFlags) check(cmd *cobra.Command, in io.Reader) (good, bad int64, err error) {
-	for _, err := range f.messages(cmd.Context(), in) {
+func (f *importFlags) check(cmd *cobra.Command, importer *admin.Importer, in io.Reader) (good, bad int64, err error) {
+	for m, err := range f.messages(cmd.Context(), in) {
+		if err == nil {
+			if fault := importer.CheckSize(cmd.Context(), m); fault != nil {
+				err = &messagefile.LineError{Line: m.Line, Err: fault}
+			}
+		}
 		if err == nil {
 			good++
 		} else if !errors.As(err, new(*messagefile.LineError)) {
@@ -236,14 +244,17 @@ func (f *importFlags) print(cmd *cobra.Command, r *importResult) (err error) {
 	} else {
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %s into topic %s\n", verb, counted(r.Imported, "message"), r.Topic)
 	}
-	if r.Imported == 0 && len(f.sources) > 0 {
-		cmd.PrintErrln("goddard: --source selects no message: compare it with the fields topic and originalTopic of the lines")
-	}
 	if r.Unconfirmed > 0 {
 		cmd.PrintErrf("goddard: disks or replicas have not yet confirmed %s: see 'goddard cluster describe'\n", counted(r.Unconfirmed, "message"))
 	}
-	if err == nil && r.BadLines > 0 {
+	switch {
+	case err != nil:
+	case r.BadLines > 0:
 		err = errors.New(counted(r.BadLines, "bad line"))
+	case r.Imported == 0 && f.passedOver:
+		err = errors.New("--source selects no message: compare it with the fields topic and originalTopic of the lines")
+	case r.Imported == 0 && f.fromLine > 1:
+		err = fmt.Errorf("--from-line=%d: the input has no message from there on", f.fromLine)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ package messagefile
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -29,10 +30,15 @@ func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e
 // Unwrap returns the cause.
 func (e *LineError) Unwrap() error { return e.Err }
 
-// Read iterates over the messages in r, beginning at the line with the number from. It skips empty lines. The iteration continues after a
+// Read iterates over the messages in r, which may be compressed with gzip, beginning at the line with the number from. It skips empty lines. The iteration continues after a
 // *LineError, and ends after any other error.
 func Read(r io.Reader, from int) iter.Seq2[*Message, error] {
 	return func(yield func(*Message, error) bool) {
+		r, err := decompressed(r)
+		if err != nil {
+			yield(nil, fmt.Errorf("read the input: %w", err))
+			return
+		}
 		scanner := bufio.NewScanner(textfile.NewReader(r))
 		scanner.Buffer(make([]byte, 64<<10), MaxLine)
 		scanner.Split(new(lineSplitter).split)
@@ -58,6 +64,22 @@ func Read(r io.Reader, from int) iter.Seq2[*Message, error] {
 			yield(nil, fmt.Errorf("read line %d: %w", number, err))
 		}
 	}
+}
+
+// decompressed returns the content of r, which may be compressed with gzip. No JSON text begins like such a file.
+func decompressed(r io.Reader) (io.Reader, error) {
+	buffered := bufio.NewReader(r)
+	switch first, err := buffered.Peek(1); {
+	case err == io.EOF:
+		return bytes.NewReader(nil), nil // a terminal would wait again
+	case err != nil:
+		return nil, err
+	case first[0] == 0x1f:
+		if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
+			return gzip.NewReader(buffered)
+		}
+	}
+	return buffered, nil
 }
 
 // lineSplitter splits at LF, CRLF and CR. A JSON string can contain none of them.
