@@ -236,6 +236,9 @@ func (c *copier) copyMessages(ctx context.Context) error {
 	if c.complete {
 		return nil
 	}
+	if err := c.healEarlier(ctx); err != nil {
+		return err
+	}
 	if err := c.copyLog(ctx); err != nil {
 		return err
 	}

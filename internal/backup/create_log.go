@@ -40,13 +40,18 @@ func printOf(record []byte) (print uint64) {
 	return print
 }
 
+// parseChunk returns the chunk that has a name in the directory of its group. ok is false if it cannot be used again.
+func parseChunk(name string, ref archive.Ref) (s stored, ok bool) {
+	s.Ref = ref
+	_, err := fmt.Sscanf(name, chunkStem, &s.From, &s.To, &s.last, &s.print)
+	return s, err == nil && 0 <= s.From && s.From <= s.last && s.last < s.To && ref.Size > s.last-s.From // the size shows most files that were cut
+}
+
 // storedChunks returns the chunks of the group by where they begin, the longest first.
 func (c *copier) storedChunks(ctx context.Context) (map[int64][]stored, error) {
 	dir, byStart := logDir(c.group.Name), map[int64][]stored{}
 	err := c.o.Archive.List(ctx, dir, func(ref archive.Ref) {
-		s := stored{Chunk: Chunk{Ref: ref}}
-		_, err := fmt.Sscanf(strings.TrimPrefix(ref.Name, dir), chunkStem, &s.From, &s.To, &s.last, &s.print)
-		if err == nil && s.From <= s.last && s.last < s.To && ref.Size > s.last-s.From { // the size shows most files that were cut
+		if s, ok := parseChunk(strings.TrimPrefix(ref.Name, dir), ref); ok {
 			byStart[s.From] = append(byStart[s.From], s)
 		}
 	})
@@ -70,7 +75,7 @@ func (c *copier) copyLog(ctx context.Context) (err error) {
 		chunk, found, err := c.findChunk(ctx, byStart[at])
 		stem, b := "", &builders[n%2]
 		if !found && err == nil {
-			chunk, stem, err = c.readChunk(ctx, at, b)
+			chunk, stem, err = c.readChunk(ctx, at, g.fileEnd(at), b)
 		}
 		if err = cmp.Or(wait(), err); err != nil {
 			wait = func() error { return nil }
@@ -116,10 +121,10 @@ func (c *copier) findChunk(ctx context.Context, candidates []stored) (chunk Chun
 	return Chunk{}, false, nil
 }
 
-// readChunk builds the chunk that begins at a physical offset. stem begins its name, and is "" if there are no records, only a blank.
-func (c *copier) readChunk(ctx context.Context, from int64, b *archive.Builder) (chunk Chunk, stem string, err error) {
+// readChunk builds the chunk that begins at a physical offset, and ends at end or before. stem begins its name, and is "" if there are no records, only a blank.
+func (c *copier) readChunk(ctx context.Context, from, end int64, b *archive.Builder) (chunk Chunk, stem string, err error) {
 	g := &c.group
-	end, lost := g.fileEnd(from), len(g.Lost)
+	lost := len(g.Lost)
 	b.Reset(archive.Log)
 	b.Grow(int(min(end-from, int64(c.o.ChunkBytes))) + 1<<20)
 	var last []byte

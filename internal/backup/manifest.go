@@ -87,6 +87,11 @@ func (m *Manifest) Bytes() (sum int64) {
 	return sum
 }
 
+// Complete reports whether the backup has all messages, because none was damaged at the brokers.
+func (m *Manifest) Complete() bool {
+	return !slices.ContainsFunc(m.Groups, func(g Group) bool { return len(g.Lost) > 0 })
+}
+
 // Directories in the archive.
 const (
 	manifestDir = "backups/"

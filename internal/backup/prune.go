@@ -16,24 +16,25 @@ type Pruning struct {
 	Objects []archive.Ref // that no remaining backup needs
 }
 
-// PlanPruning returns what can be deleted if the newest backups of each cluster are kept. That includes the objects of backups that were never
-// completed, so no Create may run until the Pruning is applied.
+// PlanPruning returns what can be deleted if the newest backups of each cluster are kept, and the newest one that lacks no messages.
+// That includes the objects of interrupted backups, so no Create may run until the Pruning is applied.
 func PlanPruning(ctx context.Context, a *archive.Archive, keep int) (*Pruning, error) {
 	list, err := List(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	left := map[string]int{}
+	left, lastComplete := map[string]int{}, map[string]*Manifest{}
 	for _, l := range list {
 		if l.Err != nil {
 			return nil, fmt.Errorf("nothing is deleted, because it is not known what backup %s needs: %w. Delete that object first", l.ID, l.Err)
 		}
-		left[l.Manifest.Cluster]++
+		if left[l.Manifest.Cluster]++; l.Manifest.Complete() {
+			lastComplete[l.Manifest.Cluster] = l.Manifest
+		}
 	}
 	p, needed := new(Pruning), map[string]bool{}
 	for _, l := range list {
-		if left[l.Manifest.Cluster] > keep {
-			left[l.Manifest.Cluster]--
+		if left[l.Manifest.Cluster]--; left[l.Manifest.Cluster] >= keep && l.Manifest != lastComplete[l.Manifest.Cluster] {
 			p.Backups = append(p.Backups, l)
 			continue
 		}

@@ -162,12 +162,30 @@ func checkEmpty(data, staging string) error {
 		switch name := e.Name(); {
 		case name == staging || name == "lost+found":
 		case strings.HasPrefix(name, StagingPrefix):
-			return fmt.Errorf("%s has an interrupted restore of another backup: continue that one with --id, or remove %s", data, filepath.Join(data, name))
+			return fmt.Errorf("%s has an interrupted restore of another backup: continue that one with --id, or remove %s", data, Leftovers(filepath.Join(data, name)))
 		default:
 			return fmt.Errorf("%s has data (%s), and a restore overwrites nothing: name an empty or new directory", data, name)
 		}
 	}
 	return nil
+}
+
+// placeSuffix ends the name of the file with the directory that an incomplete restore of a group uses in the tiered store.
+const placeSuffix = ".place"
+
+// Leftovers names what has to be removed to give up the restore that has its files in the directory staging.
+func Leftovers(staging string) string {
+	entries, _ := os.ReadDir(staging)
+	text := staging
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), placeSuffix) {
+			continue
+		}
+		if place, err := os.ReadFile(filepath.Join(staging, e.Name())); err == nil {
+			text += fmt.Sprintf(" and, in its tiered store, %s", place)
+		}
+	}
+	return text
 }
 
 // readMetadata returns the entries of the metadata that can be restored.
@@ -213,7 +231,7 @@ func (o *RestoreOptions) stage(ctx context.Context, staging string, groups []Gro
 		if i > 0 {
 			name += "-" + groups[i].Name
 		}
-		r := storeRestore{o: o, g: &groups[i], root: filepath.Join(staging, name), placeFile: filepath.Join(staging, name+".place")}
+		r := storeRestore{o: o, g: &groups[i], root: filepath.Join(staging, name), placeFile: filepath.Join(staging, name+placeSuffix)}
 		if err := r.run(ctx, settings); err != nil {
 			return nil, fmt.Errorf("restore broker group %s: %w", groups[i].Name, err)
 		}

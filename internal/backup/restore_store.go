@@ -44,13 +44,13 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 	if err := r.clean(); err != nil {
 		return err
 	}
+	if err := r.writeLog(ctx); err != nil { // first: if it fails, nothing is left in the tiered store
+		return err
+	}
 	if catalog := files[protocol.BackupCatalogFile]; catalog != nil {
 		if files[protocol.BackupCatalogFile], err = r.copyArchived(ctx, catalog); err != nil {
 			return err
 		}
-	}
-	if err := r.writeLog(ctx); err != nil {
-		return err
 	}
 	for name, content := range files {
 		if err := vfs.ReplaceFile(vfs.OS, filepath.Join(r.root, filepath.FromSlash(name)), content); err != nil {

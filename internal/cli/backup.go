@@ -31,7 +31,7 @@ func newBackup() *cobra.Command {
 func openArchive(url string) (*archive.Archive, error) {
 	location, err := archive.Parse(url)
 	if err != nil {
-		return nil, err
+		return nil, asUsage(err)
 	}
 	return location.Open(os.Getenv)
 }

@@ -59,12 +59,17 @@ func newBackupCreate() *cobra.Command {
 				cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: --key-file stores them encrypted")
 			}
 			if f.output.value == "json" {
-				return printJSON(cmd.OutOrStdout(), struct {
+				err = printJSON(cmd.OutOrStdout(), struct {
 					backupLine
-					Uploaded int64 `json:"uploadedBytes"`
-				}{line, bar.Copied.Load()})
+					Uploaded int64  `json:"uploadedBytes"`
+					Archive  string `json:"archive"`
+				}{line, bar.Copied.Load(), to.String()})
+			} else {
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "created %s, of which %s are new, in %s\n", &line, bytesText(min(bar.Copied.Load(), line.Bytes)), to)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "created %s, of which %s are new\n", &line, bytesText(min(bar.Copied.Load(), line.Bytes)))
+			if err == nil && !m.Complete() {
+				err = errors.New("the backup can be restored, but lacks messages that are damaged in the cluster: keep the earlier backups")
+			}
 			return err
 		},
 	}

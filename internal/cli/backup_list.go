@@ -39,6 +39,9 @@ func newBackupList() *cobra.Command {
 					continue
 				}
 				line := backupLineOf(l.Manifest)
+				if output.value != "json" && len(line.Lost) > 0 {
+					cmd.PrintErrf("goddard: backup %s lacks messages that were damaged in the cluster: -o json names them\n", line.ID)
+				}
 				if output.value != "json" {
 					rows.add(line.ID, line.Began.String(), line.Cluster, strings.Join(line.Groups, ","), bytesText(line.Bytes), line.Secrets)
 				} else if err := printJSON(cmd.OutOrStdout(), line); err != nil {

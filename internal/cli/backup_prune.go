@@ -4,7 +4,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -20,11 +19,12 @@ func newBackupPrune() *cobra.Command {
 		Use:   "prune URL --keep NUMBER",
 		Short: "Delete all but the newest backups",
 		Long: "Delete the older backups of each cluster in an archive, and all objects that the remaining ones do not need. These include what an\n" +
-			"interrupted backup has uploaded. Do not run it at the same time as 'goddard backup create'.\n\n" + archiveHelp,
+			"interrupted backup has uploaded. The newest backup that lacks no messages always stays.\n" +
+			"Do not run it at the same time as 'goddard backup create'.\n\n" + archiveHelp,
 		Example: "  goddard backup prune file:///mnt/backup/goddard --keep 7",
 		PreRunE: func(*cobra.Command, []string) error {
 			if keep < 1 {
-				return errors.New("--keep: want the number of backups that stay, 1 or more")
+				return usagef("--keep: want the number of backups that stay, 1 or more")
 			}
 			return nil
 		},

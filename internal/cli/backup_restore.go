@@ -34,7 +34,7 @@ func newBackupRestore() *cobra.Command {
 			"  goddard server --data /var/lib/goddard",
 		PreRunE: func(*cobra.Command, []string) error {
 			if o.Data == "" {
-				return errors.New("--data is missing: want an empty or new directory")
+				return usagef("--data is missing: want an empty or new directory")
 			}
 			return nil
 		},
@@ -91,16 +91,15 @@ func storeWith(settings []config.KV) (store.Config, func(level int) time.Duratio
 }
 
 func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []config.KV) error {
-	m, line := o.Manifest, backupLineOf(o.Manifest)
+	m := *o.Manifest
+	m.Groups = slices.DeleteFunc(slices.Clone(m.Groups), func(g backup.Group) bool { return o.Group != "" && g.Name != o.Group })
+	line := backupLineOf(&m)
 	line.warnOfLost(cmd)
 	switch {
 	case m.SecretCount > 0 && m.Secrets == nil:
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out, because the backup was created without --key-file: give each user a new key")
 	case m.SecretCount > 0 && o.Key == nil:
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file, or give each user a new key")
-	}
-	if o.Group != "" {
-		line.Groups = []string{o.Group}
 	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)
 	defaults, others := node.Defaults(false, true).Broker, ""
@@ -119,7 +118,7 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 // restoredLayer returns the settings that a restore has left in a data directory. They replace the defaults of the broker.
 func restoredLayer(s *settings) (config.Layer, error) {
 	if staging, _ := filepath.Glob(filepath.Join(s.data, backup.StagingPrefix+"[0-9]*")); len(staging) > 0 {
-		return config.Layer{}, fmt.Errorf("%s is being restored, or the restore was interrupted: let 'goddard backup restore' finish, or remove %s", s.data, staging[0])
+		return config.Layer{}, fmt.Errorf("%s is being restored, or the restore was interrupted: let 'goddard backup restore' finish, or remove %s", s.data, backup.Leftovers(staging[0]))
 	}
 	if s.node.Broker == nil || !isRestored(s.data) {
 		return config.Layer{}, nil

@@ -22,7 +22,8 @@ func newBackupVerify() *cobra.Command {
 		Use:   "verify URL",
 		Short: "Read the backups in an archive and check their checksums",
 		Long: "Read every object of every backup and compare it with its checksums. Each damaged or missing object is named, and the exit code is\n" +
-			"then 1. Delete such an object and create a backup: it is uploaded again if the cluster still has its messages.\n\n" + archiveHelp,
+			"then 1. Delete such an object and create a backup: it is uploaded again if the cluster still has its messages. The exit\n" +
+			"code is also 1 if a backup lacks messages that were damaged in the cluster.\n\n" + archiveHelp,
 		Example: "  goddard backup verify file:///mnt/backup/goddard --key-file backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, err := openArchive(args[0])
@@ -89,6 +90,8 @@ func printVerified(w io.Writer, format string, lines []backupLine) (err error) {
 		text := fmt.Sprintf("%s: ok\n", &line)
 		if len(line.Faults) > 0 {
 			bad, text = bad+1, ""
+		} else if len(line.Lost) > 0 {
+			bad, text = bad+1, fmt.Sprintf("%s: intact, but lacks messages\n", &line)
 		}
 		for _, fault := range line.Faults {
 			text += fmt.Sprintf("backup %s: %s\n", line.ID, fault)

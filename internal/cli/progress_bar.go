@@ -22,20 +22,24 @@ type progressBar struct {
 	what     string
 	began    time.Time
 	out      io.Writer
-	terminal *os.File // nil: out is none
-	stop     func()   // erases the bar
+	terminal io.Writer // nil: out is none
+	stop     func()    // erases the bar
 
 	mu sync.Mutex // held while something is written
 }
 
 func startProgress(cmd *cobra.Command, what string) *progressBar {
-	p := &progressBar{what: what, began: time.Now(), out: cmd.ErrOrStderr()}
-	interval := 10 * time.Second
-	if e, ok := p.out.(escaper); ok {
+	out := cmd.ErrOrStderr()
+	if e, ok := out.(escaper); ok {
 		if file, ok := e.w.(*os.File); ok && isTerminal(file) {
-			p.terminal, interval = file, 200*time.Millisecond
+			return startProgressAt(what, out, file, 200*time.Millisecond)
 		}
 	}
+	return startProgressAt(what, out, nil, 10*time.Second)
+}
+
+func startProgressAt(what string, out, terminal io.Writer, interval time.Duration) *progressBar {
+	p := &progressBar{what: what, began: time.Now(), out: out, terminal: terminal}
 	var running sync.WaitGroup
 	stopped := make(chan struct{})
 	p.stop = func() {
@@ -77,7 +81,7 @@ func progressText(what string, done, total int64, rate float64) string {
 
 func (p *progressBar) erase() {
 	if p.terminal != nil {
-		_, _ = p.terminal.WriteString("\r\x1b[K")
+		_, _ = io.WriteString(p.terminal, "\r\x1b[K")
 	}
 }
 

@@ -234,8 +234,10 @@ func TestBackupOfDamagedLogKeepsWhatFollows(t *testing.T) {
 		t.Fatal(err)
 	}
 	url := "file://" + t.TempDir()
-	if b := createBackup(t, s, url); len(b.Lost) != 1 || !strings.Contains(b.Lost[0], fmt.Sprint("from offset ", lost.PhysicalOffset)) {
-		t.Errorf("reported as lost: %q", b.Lost)
+	var b createdBackup
+	r := run(t, "", "backup", "create", url, "-n", s.nameServer, "-o", "json")
+	if err := json.Unmarshal([]byte(r.out), &b); err != nil || r.code != 1 || len(b.Lost) != 1 || !strings.Contains(b.Lost[0], fmt.Sprint("from offset ", lost.PhysicalOffset)) {
+		t.Errorf("create: %+v, %v", r, err)
 	}
 	w = dial(t, start(t, setup{command: "server", data: restoreBackup(t, url)}).broker)
 	if got := recordBodies(w.readFrom("t", 0, 11)); !slices.Equal(got, bodies[11:]) {
