@@ -35,8 +35,8 @@ func newConfigSet() *cobra.Command {
 			values := map[string]string{}
 			for _, text := range args {
 				key, value, ok := strings.Cut(text, "=")
-				if !ok || key == "" {
-					return fmt.Errorf("%s: want KEY=VALUE", text)
+				if !ok || key == "" || hasSecretValue(key) {
+					return fmt.Errorf("%s: want KEY=VALUE", config.ShownText(text))
 				}
 				values[key] = value
 			}
@@ -62,6 +62,12 @@ func newConfigSet() *cobra.Command {
 	f.addTo(cmd)
 	confirm.addTo(cmd)
 	return cmd
+}
+
+// hasSecretValue reports whether the text before an = has a part of a secret, as in keyPassword:abc=.
+func hasSecretValue(key string) bool {
+	key = strings.TrimSpace(key)
+	return strings.ContainsAny(key, ": ") && config.ShownText(key) != key
 }
 
 // confirmLimits requires a confirmation before brokers store fewer messages.
@@ -107,7 +113,7 @@ func printSettingsChanges(cmd *cobra.Command, format string, values map[string]s
 				if c.Restart {
 					restart = " (takes effect after a restart)"
 				}
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s=%s, was %s%s\n", c.Server, key, values[key], c.Old[key], restart)
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s=%s, was %s%s\n", c.Server, key, config.Shown(key, values[key]), config.Shown(key, c.Old[key]), restart)
 			}
 			if err != nil {
 				return err

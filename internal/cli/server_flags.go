@@ -227,8 +227,8 @@ func (f *serverFlags) setLayer() (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	for _, text := range f.set {
 		key, value, ok := strings.Cut(text, "=")
-		if !ok || strings.TrimSpace(key) == "" {
-			return layer, fmt.Errorf("--set %s: want KEY=VALUE", text)
+		if !ok || strings.TrimSpace(key) == "" || hasSecretValue(key) {
+			return layer, fmt.Errorf("--set %s: want KEY=VALUE", config.ShownText(text))
 		}
 		layer.Add("--set", strings.TrimSpace(key), value)
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -44,7 +45,12 @@ func SaveChanges(path string, changes []KV) error {
 	if err := vfs.CreateDir(vfs.OS, filepath.Dir(path)); err != nil {
 		return fmt.Errorf("save changed settings: %w", err)
 	}
-	if err := statefile.Write(vfs.OS, path, []byte(changesHeader+FormatProperties(all))); err != nil {
+	fsys := vfs.OS
+	if slices.ContainsFunc(all, func(kv KV) bool { return Shown(kv.Key, kv.Value) != kv.Value }) {
+		fsys = vfs.PrivateFiles
+		_ = os.Chmod(path, 0o600) // the file becomes the backup
+	}
+	if err := statefile.Write(fsys, path, []byte(changesHeader+FormatProperties(all))); err != nil {
 		return fmt.Errorf("save changed settings: %w", err)
 	}
 	return nil

@@ -26,6 +26,17 @@ func Shown(key, value string) string {
 	return value
 }
 
+// secretKey matches a text up to the end of the key of a secret.
+var secretKey = regexp.MustCompile(`^(?s:.*?)(?:` + secrets.String() + `)[A-Za-z]*`)
+
+// ShownText is Shown for a text that should have been KEY=VALUE, such as KEY:VALUE.
+func ShownText(text string) string {
+	if key := secretKey.FindString(text); key != "" && key != text {
+		return key + hidden
+	}
+	return text
+}
+
 const hidden = "***"
 
 // IsHidden reports whether a value is what Shown returns for a secret.
