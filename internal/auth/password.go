@@ -64,6 +64,43 @@ func (d *Directory) SetPassword(ctx context.Context, c Change, p Password, chang
 	})
 }
 
+// RoleAfterReset returns the role with which a user logs in when its password was reset on the machine of a server. Only a new user gets
+// the role initial: the rights of a user that exists, and so those of its keys, do not change. The error matches ErrInvalid, and says why the
+// user cannot log in.
+func (d *Directory) RoleAfterReset(name string, initial Role) (Role, error) {
+	u, exists := d.Find(name)
+	return d.roleAfterReset(name, &u, exists, initial)
+}
+
+func (d *Directory) roleAfterReset(name string, u *User, exists bool, initial Role) (Role, error) {
+	switch {
+	case !exists:
+		return initial, d.CheckNewLogin(name)
+	case u.Disabled:
+		return NoRole, Invalid("user %s is disabled: enable it with 'goddard user update %[1]s --enable', or choose a new name", name)
+	case u.Role == NoRole:
+		return NoRole, Invalid("user %s has no role, which the console needs: give it one with 'goddard user update %[1]s --role viewer', or choose a new name", name)
+	}
+	return u.Role, nil
+}
+
+// CheckNewLogin returns an error if a new user of the console would have the name of a user in a file, and not the rights that the file
+// gives. Log-only mode allows that, because earlier releases did with the same command line.
+func (d *Directory) CheckNewLogin(name string) error {
+	if g := d.cfg.Guard; g != nil && !g.LogOnly() && !d.isStored(name) && d.checkNotInFile(name) != nil {
+		return Invalid("user %s is defined in an ACL file, whose users cannot log in to the console: choose another name", name)
+	}
+	return nil
+}
+
+// ResetPassword is SetPassword with the rules of RoleAfterReset.
+func (d *Directory) ResetPassword(ctx context.Context, p Password, initial Role) error {
+	return d.SetPassword(ctx, Change{What: "reset the password on the machine of a server", Name: p.User}, p, func(u *User, exists bool) (err error) {
+		u.Role, err = d.roleAfterReset(p.User, u, exists, initial)
+		return err
+	})
+}
+
 // AddPassword adds a password with which a user has had the role p.Limit on one server, unless it was added before. The password gives no
 // higher role, whatever the user has on other servers.
 func (d *Directory) AddPassword(ctx context.Context, p Password) error {

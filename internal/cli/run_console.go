@@ -4,8 +4,10 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,13 +32,17 @@ The console connects to the cluster with the keys and the TLS of the other comma
 	return cmd
 }
 
+// resetWait is how long 'console password' waits for a running console, which reads its file once a second.
+const resetWait = 3 * time.Second
+
 func newConsolePassword() *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "password [USER]",
 		Short: "Set a new password for a user of the web console",
 		Long: `Set a generated password for a user of the web console, admin by default, and print it. A user that does not exist is created
-with the role admin. Run it on the machine of the console, with the same data directory. The console need not be restarted.`,
+with the role admin. A user that exists keeps its rights, so one that is disabled, has no role or is in an ACL file gets no password.
+Run it on the machine of the console, with the same data directory. The console need not be restarted.`,
 		Example: "  goddard console password\n  goddard console password alice --data /var/lib/goddard",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,6 +57,15 @@ with the role admin. Run it on the machine of the console, with the same data di
 			password, err := node.ResetConsolePassword(dir, user)
 			if err != nil {
 				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), resetWait)
+			defer cancel()
+			accepted, err := node.AwaitConsolePassword(ctx, dir, user)
+			if err != nil {
+				return err
+			}
+			if !accepted {
+				cmd.PrintErrln("goddard: no console has confirmed the password yet; it will not work if the user is disabled, has no role or is in an ACL file")
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "user %s, password %s\n", user, password)
 			return err

@@ -130,7 +130,12 @@ func newUserCreate() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.run(cmd, auth.Command{Op: auth.OpCreate, Name: args[0], Role: role.role, Secret: secret}, fixedText("created"))
+			return c.run(cmd, auth.Command{Op: auth.OpCreate, Name: args[0], Role: role.role, Secret: secret}, func(out auth.Outcome) string {
+				if role.role == nil && out.User.Role != auth.NoRole {
+					return "exists in the console, and now has a key with its role " + string(out.User.Role)
+				}
+				return "created"
+			})
 		},
 	}
 	c.addTo(cmd)

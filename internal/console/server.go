@@ -92,6 +92,10 @@ func (c *Console) api(o *operation) http.Handler {
 			if r.Header.Get("Sec-Fetch-Site") == "" { // a browser would open its own dialog
 				w.Header().Set("WWW-Authenticate", `Basic realm="Goddard"`)
 			}
+			if _, _, sent := r.BasicAuth(); sent {
+				writeError(w, r, refused(http.StatusUnauthorized, "wrong name or password, or the user is disabled or has no role; a secret key is no password"))
+				return
+			}
 			writeError(w, r, refused(http.StatusUnauthorized, "log in first: send a user name and password with HTTP basic authentication"))
 			return
 		}

@@ -56,6 +56,7 @@ type users struct {
 	directory *auth.Directory
 	own       *metadata.Store // that the console has opened; nil: none
 	local     *localUsers
+	log       *slog.Logger
 	rounds    int           // of PBKDF2, for passwords that users choose
 	hashes    chan struct{} // limits concurrent computations of hashes
 
@@ -74,7 +75,7 @@ const (
 // openUsers reads the users. At the first start in a directory, it gives the first user a generated password and returns it.
 func openUsers(cfg *Config) (u *users, password string, err error) {
 	u = &users{
-		directory: cfg.Users, local: &localUsers{path: filepath.Join(cfg.Dir, usersFile)},
+		directory: cfg.Users, local: &localUsers{path: filepath.Join(cfg.Dir, usersFile)}, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		rounds: cmp.Or(cfg.passwordRounds, defaultRounds), hashes: make(chan struct{}, 2),
 	}
 	if _, err = u.local.pending(); errors.Is(err, os.ErrNotExist) {
@@ -118,11 +119,10 @@ func (u *users) moveLocked(ctx context.Context) error {
 	for _, x := range pending {
 		var err error
 		if p := x.password(); x.Reset {
-			change := auth.Change{What: "reset the password on the machine of a server", Name: x.Name}
-			err = u.directory.SetPassword(ctx, change, p, func(stored *auth.User, _ bool) error {
-				stored.Role, stored.Disabled = cmp.Or(stored.Role, auth.Role(x.Role)), false
-				return nil
-			})
+			if err = u.directory.ResetPassword(ctx, p, auth.Role(x.Role)); errors.Is(err, auth.ErrInvalid) {
+				u.log.Warn("the password of 'goddard console password' is not used", "reason", err)
+				x.Refused, err = err.Error(), nil
+			}
 		} else {
 			p.Limit = auth.Role(x.Role)
 			err = u.directory.AddPassword(ctx, p)
@@ -174,7 +174,7 @@ func withPassword(name, password string, rounds int) (u user, err error) {
 // The result includes disabled users only if asked for.
 func (u *users) logins(name string, disabled bool) (list []user) {
 	pending, _ := u.local.pending() // before the metadata, to which they may be moving
-	pending = slices.DeleteFunc(pending, func(x fileUser) bool { return name != "" && x.Name != name })
+	pending = u.usable(slices.DeleteFunc(pending, func(x fileUser) bool { return name != "" && x.Name != name }))
 	for _, p := range u.directory.Passwords(name) {
 		stored, found := u.directory.Find(p.User)
 		replaced := slices.ContainsFunc(pending, func(x fileUser) bool { return x.Name == p.User && (x.Reset || slices.Equal(x.Salt, p.Salt)) })
@@ -187,10 +187,22 @@ func (u *users) logins(name string, disabled bool) (list []user) {
 		list = append(list, user{p.User, role(stored.Role), p.Salt, p.Hash, p.Rounds, p.Changed})
 	}
 	for _, x := range pending {
-		if stored, _ := u.directory.Find(x.Name); x.Reset {
-			x.Role = cmp.Or(role(stored.Role), x.Role)
-		}
 		list = append(list, x.user)
+	}
+	return list
+}
+
+// usable returns the pending users with the roles that they will have in the metadata, and without those that it will refuse.
+func (u *users) usable(pending []fileUser) (list []fileUser) {
+	for _, x := range pending {
+		if x.Reset {
+			r, err := u.directory.RoleAfterReset(x.Name, auth.Role(x.Role))
+			if err != nil {
+				continue
+			}
+			x.Role = role(r)
+		}
+		list = append(list, x)
 	}
 	return list
 }
@@ -254,6 +266,9 @@ func (u *users) set(ctx context.Context, name string, r role, password string) e
 	x, err := withPassword(name, password, u.rounds)
 	if err != nil {
 		return err
+	}
+	if !u.exists(name) && u.directory.CheckNewLogin(name) != nil {
+		return invalid("user %s exists already", name)
 	}
 	return u.change(ctx, name, r == "" || r == manager, func() error { return u.directory.SetPassword(ctx, change, x.password(), setRole) })
 }

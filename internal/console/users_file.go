@@ -8,6 +8,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type fileUser struct {
 	user
 	Reset bool `json:"reset,omitempty"` // the password replaces all others of the user
 	Moved bool `json:"moved,omitempty"` // to the metadata. Only earlier releases still use the entry
+	// Refused says why the user cannot log in with a password that was reset. The entry then counts as moved, and has no hash.
+	Refused string `json:"refused,omitempty"`
 }
 
 // localUsers reads and writes the file. Another process may replace it, see ResetPassword.
@@ -40,13 +43,33 @@ type localUsers struct {
 }
 
 // ResetPassword sets a generated password for a user of the console with a directory and returns it. A user that does not exist
-// is created with the role admin. A running console uses the new password immediately.
+// is created with the role admin. A running console uses the new password immediately, or refuses it: see AwaitReset.
 func ResetPassword(dir, name string) (string, error) {
 	f := &localUsers{path: filepath.Join(dir, usersFile)}
 	if _, err := os.Stat(f.path); err != nil {
 		return "", fmt.Errorf("no console has run with this data directory: %w", err)
 	}
 	return f.generate(name, true)
+}
+
+// AwaitReset waits until a running console has accepted the password of ResetPassword, or until ctx ends. The error is the reason for
+// which the console has refused the password.
+func AwaitReset(ctx context.Context, dir, name string) (accepted bool, err error) {
+	for {
+		var list []fileUser
+		_, _ = statefile.Peek(vfs.OS, filepath.Join(dir, usersFile), func(data []byte) error { return json.Unmarshal(data, &list) })
+		if i := slices.IndexFunc(list, func(x fileUser) bool { return x.Name == name && x.Moved }); i >= 0 {
+			if why := list[i].Refused; why != "" {
+				return false, errors.New(why)
+			}
+			return true, nil
+		}
+		select {
+		case <-ctx.Done():
+			return false, nil
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
 }
 
 // generate adds a user with a generated password, which it returns.
@@ -89,11 +112,15 @@ func (f *localUsers) pending() ([]fileUser, error) {
 	return slices.DeleteFunc(slices.Clone(f.list), func(x fileUser) bool { return x.Moved }), err
 }
 
-// moved notes that a user is in the metadata.
+// moved notes that a user is in the metadata, or was refused.
 func (f *localUsers) moved(u fileUser) error {
 	return f.change(func(list []fileUser) []fileUser {
 		for i := range list {
-			list[i].Moved = list[i].Moved || list[i].Name == u.Name && slices.Equal(list[i].Salt, u.Salt)
+			if x := &list[i]; x.Name == u.Name && slices.Equal(x.Salt, u.Salt) {
+				if x.Moved, x.Refused = true, u.Refused; x.Refused != "" {
+					x.Hash = nil // earlier releases would accept the password
+				}
+			}
 		}
 		return list
 	})
@@ -110,10 +137,7 @@ func (f *localUsers) change(change func([]fileUser) []fileUser) error {
 	list := change(slices.Clone(f.list))
 	data, err := json.MarshalIndent(list, "", "  ")
 	if err == nil {
-		err = statefile.Write(vfs.OS, f.path, data)
-	}
-	if err == nil {
-		err = os.Chmod(f.path, 0o600) // the directory may have existed before, and be open to others
+		err = statefile.Write(vfs.PrivateFiles, f.path, data) // the directory may have existed before, and be open to others
 	}
 	f.modified = time.Time{}
 	return err

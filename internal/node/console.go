@@ -23,6 +23,11 @@ type ConsoleConfig struct {
 // ResetConsolePassword sets a generated password for a user of the console with a directory and returns it.
 func ResetConsolePassword(dir, user string) (string, error) { return console.ResetPassword(dir, user) }
 
+// AwaitConsolePassword waits until a running console has accepted or refused the password of ResetConsolePassword, or until ctx ends.
+func AwaitConsolePassword(ctx context.Context, dir, user string) (accepted bool, err error) {
+	return console.AwaitReset(ctx, dir, user)
+}
+
 // startConsole starts the console. It is served by the HTTP server, which runs already.
 func (n *node) startConsole(context.Context) error {
 	if n.cfg.Console == nil || n.ports.http == nil {
