@@ -109,6 +109,12 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 			failures = 0
 			continue
 		}
+		if err != nil && err.Code == Code(protocol.FlowControl) { // the broker only asks for a pause
+			failures = 0
+			q.setFailure(epoch, nil)
+			sleep(ctx, pullFlowControlDelay)
+			continue
+		}
 		if err != nil {
 			failures++
 			q.r.s.pullFailed(q.queue.Topic, err)
@@ -214,11 +220,7 @@ func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failu
 			return false
 		}
 	}
-	delay := pullErrorDelay
-	if err.Code == Code(protocol.FlowControl) {
-		delay = pullFlowControlDelay
-	}
-	return sleep(ctx, delay)
+	return sleep(ctx, pullErrorDelay)
 }
 
 // sleep waits for d. It returns false if ctx is canceled first.

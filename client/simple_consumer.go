@@ -107,6 +107,7 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 		case err == nil || ctx.Err() != nil || c.ctx.Err() != nil:
 		case wrap(op, "", err).isPermanent():
 			return nil, err
+		case CodeOf(err) == Code(protocol.FlowControl): // the broker only asks for a pause, which the next turn begins with
 		default:
 			c.s.logFailure("cannot receive messages, will retry", err, "topic", c.topic, "group", c.group, "broker", from.broker)
 		}

@@ -166,7 +166,7 @@ func (a *Admin) Messages(ctx context.Context, s QueueSpan) iter.Seq2[*Stored, er
 const readAtATime = 32
 
 func (a *Admin) pull(ctx context.Context, s *QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
-	resp, err := a.call(ctx, s.Broker.Addr, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
+	resp, err := a.callWithinQuota(ctx, s.Broker.Addr, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
 		Group: []byte(protocol.GroupTools), Topic: []byte(s.Topic), QueueID: s.QueueID, QueueOffset: at,
 		MaxMessages: readAtATime, SysFlag: protocol.PullSubscription, Subscription: []byte("*"), RequestSource: -1,
 		BrokerName: []byte(s.Broker.Name),
@@ -187,6 +187,28 @@ func (a *Admin) pull(ctx context.Context, s *QueueSpan, at int64) (msgs []*Store
 		msgs, err = readStored(resp.Body, s.Broker.Name)
 	}
 	return msgs, h.NextBeginOffset, err
+}
+
+// flowControlDelay is the pause after the response FLOW_CONTROL.
+const flowControlDelay = 100 * time.Millisecond
+
+// callWithinQuota is call, but repeats a request for as long as the broker answers FLOW_CONTROL. If ctx ends first, that is the response.
+func (a *Admin) callWithinQuota(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	for began, told := time.Now(), false; ; {
+		resp, err := a.call(ctx, addr, req)
+		if err != nil || resp.Code != protocol.FlowControl {
+			return resp, err
+		}
+		if !told && time.Since(began) > a.timeout && a.notice != nil {
+			told = true
+			a.notice("waiting: " + resp.Remark)
+		}
+		select {
+		case <-ctx.Done():
+			return resp, nil
+		case <-time.After(flowControlDelay):
+		}
+	}
 }
 
 // readByEntries reads a queue that cannot be pulled.

@@ -103,7 +103,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
 	return f.explain(err)
 }
 
-// checkTopic returns an error if no broker has the topic, because a member of a group would wait for it silently. It
+// checkTopic returns an error if no broker has the topic, or if access control refuses the group, because a member would wait forever. It
 // prints a note if --from has no effect because the group has progress in the topic.
 func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	if err := protocol.CheckTopic(topic); err != nil {
@@ -114,8 +114,15 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 		return err
 	}
 	defer func() { _ = a.Close() }()
-	if _, err = a.TopicRoute(cmd.Context(), topic); err != nil || f.group == "" || f.from == "" {
+	route, err := a.TopicRoute(cmd.Context(), topic)
+	if err != nil || f.group == "" {
 		return err
+	}
+	if err := a.MayConsume(cmd.Context(), route, topic, f.group); err != nil {
+		return fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
+	}
+	if f.from == "" {
+		return nil
 	}
 	progress, _ := a.Progress(cmd.Context(), admin.AllClusters, f.group) // an unknown group has none
 	for q, p := range progress {
