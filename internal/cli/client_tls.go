@@ -106,6 +106,12 @@ func (c *connection) tlsRemedy(err error) string {
 		return "set " + tlsCAVariable + " to the file of the authority that has signed the certificate of the server" + orContext
 	case has("certificate is valid for"), has("cannot validate certificate for"), has("certificate is not valid for any names"), has("legacy Common Name"):
 		return "set " + tlsServerNameVariable + " to one of the alternative names in the certificate of the server" + orContext
+	case has("certificate has expired or is not yet valid"):
+		return "renew the certificate of the server or of its authority, or correct the clock of this machine"
+	case has("tls: expired certificate"):
+		return "renew the client certificate in " + tlsCertVariable + orContext
+	case has("x509: "), has("failed to verify certificate"):
+		return "the server answers, but its certificate cannot be used: replace the certificate"
 	case has("tls: handshake failure"):
 		return "the server may have no TLS: " + tlsVariable + "=false connects without it"
 	case !errors.Is(err, remoting.ErrClosed) && !has(remoting.ErrClosed.Error()):

@@ -81,7 +81,7 @@ func Open(cfg Config) (*Endpoint, error) {
 			e.warnings = append(e.warnings, "ignored for TLS: "+strings.TrimSpace(line))
 		}
 	}
-	e.warnings = append(e.warnings, e.expiryWarnings(time.Now())...)
+	e.warnings = append(e.warnings, e.expiryWarnings()...)
 	return e, nil
 }
 
@@ -109,7 +109,7 @@ func (e *Endpoint) watchPair(cert, key file, password string) (*watched[tls.Cert
 	case cert.path == "" || key.path == "":
 		return nil, fmt.Errorf("%s and %s are needed together", cert.setting, key.setting)
 	}
-	w := &watched[tls.Certificate]{files: []file{cert, key}, interval: e.cfg.Interval, log: e.cfg.Logger,
+	w := &watched[tls.Certificate]{files: []file{cert, key}, interval: e.cfg.Interval, log: e.cfg.Logger, accept: keepValid, doubt: expiryWarning,
 		parse: func(texts [][]byte) (*tls.Certificate, error) { return parsePair(texts[0], texts[1], password) }}
 	_, err := w.load()
 	return w, err

@@ -5,13 +5,14 @@ package tlsconfig
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// expiresSoon is the time before the end of a certificate from which Open warns.
+// expiresSoon is the time before the end of a certificate from which there is a warning.
 const expiresSoon = 7 * 24 * time.Hour
 
 var expiryDesc = prometheus.NewDesc("goddard_tls_certificate_expiry_timestamp_seconds",
@@ -29,21 +30,37 @@ func (e *Endpoint) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-func (e *Endpoint) expiryWarnings(now time.Time) []string {
-	var list []string
+// expiryWarnings returns the warnings for Open. Later ones are logged when the files are read again.
+func (e *Endpoint) expiryWarnings() (list []string) {
 	for _, w := range []*watched[tls.Certificate]{e.serverPair, e.clientPair, e.grpcPair} {
-		pair := w.get()
-		if pair == nil {
-			continue
-		}
-		switch begin, end := pair.Leaf.NotBefore, pair.Leaf.NotAfter; {
-		case now.Before(begin):
-			list = append(list, fmt.Sprintf("%s: the certificate is not valid before %s: check the clock", w.files[0], begin.Format(time.RFC3339)))
-		case now.After(end):
-			list = append(list, fmt.Sprintf("%s: the certificate has expired at %s: replace the files", w.files[0], end.Format(time.RFC3339)))
-		case end.Sub(now) < expiresSoon:
-			list = append(list, fmt.Sprintf("%s: the certificate expires at %s: replace the files", w.files[0], end.Format(time.RFC3339)))
+		if warning := w.newWarning(); warning != "" {
+			list = append(list, warning)
 		}
 	}
 	return list
+}
+
+// expiryWarning returns a warning about a certificate that is not valid now or expires soon, otherwise "".
+func expiryWarning(pair *tls.Certificate) string {
+	switch now, begin, end := time.Now(), pair.Leaf.NotBefore, pair.Leaf.NotAfter; {
+	case now.Before(begin):
+		return fmt.Sprintf("the certificate is not valid before %s: check the clock", begin.Format(time.RFC3339))
+	case now.After(end):
+		return fmt.Sprintf("the certificate has expired at %s: replace the files", end.Format(time.RFC3339))
+	case end.Sub(now) < expiresSoon:
+		return fmt.Sprintf("the certificate expires at %s: replace the files", end.Format(time.RFC3339))
+	}
+	return ""
+}
+
+// keepValid returns an error if a certificate that is not valid now would replace a valid one.
+func keepValid(current, next *tls.Certificate) error {
+	now := time.Now()
+	valid := func(pair *tls.Certificate) bool {
+		return !now.Before(pair.Leaf.NotBefore) && !now.After(pair.Leaf.NotAfter)
+	}
+	if valid(current) && !valid(next) {
+		return errors.New(expiryWarning(next))
+	}
+	return nil
 }

@@ -25,8 +25,11 @@ func (f file) String() string { return f.setting + "=" + f.path }
 // watched is a value that is parsed from files, and again when they change. The files are read when the value is needed, at most once
 // per interval. Their contents are compared, because a Kubernetes Secret changes by a link, and copies can keep the time of a file.
 type watched[T any] struct {
-	files    []file
-	parse    func(texts [][]byte) (*T, error)
+	files []file
+	parse func(texts [][]byte) (*T, error)
+	// accept, if set, returns an error if a new value must not replace the current one. doubt, if set, returns a warning about a value, or "".
+	accept   func(current, next *T) error
+	doubt    func(*T) string
 	interval time.Duration
 	log      *slog.Logger
 
@@ -36,6 +39,7 @@ type watched[T any] struct {
 	read   time.Time
 	texts  [][]byte // of value
 	broken faultlog.Fault
+	warned string // the last result of doubt
 }
 
 // load reads the files, and reports whether the value has changed.
@@ -51,6 +55,9 @@ func (w *watched[T]) load() (changed bool, err error) {
 		return false, nil
 	}
 	value, err := w.parse(texts)
+	if current := w.value.Load(); err == nil && current != nil && w.accept != nil {
+		err = w.accept(current, value)
+	}
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", w.names(), err)
 	}
@@ -88,4 +95,19 @@ func (w *watched[T]) reloadLocked() {
 	case changed:
 		w.log.Info("new files for TLS loaded", "files", w.names())
 	}
+	if warning := w.newWarning(); warning != "" {
+		w.log.Warn(warning)
+	}
+}
+
+// newWarning returns the warning about the current value, unless the last call has returned it. w may be nil.
+func (w *watched[T]) newWarning() string {
+	if w == nil || w.doubt == nil || w.value.Load() == nil {
+		return ""
+	}
+	old := w.warned
+	if w.warned = w.doubt(w.value.Load()); w.warned == old || w.warned == "" {
+		return ""
+	}
+	return w.files[0].String() + ": " + w.warned
 }

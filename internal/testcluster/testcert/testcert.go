@@ -54,7 +54,10 @@ func create(t testing.TB, issuer *Pair, template *x509.Certificate) *Pair {
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(err)
-	if template.NotBefore = time.Now().AddDate(-1, 0, 0); template.NotAfter.IsZero() {
+	if template.NotBefore.IsZero() {
+		template.NotBefore = time.Now().AddDate(-1, 0, 0)
+	}
+	if template.NotAfter.IsZero() {
 		template.NotAfter = time.Now().AddDate(1, 0, 0)
 	}
 	if issuer == nil {
