@@ -5,6 +5,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
@@ -73,7 +75,7 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 	r := plainReader{name: name}
 	r.unknown(f.Unknown)
 	if f.Accounts == nil && f.Trusted == nil && len(f.Unknown) > 0 {
-		return Plain{}, fmt.Errorf("%s is not an ACL file: it has neither accounts nor globalWhiteRemoteAddresses", name)
+		return Plain{}, errors.Join(fmt.Errorf("%s is not an ACL file: it has neither accounts nor globalWhiteRemoteAddresses", name), r.err)
 	}
 	for i := range f.Trusted {
 		if pattern := r.addresses(&f.Trusted[i]); pattern != "" {
@@ -146,11 +148,46 @@ func (r *plainReader) warn(n *yaml.Node, format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf("%s:%d: %s", r.name, n.Line, fmt.Sprintf(format, args...)))
 }
 
-// unknown warns of keys without effect. It does not name them: "secretKey:abc" without a blank is such a key.
+// plainKeys are the keys of plainFile and plainAccount that have an effect.
+var plainKeys = []string{
+	"globalWhiteRemoteAddresses", "accounts", "accessKey", "secretKey", "whiteRemoteAddress", "admin", "defaultTopicPerm", "defaultGroupPerm",
+	"topicPerms", "groupPerms",
+}
+
+var plainWord = regexp.MustCompile(`^[A-Za-z][\w-]{0,39}$`)
+
+// unknown reports keys without effect. Rules would be lost with a key that is misspelled, is at the wrong level or has a list, so these are
+// errors. A key is named only if it is a word with a value: "secretKey:abc" without a blank is a key, too.
 func (r *plainReader) unknown(keys map[string]yaml.Node) {
-	for _, n := range slices.SortedFunc(maps.Values(keys), func(a, b yaml.Node) int { return a.Line - b.Line }) {
-		r.warn(&n, "unknown key, ignored")
+	for _, key := range slices.SortedFunc(maps.Keys(keys), func(a, b string) int { return cmp.Or(keys[a].Line-keys[b].Line, cmp.Compare(a, b)) }) {
+		n, what := keys[key], "unknown key"
+		if plainWord.MatchString(key) && n.Tag != "!!null" {
+			what += " " + key
+		}
+		switch meant := meantKey(key); {
+		case meant == key:
+			r.fail(&n, "%s is at the wrong level: check the indentation", key)
+		case n.Anchor != "": // the value is used elsewhere
+		case meant != "":
+			r.fail(&n, "%s: did you mean %s?", what, meant)
+		case n.Kind == yaml.SequenceNode:
+			r.fail(&n, "%s: only accounts, topicPerms, groupPerms and globalWhiteRemoteAddresses have lists", what)
+		default:
+			r.warn(&n, "%s, ignored", what)
+		}
 	}
+}
+
+// meantKey returns the key of plainKeys that is most like a text, or "" if none differs only by typing errors.
+func meantKey(text string) (meant string) {
+	word, _, _ := strings.Cut(strings.ToLower(text[:min(len(text), 100)]), ":")
+	least := min(2, len(word)/4) + 1
+	for _, key := range plainKeys {
+		if d := config.Distance(word, strings.ToLower(key)); d < least {
+			meant, least = key, d
+		}
+	}
+	return meant
 }
 
 // text returns a value as it is written; "" if there is none.

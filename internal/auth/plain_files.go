@@ -66,6 +66,16 @@ func (p PlainFiles) paths() ([]string, error) {
 // plainText is the content of a file.
 type plainText struct{ path, text string }
 
+// empty reports whether a file has nothing but comments, as when only its beginning was written.
+func (t plainText) empty() bool {
+	for line := range strings.Lines(t.text) {
+		if line, _, _ = strings.Cut(line, "#"); strings.Trim(line, "-. \t\r\n") != "" {
+			return false
+		}
+	}
+	return true
+}
+
 func (p PlainFiles) readTexts() ([]plainText, error) {
 	paths, err := p.paths()
 	if err != nil {
@@ -114,7 +124,7 @@ func parseAll(texts []plainText) (all Plain, err error) {
 // be writing the file. While a file is broken or missing, g keeps its rules.
 func (p PlainFiles) Follow(ctx context.Context, g *Guard, interval time.Duration) error {
 	var last, used []plainText
-	var broken faultlog.Fault
+	broken, reason := new(faultlog.Fault), ""
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
@@ -131,8 +141,12 @@ func (p PlainFiles) Follow(ctx context.Context, g *Guard, interval time.Duration
 			}
 		}
 		if err != nil {
+			if err.Error() != reason { // somebody is editing the file, and waits for the result
+				broken, reason = new(faultlog.Fault), err.Error()
+			}
 			broken.FailedBecause(g.log, slog.LevelError, "cannot reload the ACL files: the last rules stay in effect", err)
 		} else if slices.Equal(texts, used) {
+			reason = ""
 			broken.Resolved(g.log, "the ACL files are valid again")
 		}
 	}
@@ -144,13 +158,16 @@ func (g *Guard) reloadPlain(texts []plainText) error {
 		return err
 	}
 	g.mu.Lock()
-	same := reflect.DeepEqual(next, g.plain)
+	old := g.plain
 	g.mu.Unlock()
-	if same {
+	if reflect.DeepEqual(next, old) {
 		return nil
 	}
-	if !slices.ContainsFunc(texts, func(t plainText) bool { return strings.TrimSpace(t.text) != "" }) {
-		return fmt.Errorf("%s is empty; to remove all accounts, write 'accounts: []'", texts[0].path)
+	allEmpty := !slices.ContainsFunc(texts, func(t plainText) bool { return !t.empty() })
+	for _, t := range texts {
+		if allEmpty || t.empty() && slices.ContainsFunc(old.Users, func(u User) bool { return u.File == t.path }) {
+			return fmt.Errorf("%s is empty; to remove all accounts, write 'accounts: []'", t.path)
+		}
 	}
 	for _, warning := range next.Warnings {
 		g.log.Warn(warning)
