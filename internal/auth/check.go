@@ -240,10 +240,15 @@ func (k *Check) Message(actions Actions, r *message.Record) {
 	k.Need(actions, Topic, topic)
 }
 
+// NeedsAdmin ends the text of a refusal that no entry could prevent.
+const NeedsAdmin = "The request needs the role admin."
+
 // Server requires the rights of a server: the cluster key, a trusted address or the role admin.
 func (k *Check) Server() {
 	if k.Known(); k.refusal == nil && !k.free {
 		k.deny(Resource{Kind: Cluster, Name: string(k.guard.cluster)}, All, nil)
+		k.refusal.Role = Admin
+		k.refusal.Reason += " " + NeedsAdmin
 	}
 }
 

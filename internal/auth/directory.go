@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/metadata"
 )
@@ -40,7 +41,8 @@ type DirectoryConfig struct {
 
 // Directory reads and changes the users in the cluster's metadata. All methods may be called concurrently.
 type Directory struct {
-	cfg DirectoryConfig
+	cfg        DirectoryConfig
+	unenforced atomic.Bool // see Notices
 
 	mu     sync.Mutex // held while the guard gets the users, so that older ones do not replace newer ones
 	passed []User
@@ -60,6 +62,16 @@ func (d *Directory) Guard() *Guard {
 		return nil
 	}
 	return d.cfg.Guard
+}
+
+const unenforcedNotice = "there are users with keys, but this server runs without access control and serves everybody; --auth turns it on"
+
+// Notices returns a sentence if access control is off although it was on before, or is on at other servers of the cluster.
+func (d *Directory) Notices() []string {
+	if d.unenforced.Load() {
+		return []string{unenforcedNotice}
+	}
+	return nil
 }
 
 // Shared reports whether all servers of the cluster have the same users.
@@ -82,6 +94,9 @@ func (d *Directory) Run(ctx context.Context) error {
 
 func (d *Directory) refresh() {
 	if d.cfg.Guard == nil {
+		if unenforced := slices.ContainsFunc(d.List(), func(u User) bool { return len(u.Keys) > 0 }); !d.unenforced.Swap(unenforced) && unenforced {
+			d.cfg.Logger.Warn(unenforcedNotice)
+		}
 		return
 	}
 	d.mu.Lock()

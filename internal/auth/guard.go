@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/signing"
 )
 
@@ -66,6 +67,17 @@ func NewGuard(cfg Config) *Guard {
 
 // LogOnly reports whether refused requests are served.
 func (g *Guard) LogOnly() bool { return g.cfg.LogOnly }
+
+// Mode returns the value for protocol.AccessControlKey. g may be nil.
+func (g *Guard) Mode() string {
+	switch {
+	case g == nil:
+		return protocol.AccessOff
+	case g.cfg.LogOnly:
+		return protocol.AccessLogOnly
+	}
+	return protocol.AccessOn
+}
 
 // Credentials returns the keys with which this process signs its own requests. Without Config.Inner, only this process accepts them.
 // With the cluster key it needs none. g may be nil.

@@ -19,7 +19,8 @@ type Refusal struct {
 	Request  string         `json:"request"`
 	Resource string         `json:"resource,omitempty"` // "" if the caller is not authenticated
 	Action   string         `json:"action,omitempty"`
-	Reason   string         `json:"reason"` // what the caller is told
+	Role     Role           `json:"role,omitempty"` // that the request needs; no entry replaces it
+	Reason   string         `json:"reason"`         // what the caller is told
 	LogOnly  bool           `json:"logOnly,omitempty"`
 }
 

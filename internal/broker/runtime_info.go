@@ -38,6 +38,7 @@ type runtimeHandler struct {
 	lanes   *lanes
 	started time.Time
 	version string // of Goddard
+	access  string // see protocol.AccessControlKey
 }
 
 // unusedCapacity is the queue capacity of thread pools that Goddard does not have.
@@ -70,6 +71,7 @@ func (h *runtimeHandler) serve(x *remoting.Exchange) (*remoting.Command, error) 
 		h.topicRates(t)
 		addTierStatus(t, h.tier)
 		t.text(protocol.GoddardVersionKey, h.version)
+		t.text(protocol.AccessControlKey, h.access)
 		t.number(protocol.FormatKey, dataformat.Current)
 		t.number(protocol.StoredFormatKey, int64(h.format.Stored()))
 	}

@@ -62,6 +62,15 @@ func newAudit() *cobra.Command {
 	return cmd
 }
 
+// detailsText returns the parameters of an entry in at most n bytes.
+func detailsText(e *audit.Entry, n int) string {
+	var texts []string
+	for _, f := range e.Fields() {
+		texts = append(texts, f.Name+"="+f.Value)
+	}
+	return audit.Shortened(strings.Join(texts, " "), n)
+}
+
 func printAudit(cmd *cobra.Command, format string, entries []admin.AuditEntry) error {
 	rows := table{head: []string{"TIME", "SERVER", "VIA", "USER", "ADDRESS", "ACTION", "OBJECT", "RESULT"}}
 	for _, e := range slices.Backward(entries) {
@@ -78,11 +87,9 @@ func printAudit(cmd *cobra.Command, format string, entries []admin.AuditEntry) e
 		case e.Error != "":
 			result = "failed: " + e.Error
 		case e.Object == "":
-			var settings []string
-			for _, f := range e.Fields() {
-				settings = append(settings, f.Name+"="+f.Value)
-			}
-			e.Object = audit.Shortened(strings.Join(settings, " "), 60)
+			e.Object = detailsText(&e.Entry, 60)
+		case len(e.Fields()) > 0:
+			result += ": " + detailsText(&e.Entry, 100)
 		}
 		rows.add(moment(e.Time.UnixMilli()).String(), e.Server, e.Via, cmp.Or(e.User, "-"), cmp.Or(e.Address, "-"), e.Action, cmp.Or(e.Object, "-"), result)
 	}

@@ -44,6 +44,8 @@ type nodeLine struct {
 	Format       int `json:"dataFormat,omitempty"`
 	StoredFormat int `json:"storedDataFormat,omitempty"`
 	LowestFormat int `json:"lowestDataFormat,omitempty"`
+	// Access is the mode of access control: on, log or off.
+	Access string `json:"accessControl,omitempty"`
 }
 
 func newClusterDescribe() *cobra.Command {
@@ -222,6 +224,7 @@ func nodeLineOf(n *admin.NodeInfo, masters map[string]*admin.NodeInfo) nodeLine 
 	line.Version, line.Goddard, line.In, line.Out = n.Table["brokerVersionDesc"], n.Table[protocol.GoddardVersionKey], n.Rate("putTps"), n.Rate("getTransferredTps")
 	line.DiskUsed, line.Oldest, line.Started = n.Number("commitLogDiskRatio"), moment(n.Number("earliestMessageTimeStamp")), moment(n.Number("bootTimestamp"))
 	line.Format, line.StoredFormat = formatsOf(n)
+	line.Access = n.Table[protocol.AccessControlKey]
 	line.LogBytes = int64(n.Number("commitLogMaxOffset") - n.Number("commitLogMinOffset"))
 	if m := masters[n.Name]; n.ID != protocol.MasterID && m != nil && m.Table != nil {
 		line.Behind = max(int64(m.Number("commitLogMaxOffset")-n.Number("commitLogMaxOffset")), 0)
@@ -271,6 +274,9 @@ func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo,
 	}
 	now := time.Now()
 	lowest, formats := formatsLine(infos)
+	if open := admin.Unprotected(infos); len(open) > 0 {
+		head += "Access:       not enforced at " + strings.Join(open, ", ") + ", unlike at the other brokers: start these servers with --auth\n"
+	}
 	rows := table{head: []string{"CLUSTER", "BROKER", "ROLE", "ADDRESS", "VERSION", "IN/S", "OUT/S", "DISK", "LOG", "OLDEST MESSAGE", "BEHIND", "UP"}}
 	for i := range infos {
 		line := nodeLineOf(&infos[i], masters)

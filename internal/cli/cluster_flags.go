@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/route"
 )
@@ -78,6 +79,8 @@ func (c *connection) explain(err error) error {
 	case c.credentials.AccessKey == "" && strings.Contains(err.Error(), "username cannot be null"):
 		return fmt.Errorf("%w: the brokers have access control, and the request was not signed: set %s and %s, or see 'goddard context --help'",
 			err, accessKeyVariable, secretKeyVariable)
+	case strings.Contains(err.Error(), auth.NeedsAdmin):
+		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
 	case strings.Contains(err.Error(), "has no permission to access"):
 		return fmt.Errorf("%w An administrator can give the right with 'goddard acl grant'", err)
 	case c.credentials.AccessKey != "" && strings.Contains(err.Error(), "User:"+c.credentials.AccessKey+" is not found"):

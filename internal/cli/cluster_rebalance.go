@@ -55,7 +55,7 @@ func newClusterRebalance() *cobra.Command {
 		Example: "  goddard cluster rebalance --dry-run\n  goddard cluster rebalance --rate 200\n  goddard cluster rebalance --replicas 3",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := r.check(cmd); err != nil {
-				return err
+				return asUsage(err)
 			}
 			a, done, err := r.open()
 			if err != nil {

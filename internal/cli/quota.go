@@ -4,14 +4,18 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/auth"
 	"github.com/goddard-mq/goddard/internal/quota"
 	"github.com/goddard-mq/goddard/internal/textvalue"
 )
@@ -48,6 +52,9 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	if c.Subject = (quota.Subject{Kind: quota.User, Name: f.user}); f.topic != "" {
 		c.Subject = quota.Subject{Kind: quota.Topic, Name: f.topic}
 	}
+	if err := c.Check(); err != nil {
+		return quota.Listing{}, asUsage(err)
+	}
 	a, done, err := f.open()
 	if err != nil {
 		return quota.Listing{}, err
@@ -57,7 +64,23 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	if err == nil && len(listing.Quotas) == 0 {
 		return listing, fmt.Errorf("%s has no quota: see 'goddard quota list'", c.Subject)
 	}
+	if err == nil && !c.Delete && isUnknown(cmd.Context(), a, f.target, c.Subject) {
+		cmd.PrintErrf("goddard: there is no %s: the quota has no effect until it is created\n", c.Subject)
+	}
 	return listing, f.explain(err)
+}
+
+// isUnknown reports whether the cluster says that it does not have a user or a topic. Only administrators learn that of a user.
+func isUnknown(ctx context.Context, a *admin.Admin, t admin.Target, s quota.Subject) bool {
+	if s.Name == "*" {
+		return false
+	}
+	if s.Kind == quota.Topic {
+		_, err := a.TopicRoute(ctx, s.Name)
+		return errors.Is(err, admin.ErrNoTopic)
+	}
+	listing, err := a.Users(ctx, t)
+	return err == nil && !slices.ContainsFunc(listing.Users, func(u auth.User) bool { return u.Name == s.Name })
 }
 
 func newQuotaSet() *cobra.Command {

@@ -36,9 +36,9 @@ func newTopicDescribe() *cobra.Command {
 					return f.explain(err)
 				}
 				if f.output.value == "json" {
-					return errors.Join(printJSON(cmd.OutOrStdout(), d), err)
+					return errors.Join(printJSON(cmd.OutOrStdout(), d), f.explain(err))
 				}
-				return errors.Join(d.print(cmd), err)
+				return errors.Join(d.print(cmd), f.explain(err))
 			})
 		},
 	}
@@ -54,6 +54,8 @@ type topicDescription struct {
 	Queues  []queueLine                      `json:"queues"`
 	Groups  []string                         `json:"groups"`
 	Dedup   map[string]*protocol.DedupStatus `json:"dedup,omitempty"` // by broker
+
+	lacksQueues, lacksGroups bool // a broker has not returned them
 }
 
 type topicAtBroker struct {
@@ -108,6 +110,7 @@ func describeTopic(cmd *cobra.Command, a *admin.Admin, t admin.Target, topic str
 	}
 	groups, groupsErr := a.TopicGroups(ctx, t, topic)
 	d.Groups = append(d.Groups, groups...)
+	d.lacksQueues, d.lacksGroups = statsErr != nil, groupsErr != nil
 	var dedupErr error
 	if route.New(topic, data).Dedup && statsErr == nil {
 		d.Dedup, dedupErr = a.DedupStatus(ctx, t, topic)
@@ -142,7 +145,13 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 		queues.add(q.Broker, strconv.Itoa(int(q.Queue)), strconv.FormatInt(q.First, 10), strconv.FormatInt(q.Next, 10),
 			strconv.FormatInt(q.Next-q.First, 10), q.LastAt.String())
 	}
-	if _, err := fmt.Fprintf(out, "Topic %s: %d messages in %d queues\n\n", d.Topic, total, len(d.Queues)); err != nil {
+	size := fmt.Sprintf("%d messages in %d queues", total, len(d.Queues))
+	if d.lacksQueues && len(d.Queues) == 0 {
+		size = "messages and queues unknown"
+	} else if d.lacksQueues {
+		size += ", without the brokers that have failed"
+	}
+	if _, err := fmt.Fprintf(out, "Topic %s: %s\n\n", d.Topic, size); err != nil {
 		return err
 	}
 	if err := brokers.print(out); err != nil {
@@ -160,6 +169,8 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	groups := "none"
 	if len(d.Groups) > 0 {
 		groups = strings.Join(d.Groups, ", ")
+	} else if d.lacksGroups {
+		groups = "unknown"
 	}
 	_, err := fmt.Fprintf(out, "\nConsumer groups: %s\n", groups)
 	return err

@@ -61,6 +61,9 @@ func newUserImport() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(users) == 0 {
+				return errors.Join(fmt.Errorf("%s has no user to import", cmp.Or(im.file, strings.Join(im.from, ";"))), left)
+			}
 			return errors.Join(im.store(cmd, users), left)
 		},
 	}
@@ -157,9 +160,6 @@ func (im *userImport) store(cmd *cobra.Command, users []auth.User) error {
 	existing, err := usersNamed(cmd.Context(), a, &im.clusterFlags, nil)
 	if err != nil {
 		return err
-	}
-	if len(users) == 0 {
-		im.note("there is no user to import")
 	}
 	var errs []error
 	for _, u := range users {

@@ -205,8 +205,11 @@ func (c *call) problems() []problem {
 	} else if p != nil {
 		warnings = append(warnings, *p)
 	}
-	for _, text := range c.cfg.Notices {
+	for _, text := range slices.Concat(c.cfg.Notices, c.users.directory.Notices()) {
 		warnings = append(warnings, problem{Level: levelWarning, Text: c.say("Protection of this server: %s.", text)})
+	}
+	if open := admin.Unprotected(s.Nodes); len(open) > 0 {
+		warnings = append(warnings, problem{levelWarning, c.say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", ")), "/brokers"})
 	}
 	if len(s.Known) == 0 && !refusing {
 		errs = append(errs, problem{levelError, c.say("No broker is registered at the name servers."), "/brokers"})

@@ -5,7 +5,7 @@ package protocol
 
 // RuntimeInfoHeader is the header of GET_BROKER_RUNTIME_INFO (28). RocketMQ has none.
 type RuntimeInfoHeader struct {
-	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, FormatKey and StoredFormatKey.
+	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, AccessControlKey, FormatKey and StoredFormatKey.
 	Extended bool `header:"extended"`
 }
 
@@ -19,6 +19,16 @@ const TopicRatesKey = "topicPutTps"
 
 // GoddardVersionKey is the name of Goddard's own version in the state of a broker. RocketMQ's brokers do not have it.
 const GoddardVersionKey = "goddardVersion"
+
+// AccessControlKey is the name of the mode of access control in the state of a broker. Earlier releases and RocketMQ's brokers do not have it.
+const AccessControlKey = "accessControl"
+
+// Values of AccessControlKey.
+const (
+	AccessOn      = "on"
+	AccessLogOnly = "log"
+	AccessOff     = "off"
+)
 
 // KVTable is a body with a table of names and values, such as runtime info or the key-value settings of a name server.
 type KVTable struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/javajson"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
@@ -51,7 +52,7 @@ func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
 		return func(x *remoting.Exchange) (*remoting.Command, error) {
 			if _, begun := x.Observer.(*pending); !begun {
 				c := gate.Caller(x)
-				e := audit.Entry{User: c.User, Address: c.Addr.Addr().Unmap().String(), Action: action, Via: audit.ViaRemoting}
+				e := audit.Entry{User: c.User, Address: c.Addr.Addr().Unmap().String(), Action: actionOf(action, &x.Request), Via: audit.ViaRemoting}
 				e.Object, e.Details = describe(&x.Request)
 				x.Observer = &pending{log, e, x.Observer}
 			}
@@ -62,6 +63,19 @@ func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
 		r.Inline = record(r.Inline)
 	}
 	return r
+}
+
+// actionOf returns the action of an entry. The same codes serve for requests that only check a change.
+func actionOf(action string, req *remoting.Command) string {
+	var scope protocol.Scope
+	var placement protocol.ChangePlacementRequest
+	switch {
+	case req.Code == protocol.ApplyDefinitions && header.Decode(req.Fields, &scope) == nil && scope == protocol.Scope{}:
+		return "check definitions"
+	case req.Code == protocol.ControllerChangePlacement && header.Decode(req.Fields, &placement) == nil && placement.DryRun:
+		return "check placement"
+	}
+	return action
 }
 
 // pending is the entry of a request without a response.
