@@ -115,6 +115,7 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
+		_ = e.commit() // copiedBefore needs the end of a lease in the log before the copy; otherwise a crash causes a second copy
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
