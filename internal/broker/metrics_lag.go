@@ -32,6 +32,7 @@ type lagMetrics struct {
 // position is a message in a queue.
 type position struct {
 	topic  string
+	since  int64 // tells a topic from an earlier one of the same name
 	queue  int32
 	offset int64
 }
@@ -176,8 +177,8 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 		default:
 			l.matchingKnown = false
 		}
-		r.oldest(&l, &l.consumedTo, position{c.topic, int32(q), consumedTo}, end)
-		r.oldest(&l, &l.pulledTo, position{c.topic, int32(q), pulledTo}, end)
+		r.oldest(&l, &l.consumedTo, position{c.topic, t.Since, int32(q), consumedTo}, end)
+		r.oldest(&l, &l.pulledTo, position{c.topic, t.Since, int32(q), pulledTo}, end)
 	}
 	return l, true
 }

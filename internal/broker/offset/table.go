@@ -225,6 +225,9 @@ func (t *Table) setReset(topic, group string, queue int32, offset int64) {
 		}
 		e.reset[queue] = offset
 		e.committed[queue] = max(offset, 0)
+		if p := e.pulled[queue]; p != nil {
+			p.offset = max(offset, 0) // nothing is in flight: the next pull begins there
+		}
 		t.changedLocked(e)
 		e.mu.Unlock()
 		return
