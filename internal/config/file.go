@@ -4,6 +4,7 @@
 package config
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,8 +29,12 @@ func File(name string) (Layer, error) {
 		last[p.Key] = p
 	}
 	layer := Layer{Source: FromFile}
-	if len(text) == 0 {
-		layer.Warnings = append(layer.Warnings, name+": the file is empty, so all settings have their defaults")
+	if len(bytes.TrimSpace(text)) == 0 {
+		layer.Lost = append(layer.Lost, Lost{Setting{Where: name}, "the file is empty, so all settings have their defaults; if that is intended, write a comment into it"})
+	}
+	for _, p := range swallowed(text) {
+		layer.Lost = append(layer.Lost, Lost{Setting{KV{p.Key, p.Value}, fmt.Sprintf("%s:%d", name, p.Line)},
+			"ignored, as in RocketMQ: " + p.Key + " continues the line before it, which ends with a backslash (byte 0x5C); put comments on lines of their own"})
 	}
 	for _, p := range properties {
 		where := fmt.Sprintf("%s:%d", name, p.Line)

@@ -88,7 +88,10 @@ func TestFilesThatStartRocketMQ(t *testing.T) {
 		{"listenPort=10921 ", "listenPort=10921", "because of the space behind it"},
 		{"brokerName=消息", "brokerName=消息", "RocketMQ reads another name"},
 		{"", "", "the file is empty"},
+		{" \r\n", "", "the file is empty"},
 		{"# all defaults\n", "", ""},
+		{"storePathRootDir=/d/\\\nflushDiskType=ASYNC_FLUSH", "flushDiskType=SYNC_FLUSH", "f:2: ignored, as in RocketMQ: flushDiskType continues the line before it"},
+		{"namesrvAddr=h:1;\\\n  i:2", "namesrvAddr=h:1;i:2", ""},
 
 		{"brokerId = -1", "brokerId=0", "ignored: brokerId=-1"},
 		{"listenPort=", "listenPort=10911", "want a whole number"},
@@ -216,6 +219,16 @@ func TestPathThatJavaReadsAsLatin1(t *testing.T) {
 			case filepath.Clean(s.Root) != want || filepath.Dir(s.Log) != want || (len(l.Warnings) > 0) != (row.want == "java"):
 				t.Errorf("%s %+v: %q and %q, warnings %q", name, row, s.Root, s.Log, l.Warnings)
 			}
+		}
+	}
+}
+
+// A reload refuses a file with anything in Misread that it did not have at the start.
+func TestLostSettingsAreMisread(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"", "storePathRootDir=/d/\\\nfileReservedTime=720"} {
+		if _, l, err := loadText(t, text); err != nil || len(l.Misread) != 1 {
+			t.Errorf("%q: %+v, %v", text, l, err)
 		}
 	}
 }

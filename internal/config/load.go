@@ -48,6 +48,14 @@ type Layer struct {
 	Only any
 	// Warnings are about the source itself, such as a key that it sets twice.
 	Warnings []string
+	// Lost has what the author of the source probably meant to set, but did not.
+	Lost []Lost
+}
+
+// Lost is a setting that a source does not make, with the cause.
+type Lost struct {
+	Setting
+	Why string
 }
 
 // Add appends a setting, which overrides earlier ones of the same key.
@@ -96,6 +104,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	var faults []error
 	for _, layer := range layers {
 		l.Warnings = append(l.Warnings, layer.Warnings...)
+		for _, lost := range layer.Lost {
+			l.misread(lost.Setting, lost.Why)
+		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
 			// A change by request must not keep a server from starting.

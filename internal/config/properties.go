@@ -25,13 +25,8 @@ type Property struct {
 //
 // Bytes that are not UTF-8 are read as ISO 8859-1, as Java reads every file.
 func ParseProperties(text []byte) ([]Property, error) {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	s := string(text)
-	if !utf8.Valid(text) {
-		s = fromLatin1(text)
-	}
 	var out []Property
-	lines := lineReader{rest: s}
+	lines := readLines(text)
 	for lines.next() {
 		key, value, err := splitProperty(lines.logical)
 		if err != nil {
@@ -40,6 +35,27 @@ func ParseProperties(text []byte) ([]Property, error) {
 		out = append(out, Property{Key: key, Value: value, Line: lines.begin})
 	}
 	return out, nil
+}
+
+// swallowed returns the lines that look like settings, but continue the value before them because that ends with a backslash.
+func swallowed(text []byte) []Property {
+	var out []Property
+	for lines := readLines(text); lines.next(); {
+		for i, line := range lines.joined {
+			if key, value, err := splitProperty(line); err == nil && Known(key) && strings.Contains(line, "=") {
+				out = append(out, Property{Key: key, Value: value, Line: lines.begin + 1 + i})
+			}
+		}
+	}
+	return out
+}
+
+func readLines(text []byte) lineReader {
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	if !utf8.Valid(text) {
+		return lineReader{rest: fromLatin1(text)}
+	}
+	return lineReader{rest: string(text)}
 }
 
 func fromLatin1(b []byte) string {
@@ -55,7 +71,8 @@ type lineReader struct {
 	rest    string
 	line    int // of the natural line read last
 	logical string
-	begin   int // line where logical begins
+	begin   int      // line where logical begins
+	joined  []string // the natural lines of logical after the first
 }
 
 const blanks = " \t\f"
@@ -66,11 +83,12 @@ func (r *lineReader) next() bool {
 		if natural == "" || natural[0] == '#' || natural[0] == '!' {
 			continue
 		}
-		r.begin = r.line
+		r.begin, r.joined = r.line, nil
 		var joined strings.Builder
 		for oddBackslashes(natural) {
 			joined.WriteString(natural[:len(natural)-1])
 			natural = strings.TrimLeft(r.natural(), blanks)
+			r.joined = append(r.joined, natural)
 		}
 		joined.WriteString(natural)
 		r.logical = joined.String()
