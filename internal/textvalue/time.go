@@ -36,7 +36,9 @@ var (
 	yearLast = regexp.MustCompile(`^\d\d?[-/.]\d\d?[-/.]\d\d`)
 	calendar = regexp.MustCompile(`(?i)^(\d{4})[-/.年](\d\d?)[-/.月](\d\d?)日?` +
 		`(?:(?:[T#]|,? )(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d+)|:(\d{3}))?)?(?: ?([AP]M))? ?(.*))?$`)
-	zoneOffset = regexp.MustCompile(`(?i)^(?:UTC|GMT)?([-+])(\d\d?)(?::?([0-5]\d))?(?: [A-Z]{3,5})?$`)
+	// compactDate matches yyyyMMdd, also with HHmm, HHmmss or HHmmssSSS. As milliseconds, these are before 1977 or after 2600.
+	compactDate = regexp.MustCompile(`^20\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[0-2]\d[0-5]\d(?:[0-5]\d(?:\d{3})?)?)?$`)
+	zoneOffset  = regexp.MustCompile(`(?i)^(?:UTC|GMT)?([-+])(\d\d?)(?::?([0-5]\d))?(?: [A-Z]{3,5})?$`)
 )
 
 // Time parses one of these forms:
@@ -101,6 +103,8 @@ func sinceEpoch(number string) (time.Time, error) {
 		return time.Unix(n, int64(nanoseconds(fraction))), nil
 	case err != nil || whole != number:
 		return time.Time{}, errors.New("want seconds (10 digits) or milliseconds since 1970 after the @")
+	case compactDate.MatchString(number):
+		return time.Time{}, errors.New("the number looks like a date, not like milliseconds since 1970: write it as in 2026-01-31T08:00:00")
 	case n > latest.UnixMilli():
 		return time.Time{}, errTooLate
 	}
