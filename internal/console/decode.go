@@ -5,6 +5,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -113,7 +114,7 @@ func (o *operation) readJSON(body []byte, in any) (url.Values, error) {
 	}
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(body, &members); err != nil {
-		return nil, err
+		return nil, inJSONTerms(err)
 	}
 	times, changed := url.Values{}, false
 	for _, f := range parametersOf(o.in) {
@@ -137,7 +138,30 @@ func (o *operation) readJSON(body []byte, in any) (url.Values, error) {
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
-	return times, decoder.Decode(in)
+	return times, inJSONTerms(decoder.Decode(in))
+}
+
+// inJSONTerms replaces the names of Go types in an error about a value of the wrong type.
+func inJSONTerms(err error) error {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return err
+	}
+	want := "an object"
+	switch zero := reflect.Zero(wrong.Type); {
+	case zero.CanInt() || zero.CanUint():
+		want = fmt.Sprintf("a whole number of at most %d bits", wrong.Type.Bits())
+	case zero.CanFloat():
+		want = "a number"
+	case zero.Kind() == reflect.Bool:
+		want = "true or false"
+	case zero.Kind() == reflect.String || wrong.Type == reflect.TypeFor[[]byte]():
+		want = "a string"
+	case zero.Kind() == reflect.Slice:
+		want = "an array"
+	}
+	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // without the names of embedded structs
+	return fmt.Errorf("%s: want %s, got %s", cmp.Or(field, "the body"), want, audit.Shortened(wrong.Value, 100))
 }
 
 // nameOf returns the name of a field in requests and JSON, "" if it is not part of them.
