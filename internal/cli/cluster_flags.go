@@ -89,6 +89,8 @@ func (c *connection) explain(err error) error {
 		return fmt.Errorf("%w The secret key is wrong or has been replaced: correct %s, or the key in the context", err, secretKeyVariable)
 	case strings.Contains(err.Error(), "does not support consumer to filter"):
 		return fmt.Errorf("%w: set enablePropertyFilter=true on the broker", err)
+	case strings.Contains(err.Error(), "should not be bigger than the max delay"):
+		return fmt.Errorf("%w: choose an earlier time, or raise timerMaxDelaySec on the broker", err)
 	case noTopic:
 		return fmt.Errorf("%w: create it with 'goddard topic create', or list the existing ones with 'goddard topic list'", err)
 	case errors.Is(err, admin.ErrNoGroup):

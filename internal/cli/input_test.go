@@ -42,6 +42,21 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 	if got := run(t, c, "a\rb\r", "produce", "mark"); got.code != exitOK || !strings.Contains(got.err, "CR alone") {
 		t.Errorf("lines that end with CR: %+v", got)
 	}
+	must(t, c, "", "topic", "create", "long")
+	if got := run(t, c, "a\n"+strings.Repeat("x", maxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than") {
+		t.Errorf("a line that is too long: %+v", got)
+	}
+	if got := bodies(t, c, "long"); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("around a line that is too long: %q", got)
+	}
+	for input, warning := range map[string]string{"\n": "no message", "the first line is UTF-8\n" + inUTF16("b"): "line 2 has NUL"} {
+		if got := run(t, c, input, "produce", "long"); got.code != exitOK || !strings.Contains(got.err, warning) {
+			t.Errorf("%q: %+v", input, got)
+		}
+	}
+	if got := run(t, c, "", "produce", "long", "m", "--delay", "4d"); got.code != exitFailed || !strings.Contains(got.err, "timerMaxDelaySec") {
+		t.Errorf("a delay that is too long: %+v", got)
+	}
 	must(t, c, "", "topic", "create", "binary")
 	must(t, c, inUTF16("ab"), "produce", "binary", "--whole")
 	if got := run(t, c, inUTF16("cut")[:7], "produce", "binary"); got.code != exitFailed || !strings.Contains(got.err, "UTF-16") {
@@ -118,11 +133,20 @@ func TestCredentialFilesOfEditors(t *testing.T) {
 	if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	for _, text := range []string{"", "accessKey=a\nsecretKey=s", "accessKey: a"} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var warnings strings.Builder
+		if _, err := credentialsOfRocketMQ(&warnings); err != nil || !strings.Contains(warnings.String(), file) {
+			t.Errorf("%q: warning %q, %v", text, warnings.String(), err)
+		}
+	}
 	for _, encode := range []func(string) string{inUTF16, func(text string) string { return "\ufeff" + text }} {
 		if err := os.WriteFile(file, []byte(encode("accessKey: a\r\nsecretKey: s3\r\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := credentialsOfRocketMQ(); err != nil || got != (signing.Credentials{AccessKey: "a", SecretKey: "s3"}) {
+		if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "a", SecretKey: "s3"}) {
 			t.Errorf("tools.yml: key %q, secret %q, %v", got.AccessKey, got.SecretKey, err)
 		}
 		var out strings.Builder

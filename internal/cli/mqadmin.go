@@ -26,7 +26,7 @@ func newMQAdmin(began *bool) *cobra.Command {
 					return nil, err
 				}
 				if c.credentials == (signing.Credentials{}) {
-					if c.credentials, err = credentialsOfRocketMQ(); err != nil {
+					if c.credentials, err = credentialsOfRocketMQ(cmd.ErrOrStderr()); err != nil {
 						return nil, err
 					}
 				}

@@ -75,6 +75,9 @@ func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Admin) (*admin.
 		if f.output.value == "text" {
 			return reportDone(cmd, "text", "changed", "offsets of group "+p.Group, brokers, "")
 		}
+	} else if f.output.value == "text" {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "dry run: nothing was changed")
+		return err
 	}
 	return f.printJSON(cmd, p)
 }

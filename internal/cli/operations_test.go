@@ -43,7 +43,7 @@ func TestOffsetCommands(t *testing.T) {
 	const done = `offsets of group \w+ changed at broker-a \(\S+\)\n`
 	for _, s := range []invocation{
 		{"what skipping would do", "offset skip billing orders --dry-run", exitOK,
-			head + `orders  broker-a:0  0       3           0      3\nGroup billing: 0 messages consumed again, 3 messages skipped\n`, ""},
+			head + `orders  broker-a:0  0       3           0      3\nGroup billing: 0 messages consumed again, 3 messages skipped\ndry run: nothing was changed\n`, ""},
 		{"skip one message", "offset skip billing orders --queue broker-a:0 --count 1", exitOK, head + `orders  broker-a:0  0       1           0      1\n.*1 message skipped\n` + done, ""},
 		{"skip the rest", "offset skip billing orders", exitOK, head + `orders  broker-a:0  1       3 .*` + done, ""},
 		{"back to an offset", "offset reset billing orders --to 1 --queue broker-a:0 -o json", exitOK,
@@ -218,7 +218,7 @@ func TestContexts(t *testing.T) {
 	}
 	home := t.TempDir()
 	t.Setenv("ROCKETMQ_HOME", home)
-	if got, err := credentialsOfRocketMQ(); err != nil || got.AccessKey != "" {
+	if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got.AccessKey != "" {
 		t.Errorf("without tools.yml: %+v, %v", got, err)
 	}
 	if err := os.MkdirAll(filepath.Join(home, "conf"), 0o700); err != nil {
@@ -227,7 +227,7 @@ func TestContexts(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, "conf", "tools.yml"), []byte("# keys\naccessKey: RocketMQ\nsecretKey: \"12345678\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := credentialsOfRocketMQ(); err != nil || got != (signing.Credentials{AccessKey: "RocketMQ", SecretKey: "12345678"}) {
+	if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "RocketMQ", SecretKey: "12345678"}) {
 		t.Errorf("with tools.yml: %+v, %v", got, err)
 	}
 	if got := alone("context", "list"); !strings.Contains(got.out, "test") || strings.Contains(got.out, "gone") {

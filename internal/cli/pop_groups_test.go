@@ -79,7 +79,7 @@ func TestLagAndResetOfPopGroup(t *testing.T) {
 		{"in the list", "group list -l", exitOK, `GROUP  MEMBERS  LAG  WAITING  CONSUMED/S  IN FLIGHT\nworkers  1  2  \S+  \S+  1\n`, ""},
 		{"the list as JSON", "group list -l -o json", exitOK, `{"group":"workers","members":1,"lag":2,.*,"inFlight":1}\n`, ""},
 		{"before a deletion", "group delete workers --dry-run", exitOK, `.* and 2 messages to consume\n`, ""},
-		{"what skipping would do", "offset skip workers jobs --dry-run", exitOK, `.*0 messages consumed again, 2 messages skipped\n`, ""},
+		{"what skipping would do", "offset skip workers jobs --dry-run", exitOK, `.*0 messages consumed again, 2 messages skipped\ndry run: nothing was changed\n`, ""},
 		{"a reset to the offset that the group has", "offset reset workers jobs --to beginning", exitOK, `.*2 messages consumed again, 0 messages skipped\n.*`, ""},
 	} {
 		s.run(t, g.cluster, "")

@@ -4,14 +4,11 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -167,74 +164,6 @@ func parseQueue(topic, text string) (client.Queue, error) {
 	return client.Queue{Topic: topic, Broker: text[:i], ID: int(n)}, nil
 }
 
-// maxLine limits a line of input: RocketMQ's maximum message size, plus a key.
-const maxLine = 4<<20 + 64<<10
-
-// bodies returns the bodies of the messages. The caller must call done after the last one.
-func (f *produceFlags) bodies(cmd *cobra.Command, args []string) (texts iter.Seq2[string, error], done func(), err error) {
-	if len(args) > 0 {
-		if f.file != "" {
-			return nil, nil, errors.New("messages as arguments and --file cannot be used together")
-		}
-		return func(yield func(string, error) bool) {
-			for _, text := range args {
-				if !yield(text, nil) {
-					return
-				}
-			}
-		}, func() {}, nil
-	}
-	in, done := cmd.InOrStdin(), func() {}
-	if f.file != "" && f.file != "-" {
-		file, err := os.Open(f.file)
-		if err != nil {
-			return nil, nil, fmt.Errorf("--file: %w", err)
-		}
-		in, done = file, func() { _ = file.Close() }
-	} else if isTerminal(in) && !f.quiet {
-		cmd.PrintErrln("enter one message per line, end with Ctrl-D:")
-	}
-	if f.whole {
-		return wholeText(in), done, nil
-	}
-	return lines(in, cmd.ErrOrStderr()), done, nil
-}
-
-func wholeText(in io.Reader) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		text, err := io.ReadAll(io.LimitReader(in, maxLine+1))
-		if err == nil && len(text) > maxLine {
-			err = fmt.Errorf("the input has more than %d bytes", maxLine)
-		}
-		yield(string(text), err)
-	}
-}
-
-// lines returns the lines that are not empty. CR alone ends no line, because some formats, such as HL7, have it within a message.
-func lines(in io.Reader, warnings io.Writer) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		scanner := bufio.NewScanner(textfile.NewReader(in))
-		scanner.Buffer(nil, maxLine)
-		number, innerCR := 0, false
-		for scanner.Scan() {
-			number++
-			if err := scanner.Err(); err != nil { // the line can be incomplete
-				yield("", fmt.Errorf("line %d: %w", number, err))
-				return
-			}
-			innerCR = bytes.ContainsRune(bytes.TrimRight(scanner.Bytes(), "\r"), '\r')
-			if text := strings.TrimPrefix(strings.TrimSuffix(scanner.Text(), "\r"), textfile.Mark); text != "" && !yield(text, nil) {
-				return
-			}
-		}
-		if err := scanner.Err(); err != nil {
-			yield("", fmt.Errorf("line %d: %w", number+1, err))
-		} else if number == 1 && innerCR {
-			_, _ = fmt.Fprintln(warnings, "goddard: the input is one message, because CR alone ends no line: save it with LF or CRLF, or use --whole")
-		}
-	}
-}
-
 // send sends all messages --count times.
 func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template client.Message, queue *client.Queue, bodies iter.Seq2[string, error]) error {
 	ctx := cmd.Context()
@@ -254,6 +183,11 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		return !isPermanent(err)
 	}
 	for text, err := range bodies {
+		if errors.Is(err, errLongLine) {
+			failed++
+			cmd.PrintErrf("message %d: %v\n", sent+failed, err)
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("read messages: %w", err)
 		}

@@ -5,6 +5,8 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,17 +19,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/textfile"
 )
 
-// credentialsOfRocketMQ returns those in conf/tools.yml below ROCKETMQ_HOME, which RocketMQ's mqadmin uses.
-func credentialsOfRocketMQ() (signing.Credentials, error) {
+// credentialsOfRocketMQ returns those in conf/tools.yml below ROCKETMQ_HOME, which RocketMQ's mqadmin uses. A file that lacks a key gets a warning.
+func credentialsOfRocketMQ(warnings io.Writer) (signing.Credentials, error) {
 	home := os.Getenv("ROCKETMQ_HOME")
 	if home == "" {
 		return signing.Credentials{}, nil
 	}
-	text, err := textfile.Read(filepath.Join(home, "conf", "tools.yml"))
+	name := filepath.Join(home, "conf", "tools.yml")
+	text, err := textfile.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return signing.Credentials{}, nil
 	}
-	return parseToolsFile(text), err
+	c := parseToolsFile(text)
+	if err == nil && (c.AccessKey == "" || c.SecretKey == "") {
+		_, _ = fmt.Fprintf(warnings, "goddard: %s lacks a key: want the lines 'accessKey: NAME' and 'secretKey: SECRET'\n", name)
+	}
+	return c, err
 }
 
 // spaceAfterKey also matches the spaces that YAML takes for text, as they are in lines copied from a web page.
