@@ -231,8 +231,11 @@ func TestTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, tiers.use, func(d *Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} }))
 	}
 	r := g.leadTiered()
+	for range 30 { // they fill the disk
+		r.trySend(g.topic, strings.Repeat(".", 20_000), nil)
+	}
 	r.until("messages are refused", func() bool {
-		return strings.Contains(r.trySend(g.topic, strings.Repeat(".", 5000), nil).Remark, "the service is down")
+		return strings.Contains(r.trySend(g.topic, ".", nil).Remark, "the service is down")
 	})
 	r.success(protocol.UpdateAndCreateTopic, ext{
 		"topic": g.topic, "defaultTopic": protocol.TopicDefault, "readQueueNums": 2, "writeQueueNums": 2, "perm": 6, "topicFilterType": "SINGLE_TAG",

@@ -337,7 +337,11 @@ func TestFailingTieredStoreLosesNothing(t *testing.T) {
 	tiers.disturb(func(context.Context, string, string) error { return errors.New("the service is down") })
 	count := 100
 	r.until("messages are refused with the cause", func() bool {
-		a := r.trySend(g.topic, fmt.Sprintf("%-1000d", count), nil)
+		body := fmt.Sprint(count)
+		if count < 130 { // these fill the disk, however slow the machine is
+			body += strings.Repeat(" ", 20_000)
+		}
+		a := r.trySend(g.topic, body, nil)
 		if a.Code == protocol.Success {
 			count++
 		}

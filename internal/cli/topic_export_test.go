@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,8 +69,9 @@ func TestImportOfAnExportIsEqual(t *testing.T) {
 	if s := run(t, c, "", "topic", "export", "old", "-f", file); s.out != "" || s.err != "exported 43 messages of topic old at broker-a, broker-b\n" {
 		t.Fatalf("export: %+v", s)
 	}
-	if out := must(t, c, "", "topic", "import", "new", file); out != "imported 43 messages into topic new\n" {
-		t.Errorf("import: %s", out)
+	progress := regexp.MustCompile(`imported .* so far, .*\n`) // on a slow machine
+	if s := run(t, c, "", "topic", "import", "new", file); s.code != exitOK || s.out != "imported 43 messages into topic new\n" || progress.ReplaceAllString(s.err, "") != "" {
+		t.Errorf("import: %+v", s)
 	}
 	copies := exportedLines(t, c, "new")
 	differ := cmpopts.IgnoreFields(storedLine{}, "Topic", "OffsetID", "StoredAt", "BornHost")
