@@ -60,7 +60,7 @@ func newClusterExport() *cobra.Command {
 // openWhole is open for a command that concerns all brokers of a cluster.
 func (f *clusterFlags) openWhole(cmd *cobra.Command) (*admin.Admin, func(), error) {
 	if f.target.Broker != "" {
-		return nil, nil, fmt.Errorf("--broker cannot be used: '%s' concerns a whole cluster", cmd.CommandPath())
+		return nil, nil, usagef("--broker cannot be used: '%s' concerns a whole cluster", cmd.CommandPath())
 	}
 	return f.open()
 }

@@ -75,7 +75,7 @@ func (f *serverFlags) loadProxy(s *settings, flags *pflag.FlagSet, environ []str
 		return err
 	}
 	if s.node.Proxy == nil {
-		return errors.New("--grpc-listen is empty: the proxy needs a port")
+		return usagef("--grpc-listen is empty: the proxy needs a port")
 	}
 	s.node.Proxy.NameServers = nameServers
 	return f.setProxyAccess(s)

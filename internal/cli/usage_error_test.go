@@ -24,6 +24,8 @@ func TestExitCodesOfInvalidArguments(t *testing.T) {
 		"acl check shop Pub Topic:Topic:orders":        exitUsage,
 		"quota set --topic orders --connections 1":     exitUsage,
 		"cluster rebalance --replicas 0":               exitUsage,
+		"user create a:b":                              exitUsage,
+		"cluster export --broker a":                    exitUsage,
 		"user update shop":                             exitUsage,
 		"user import":                                  exitUsage,
 		"quota set --messages 1":                       exitUsage,

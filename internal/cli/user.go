@@ -83,6 +83,9 @@ type userChange struct {
 
 // run prints done after the name of the user, and a generated secret key if it was set.
 func (c *userChange) run(cmd *cobra.Command, command auth.Command, done func(auth.Outcome) string) error {
+	if err := auth.CheckName(command.Name); err != nil && command.Op == auth.OpCreate {
+		return asUsage(err)
+	}
 	a, closeAdmin, err := c.open()
 	if err != nil {
 		return err
