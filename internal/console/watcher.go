@@ -88,6 +88,7 @@ type clusterWatch struct {
 	watched  bool      // a request has read a snapshot lately
 	slowAt   time.Time // when it has last asked for all groups and topics
 	slowTook time.Duration
+	stopped  admin.StoppedGroups
 	ends     counters           // of topics: sums of the end offsets
 	consumed counters           // of groups: sums of the offsets
 	puts     map[string][]int64 // of nodes: appends by duration
@@ -303,8 +304,10 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Admin, name string, int
 	s.Topics, _ = a.TopicsOf(ctx, name)
 	progress, err := a.AllProgress(ctx, target)
 	w.progress(s, progress)
-	configs, _ := a.Groups(ctx, target)
-	s.setStopped(configs)
+	stopped, _ := w.stopped.Ask(ctx, a, target)
+	for name, g := range s.Groups {
+		g.Stopped = stopped[name]
+	}
 	if len(progress) > 0 || err == nil {
 		w.otherTopics(ctx, a, s)
 	}
@@ -392,17 +395,6 @@ func (w *clusterWatch) progress(s *snapshot, all map[string]map[protocol.Message
 	}
 	maps.DeleteFunc(w.consumed, func(name string, _ []reading) bool { return all[name] == nil })
 	w.measure(s, ends)
-}
-
-// setStopped sets which groups receive no messages because of their settings.
-func (s *snapshot) setStopped(all map[string]admin.GroupConfigs) {
-	for name, configs := range all {
-		if g := s.Groups[name]; g != nil {
-			for _, cfg := range configs {
-				g.Stopped = g.Stopped || !cfg.ConsumeEnable
-			}
-		}
-	}
 }
 
 // measure sets the rates of topics from the end offsets of their queues.

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/testcluster"
+)
+
+// Many groups are read again only after a change, which must not be missed.
+func TestStoppedGroupsFollowChanges(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	a, ctx := open(t, c.NameServerText()), t.Context()
+	old, err := a.Defined(ctx, Target{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var defs protocol.Definitions
+	for i := range 500 {
+		defs.Groups = append(defs.Groups, protocol.GroupDefinition{Config: protocol.NewSubscriptionGroupConfig(fmt.Sprint("g", i)), Brokers: old.Brokers})
+	}
+	if err := a.ApplyDefinitions(ctx, Target{}, old, &defs, false); err != nil {
+		t.Fatal(err)
+	}
+	var s StoppedGroups
+	for _, stop := range []bool{false, true, false} {
+		cfg := protocol.NewSubscriptionGroupConfig("g99")
+		cfg.ConsumeEnable = !stop
+		if _, err := a.SetGroup(ctx, Target{}, cfg); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			if stopped, err := s.Ask(ctx, a, Target{}); err != nil || stopped["g99"] != stop || stopped["g0"] {
+				t.Errorf("stopped: %v, %v; want g99: %t", stopped, err, stop)
+			}
+		}
+	}
+}
