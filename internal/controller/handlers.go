@@ -553,7 +553,7 @@ func (c *Controller) groupStateLocked(g *Group) protocol.GroupSyncState {
 		}
 		if g.IsInSync(r.ID) {
 			s.InSync = append(s.InSync, replica)
-		} else {
+		} else if replica.Alive || g.successorOf(r) == nil {
 			s.NotInSync = append(s.NotInSync, replica)
 		}
 	}

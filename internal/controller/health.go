@@ -50,9 +50,7 @@ func (c *Controller) clusterStateLocked(now time.Time) *protocol.ClusterState {
 		placed := c.state.Placement.Group(g.Name)
 		for _, r := range g.Replicas {
 			runs := c.live.Alive(now, g, r)
-			if !runs && slices.ContainsFunc(g.Replicas, func(next *Replica) bool {
-				return next.ID > r.ID && (next.Addr == r.Addr || r.Server != "" && next.Server == r.Server) && c.live.Alive(now, g, next)
-			}) {
+			if next := g.successorOf(r); !runs && next != nil && (!g.IsInSync(r.ID) || c.live.Alive(now, g, next)) {
 				continue
 			}
 			group.Brokers = append(group.Brokers, protocol.BrokerState{
@@ -63,6 +61,16 @@ func (c *Controller) clusterStateLocked(now time.Time) *protocol.ClusterState {
 		s.Groups = append(s.Groups, group)
 	}
 	return s
+}
+
+// successorOf returns the newest broker that has taken the place of one whose disk was replaced, or nil.
+func (g *Group) successorOf(r *Replica) *Replica {
+	for _, next := range slices.Backward(g.Replicas) {
+		if next.ID > r.ID && (next.Addr == r.Addr || r.Server != "" && next.Server == r.Server) {
+			return next
+		}
+	}
+	return nil
 }
 
 // moveOn returns protocol.BrokerState.Move for the broker that a server has of a group. g may be nil.
