@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,7 +38,7 @@ type Config struct {
 	// Credentials sign all requests. The zero value sends no signatures.
 	Credentials signing.Credentials
 	// Notice is called with what the user should know although it is no error: that a change waits for a broker group to get a
-	// master, that a slave is asked instead, or that a name server does not respond. It may be nil.
+	// master, that a slave is asked instead, that no broker of a group runs, or that a name server does not respond. It may be nil.
 	Notice func(text string)
 }
 
@@ -51,8 +52,9 @@ type Admin struct {
 	servers  *route.NameServers
 	live     liveness
 	notice   func(text string)
-	shared   atomic.Bool // the last name server that returned the brokers has shared metadata
-	slaves   sync.Map    // addresses of the slaves about which the user has been told
+	shared   atomic.Bool                // the last name server that returned the brokers has shared metadata
+	absent   atomic.Pointer[url.Values] // its protocol.AbsentField
+	told     sync.Map                   // addresses of the slaves, and names of the absent groups, about which the user has been told
 }
 
 // signedConns signs the requests that it sends.

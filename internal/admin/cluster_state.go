@@ -96,7 +96,9 @@ func (s *ClusterState) Outage() *Outage {
 	}
 	for i := range s.Groups {
 		if g := &s.Groups[i]; !s.Accepts(g) {
-			o.Refusing = append(o.Refusing, g.Name)
+			if o.Refusing = append(o.Refusing, g.Name); len(o.Refusing) == 1 {
+				o.NoOther = len(g.Brokers) > 0 && !slices.ContainsFunc(g.Brokers, func(b protocol.BrokerState) bool { return b.Runs || !b.InSync })
+			}
 			for _, b := range g.Brokers {
 				if at := cmp.Or(b.Server, b.Addr); b.InSync && !b.Runs && !slices.Contains(o.Start, at) {
 					o.Start = append(o.Start, at)

@@ -38,6 +38,13 @@ func (a *Admin) CreateTopic(ctx context.Context, t Target, cfg *protocol.TopicCo
 	if err != nil && !errors.Is(err, ErrNoTopic) {
 		return nil, err
 	}
+	if absent := a.absentWith(ctx, t, cfg.TopicName); len(absent) > 0 { // whether it has messages is not known
+		for _, b := range there {
+			absent = append(absent, b.Name)
+		}
+		slices.Sort(absent)
+		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
+	}
 	if setsWindow(cfg.Attributes) && t.Broker == "" {
 		if t, err = a.oneGroup(ctx, t, cfg.TopicName, there); err != nil {
 			return nil, err

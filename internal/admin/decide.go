@@ -59,6 +59,13 @@ func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool
 	}
 	slices.Sort(names)
 	scoped := withScope(req, &protocol.Scope{Groups: strings.Join(slices.Compact(names), ","), All: all, Required: required})
+	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" }) {
+		// Another master has it decided. It does not make the change itself.
+		masters, _ := a.Masters(ctx, AllClusters) // without any, the change fails below
+		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
+			brokers = []Broker{*other}
+		}
+	}
 	for _, b := range brokers {
 		resp, err := a.ask(ctx, b.Addr, scoped)
 		if err != nil && (needsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
@@ -102,7 +109,8 @@ const applyWait = 2 * time.Minute
 func (a *Admin) changeAll(ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command) ([]Broker, *decision, error) {
 	// Without a decision, a deletion would stay half done.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
-	d, err := a.decide(ctx, masters, all, deletes && slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }), req)
+	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) || all && len(a.Absent(AllClusters)) > 0
+	d, err := a.decide(ctx, masters, all, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {
 			if d.executed[b.Addr] != nil {
@@ -148,6 +156,9 @@ func (a *Admin) confirm(ctx context.Context, op string, masters []Broker, d *dec
 	}
 	return done, err
 }
+
+// Shared reports whether the cluster had shared metadata at the last call that asked for the brokers.
+func (a *Admin) Shared() bool { return a.shared.Load() }
 
 // isWhole reports whether a target is a whole cluster.
 func (t Target) isWhole() bool { return t.Broker == "" }

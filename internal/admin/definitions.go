@@ -23,6 +23,7 @@ import (
 // Defined is what applications and administrators have defined in a cluster. The inner keys of its maps are the names of brokers.
 type Defined struct {
 	Brokers []string // sorted
+	Absent  []string // see Admin.Absent: what these broker groups have is missing
 	Topics  map[string]map[string]*protocol.TopicConfig
 	Groups  map[string]GroupConfigs
 	// Settings has the values that requests have set for all brokers. Others has those of some brokers only.
@@ -46,7 +47,7 @@ func (a *Admin) Defined(ctx context.Context, t Target) (*Defined, error) {
 		return nil, err
 	}
 	d := &Defined{Topics: map[string]map[string]*protocol.TopicConfig{}, Groups: map[string]GroupConfigs{}, Settings: map[string]string{},
-		Others: map[string]map[string]string{}, Running: map[string]map[string]string{}}
+		Others: map[string]map[string]string{}, Running: map[string]map[string]string{}, Absent: a.Absent(t)}
 	for i, p := range parts {
 		name := brokers[i].Name
 		d.Brokers, d.Running[name] = append(d.Brokers, name), p.running
@@ -176,6 +177,9 @@ func (a *Admin) sendDefinitions(ctx context.Context, addr string, body []byte, s
 // RefusedError. With dryRun, that is all. In a cluster with shared metadata, the change is then one decision. Otherwise all masters have to run,
 // and are changed one by one.
 func (a *Admin) ApplyDefinitions(ctx context.Context, t Target, old *Defined, defs *protocol.Definitions, dryRun bool) error {
+	if len(old.Absent) > 0 && len(defs.Topics) > 0 {
+		return fmt.Errorf("nothing was changed, because topics have to be compared with all broker groups: %w", &AbsentError{old.Absent})
+	}
 	body := javajson.Marshal(defs, javajson.Standard)
 	if len(body) > protocol.MaxBody {
 		return invalid("%d topics and %d groups are too many for one change: divide the file", len(defs.Topics), len(defs.Groups))

@@ -119,11 +119,9 @@ func (a *Admin) Drained(ctx context.Context, t Target) (map[string]bool, error) 
 		return nil, err
 	}
 	drained, err := each("ask what remains to be delivered", masters, func(b Broker) (*bool, error) {
-		settings, err := a.settingsAt(ctx, nodeSettings(Node{Broker: b}))
-		if err != nil {
+		if closed, err := a.isClosed(ctx, b); err != nil {
 			return nil, err
-		}
-		if perm, err := strconv.ParseInt(settings["brokerPermission"], 10, 32); err != nil || protocol.CanWrite(int32(perm)) {
+		} else if !closed {
 			return new(false), nil
 		}
 		r, err := a.Remaining(ctx, b)
@@ -139,6 +137,30 @@ func (a *Admin) Drained(ctx context.Context, t Target) (map[string]bool, error) 
 		}
 	}
 	return all, err
+}
+
+// isClosed reports whether the settings of a broker keep producers from writing to it.
+func (a *Admin) isClosed(ctx context.Context, b Broker) (bool, error) {
+	settings, err := a.settingsAt(ctx, nodeSettings(Node{Broker: b}))
+	perm, invalid := strconv.ParseInt(settings["brokerPermission"], 10, 32)
+	return invalid == nil && !protocol.CanWrite(int32(perm)), err
+}
+
+// NotWritable returns the groups of a placement that are drained or being drained, as far as their masters respond.
+func (a *Admin) NotWritable(ctx context.Context, p *protocol.Placement) (groups []string) {
+	var masters []Broker
+	for i := range p.Groups {
+		if b := MasterOf(&p.Groups[i]); b.Addr != "" {
+			masters = append(masters, b)
+		}
+	}
+	closed, _ := each("", masters, func(b Broker) (bool, error) { return a.isClosed(ctx, b) })
+	for i, b := range masters {
+		if closed[i] {
+			groups = append(groups, b.Name)
+		}
+	}
+	return groups
 }
 
 // BrokerStats returns the progress of all groups at one broker, or only in ordered topics.

@@ -15,6 +15,7 @@ type Outage struct {
 	Down            []string // addresses of servers
 	Refusing        []string // groups that accept no messages
 	Start           []string // addresses of servers or brokers whose return ends it
+	NoOther         bool     // the first group of Refusing has no broker besides those of Start
 	Needed          int      // with NoMajority: how many of Start
 }
 
@@ -45,7 +46,9 @@ func (o *Outage) Describe(say func(format string, args ...any) string) (cause, r
 	case NoMaster:
 		parts = append(parts, say("The group %s has no master.", o.Refusing[0]))
 		remedy = say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", o.Refusing[0])
-		if len(o.Start) > 0 {
+		if o.NoOther {
+			remedy = say("Start %s: no other server has the messages. If they are lost for good, see 'goddard cluster remove-group %s --force'.", firstOf(o.Start), o.Refusing[0])
+		} else if len(o.Start) > 0 {
 			remedy = say("Start %s: no running broker has all messages. If that is not possible, see 'goddard cluster elect %s --lossy'.", firstOf(o.Start), o.Refusing[0])
 		}
 	case ServersDown:

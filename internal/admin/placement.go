@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/header"
@@ -92,8 +91,8 @@ type Expansion struct {
 	changes map[string][]QueueChange
 }
 
-// PlanExpansion returns the topics that the new groups of a placement lack. Those in keep stay as they are. New groups need not exist yet, but
-// ExpandTopics needs a plan that was made when they had masters.
+// PlanExpansion returns the topics that the new groups of a placement lack. Those in keep, which must exist, and in p.Keep stay as they are. New
+// groups need not exist yet, but ExpandTopics needs a plan that was made when they had masters.
 func (a *Admin) PlanExpansion(ctx context.Context, p *protocol.Placement, keep []string) (*Expansion, error) {
 	e := &Expansion{Topics: []string{}, Left: map[string]string{}, changes: map[string][]QueueChange{}}
 	var old, added []Broker
@@ -130,7 +129,11 @@ func (a *Admin) PlanExpansion(ctx context.Context, p *protocol.Placement, keep [
 		if templates[name] == nil {
 			return nil, invalid("topic %s, which is to be kept, does not exist", name)
 		}
-		e.Left[name] = LeftByUser
+	}
+	for _, name := range slices.Concat(keep, p.Keep) {
+		if templates[name] != nil {
+			e.Left[name] = LeftByUser
+		}
 	}
 	for _, name := range sortedKeys(templates) {
 		var changes []QueueChange
@@ -193,9 +196,8 @@ func (a *Admin) ownTopicsAt(ctx context.Context, brokers []Broker, required int)
 
 // whyLeft returns why a topic must keep its queues, or "". order has the entries of ORDER_TOPIC_CONFIG.
 func whyLeft(cfg *protocol.TopicConfig, order map[string]string) string {
-	_, listed := order[cfg.TopicName]
-	switch kind := cfg.Attributes["message.type"]; {
-	case cfg.Order, listed, strings.EqualFold(kind, "FIFO"), strings.EqualFold(kind, "LITE"):
+	switch {
+	case isOrdered(cfg, order):
 		return LeftOrdered
 	case protocol.DedupOf(cfg.Attributes).On():
 		return LeftDedup

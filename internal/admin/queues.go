@@ -27,6 +27,9 @@ type QueueChange struct {
 // get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
 // brokers only with 0, or if the target names one.
 func (a *Admin) PlanExpand(ctx context.Context, t Target, topic string, queues int32) ([]QueueChange, error) {
+	if err := a.needAllQueues(ctx, t, topic); err != nil {
+		return nil, err
+	}
 	configs, err := a.TopicConfigs(ctx, Target{Cluster: t.Cluster}, topic)
 	if err != nil {
 		return nil, err
@@ -105,6 +108,7 @@ func (a *Admin) Expand(ctx context.Context, topic string, changes []QueueChange)
 		if err := a.setTopicAt(ctx, &b, readable); err != nil {
 			return err
 		}
+		c.Broker = b // another master after a failover
 		for g, cfg := range settings {
 			if err := a.startAt(ctx, c, cfg, topic); err != nil {
 				return fmt.Errorf("the new queues can be read, but not written yet: set the offsets of group %s: %w", g, err)
@@ -200,6 +204,9 @@ func (a *Admin) PlanShrink(ctx context.Context, t Target, topic string, queues i
 	if queues < 1 {
 		return nil, invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
 	}
+	if err := a.needAllQueues(ctx, t, topic); err != nil {
+		return nil, err
+	}
 	brokers, err := a.mastersOfTopic(ctx, t, topic)
 	if err != nil {
 		return nil, err
@@ -227,12 +234,13 @@ func (a *Admin) StopWrites(ctx context.Context, topic string, changes []QueueCha
 	}
 	_, err := change("stop writes to queues of topic "+topic, queueBrokers(changes), func(b Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c QueueChange) bool { return c.Broker == b })]
-		return a.setQueues(ctx, c, max(c.config.ReadQueueNums, c.From), c.To)
+		return a.setQueues(ctx, &c, max(c.config.ReadQueueNums, c.From), c.To)
 	})
 	return err
 }
 
-func (a *Admin) setQueues(ctx context.Context, c QueueChange, read, write int32) error {
+// setQueues changes the numbers of queues. After a failover, it stores the address of the new master in c.
+func (a *Admin) setQueues(ctx context.Context, c *QueueChange, read, write int32) error {
 	cfg := c.config.Clone()
 	cfg.Attributes, cfg.ReadQueueNums, cfg.WriteQueueNums = nil, read, write
 	if err := a.setTopicAt(ctx, &c.Broker, cfg); err != nil {
@@ -289,15 +297,15 @@ func (a *Admin) RemoveQueues(ctx context.Context, topic string, changes []QueueC
 	_, err = change("remove queues of topic "+topic, queueBrokers(changes), func(b Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c QueueChange) bool { return c.Broker == b })]
 		c.config = configs[b.Name]
-		if err := a.setQueues(ctx, c, c.To, c.To); err != nil {
+		if err := a.setQueues(ctx, &c, c.To, c.To); err != nil {
 			return err
 		}
 		for q := c.To; q < c.From; q++ {
-			end, err := a.endOf(ctx, b, topic, q)
+			end, err := a.endOf(ctx, c.Broker, topic, q)
 			if err == nil && end == ends[QueueRef{b.Name, q}] {
 				continue
 			}
-			if back := a.setQueues(ctx, c, c.From, c.To); back != nil {
+			if back := a.setQueues(ctx, &c, c.From, c.To); back != nil {
 				return fmt.Errorf("queue %d may have a message that no group has consumed, and it cannot be restored: "+
 					"set --read-queues %d with 'goddard topic update': %w", q, c.From, errors.Join(err, back))
 			}

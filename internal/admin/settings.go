@@ -141,6 +141,9 @@ func (a *Admin) SetBrokerSettings(ctx context.Context, t Target, slaves bool, va
 		shared = &t
 	}
 	changes, err := a.changeSettings(ctx, append(servers, others...), values, shared)
+	if othersErr != nil && len(changes) > 0 {
+		othersErr = fmt.Errorf("brokers that do not run may lack the change: repeat it when the controllers have a leader: %w", othersErr)
+	}
 	return changes, errors.Join(err, othersErr)
 }
 

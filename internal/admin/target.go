@@ -64,6 +64,7 @@ func (a *Admin) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
 		return nil, fmt.Errorf("ask for the clusters: %w", err)
 	}
 	a.shared.Store(resp.Fields.Text(protocol.SharedField) != "")
+	a.noteAbsent(resp.Fields.Text(protocol.AbsentField))
 	return read[protocol.ClusterInfo](resp, "the clusters")
 }
 
@@ -87,7 +88,7 @@ func (a *Admin) Readable(ctx context.Context, t Target) ([]Broker, error) {
 func (a *Admin) readAddr(b route.Broker) string {
 	addr := b.Addr(protocol.MasterID)
 	if addr != b.Master() && a.notice != nil {
-		if _, told := a.slaves.LoadOrStore(addr, true); !told {
+		if _, told := a.told.LoadOrStore(addr, true); !told {
 			a.notice(fmt.Sprintf("%s has no master: asking its slave at %s, which may lack the newest messages and changes", b.Name, addr))
 		}
 	}
@@ -114,6 +115,9 @@ func (a *Admin) masters(ctx context.Context, t Target) ([]Broker, *protocol.Clus
 	}
 	masters, err := mastersOf(info, t)
 	if err != nil {
+		if absent := a.Absent(t); t.Broker != "" && len(absent) > 0 {
+			return nil, nil, &AbsentError{absent}
+		}
 		if addrs, _ := a.servers.All(ctx); slices.Contains(addrs, t.Broker) {
 			return nil, nil, invalid("%s is a name server, not a broker", t.Broker)
 		}

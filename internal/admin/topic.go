@@ -101,7 +101,11 @@ func (a *Admin) topicList(ctx context.Context, op string, req *remoting.Command)
 // TopicRoute returns the route of a topic. The error is ErrNoTopic if no broker has it.
 func (a *Admin) TopicRoute(ctx context.Context, topic string) (*protocol.TopicRouteData, error) {
 	data, err := route.Fetch(ctx, a.servers, topic)
-	if isCode(err, protocol.TopicNotExist) {
+	missing := isCode(err, protocol.TopicNotExist)
+	if err == nil || missing {
+		a.noticeAbsent(ctx)
+	}
+	if missing {
 		return nil, &MissingError{What: "topic", Name: topic, Err: ErrNoTopic}
 	}
 	return data, err

@@ -32,8 +32,21 @@ func (a *Admin) TopicConfigsToChange(ctx context.Context, t Target, topic string
 // topicWithoutMaster returns the settings that the shared metadata has for a topic at the groups of a target that have no master.
 func (a *Admin) topicWithoutMaster(ctx context.Context, t Target, topic string) map[string]*protocol.TopicConfig {
 	masters, err := a.Masters(ctx, Target{Cluster: t.Cluster, all: true})
-	if err != nil || !a.shared.Load() {
+	if err != nil {
 		return nil
+	}
+	defined, _ := a.topicDefinition(ctx, masters, topic)
+	maps.DeleteFunc(defined, func(name string, cfg *protocol.TopicConfig) bool {
+		return cfg == nil || !t.isWhole() && t.Broker != name || slices.ContainsFunc(masters, func(b Broker) bool { return b.Name == name && b.Addr != "" })
+	})
+	return defined
+}
+
+// topicDefinition returns the settings that the shared metadata has for a topic by broker group, and the one of some masters that has returned
+// them. That is nil if none of them follows the metadata.
+func (a *Admin) topicDefinition(ctx context.Context, masters []Broker, topic string) (map[string]*protocol.TopicConfig, *Broker) {
+	if !a.shared.Load() {
+		return nil, nil
 	}
 	for _, b := range masters {
 		resp, err := a.ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicDefinition, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
@@ -41,13 +54,10 @@ func (a *Admin) topicWithoutMaster(ctx context.Context, t Target, topic string) 
 			continue
 		}
 		if defined, err := read[protocol.DefinedTopic](resp, "topic "+topic); err == nil {
-			maps.DeleteFunc(defined.Brokers, func(name string, cfg *protocol.TopicConfig) bool {
-				return cfg == nil || !t.isWhole() && t.Broker != name || slices.ContainsFunc(masters, func(b Broker) bool { return b.Name == name && b.Addr != "" })
-			})
-			return defined.Brokers
+			return defined.Brokers, &b
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // UpdateTopic is SetTopic with settings for each broker, by its name. Brokers that get the same settings are changed in one step.

@@ -12,10 +12,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/converge"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/header"
 	"github.com/goddard-mq/goddard/internal/metadata"
@@ -105,7 +107,7 @@ var errOwnName = errors.New("brokers create it themselves, so it cannot be defin
 func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions, values []config.KV) (faults []protocol.DefinitionFault) {
 	add := func(kind metadata.Kind, name string, err error) {
 		if known, ok := errors.AsType[*protocol.Error](err); ok {
-			err = errors.New(known.Remark)
+			err = errors.New(strings.TrimPrefix(known.Remark, "Can not update config in black list: "))
 		}
 		if err != nil {
 			faults = append(faults, protocol.DefinitionFault{Kind: string(kind), Name: name, Reason: err.Error()})
@@ -152,7 +154,11 @@ func (h *definitionHandler) previewTopic(before, c *protocol.TopicConfig) (*prot
 	if before != nil {
 		old = before.Attributes
 	}
-	return h.topics.topics.Preview(before, c, protocol.AttributeChanges(old, c.Attributes))
+	next, err := h.topics.topics.Preview(before, c, protocol.AttributeChanges(old, c.Attributes))
+	if err != nil {
+		return nil, cmp.Or(topic.CheckAttributes(c.Attributes), err)
+	}
+	return next, nil
 }
 
 func (h *definitionHandler) edits(d *protocol.Definitions) (edits []converge.Edit) {

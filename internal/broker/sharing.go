@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 
 // sharing holds the parts of a broker that follow the metadata.
 type sharing struct {
+	group    string // of this broker
 	store    *metadata.Store
 	master   *converge.Master
 	settings *converge.Settings
@@ -32,7 +34,7 @@ type sharing struct {
 // followSettings applies the shared settings that have changed while the broker did not run, before anything uses them.
 func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
-	b.sharing = &sharing{store: d.Metadata, running: b.background.Context, settings: converge.NewSettings(converge.SettingsDeps{
+	b.sharing = &sharing{group: cfg.Identity.Name, store: d.Metadata, running: b.background.Context, settings: converge.NewSettings(converge.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return checkSetting(b.cfg, key) != nil },
 	})}
@@ -153,10 +155,13 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 func (s *sharing) decide(scope *protocol.Scope, change scoped) (*remoting.Command, error) {
 	ctx, cancel := context.WithTimeout(s.running(), max(change.timeout, decideTimeout))
 	defer cancel()
-	d, err := change.decide(ctx, strings.Split(scope.Groups, ","), scope.All)
+	groups := strings.Split(scope.Groups, ",")
+	d, err := change.decide(ctx, groups, scope.All)
 	switch unavailable := errors.Is(err, metadata.ErrUnavailable); {
 	case err == nil:
 		return &remoting.Command{Header: header.Of(&protocol.Decision{Decided: d.String(), Groups: strings.Join(d.Groups, ",")})}, nil
+	case (unavailable || errors.Is(err, converge.ErrLocal)) && !slices.Contains(groups, s.group): // it is meant for groups without a master
+		return nil, protocol.Errorf(protocol.ServiceNotAvailable, "%v", err)
 	case unavailable && !scope.Required:
 		resp, err := change.execute()
 		if err != nil {

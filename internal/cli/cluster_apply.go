@@ -5,12 +5,15 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,7 +40,7 @@ func newClusterApply() *cobra.Command {
 			"read from standard input. 'goddard cluster export' writes such a file.\n\n" +
 			"A key that an entry leaves out gets its default. What the file does not name stays, so nothing is deleted. If the file has a\n" +
 			"fault, nothing changes, and the error names the line. Changes that lose messages need --force: fewer queues while they have\n" +
-			"unread messages, more queues for writing than for reading, and lower limits of the storage.",
+			"unread messages, more queues for writing than for reading, a shorter retention time of a topic, and lower limits of the storage.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := f.run(cmd, args[0])
@@ -51,7 +54,7 @@ func newClusterApply() *cobra.Command {
 			return f.explain(err)
 		},
 	}
-	f.addTo(cmd)
+	f.addWithoutBroker(cmd, "text", "json")
 	dryRunFlag(cmd, &f.dryRun)
 	cmd.Flags().BoolVar(&f.force, "force", false, "also make changes that lose messages")
 	return cmd
@@ -80,7 +83,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	a, done, err := f.openWhole(cmd)
+	a, done, err := f.open()
 	if err != nil {
 		return err
 	}
@@ -93,11 +96,9 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	if faults := f.losses(ctx, a, old, plan); len(faults) > 0 {
-		return faults
-	}
-	if len(plan.Changes) > 0 {
-		err := a.ApplyDefinitions(ctx, f.target, old, &plan.Definitions, f.dryRun)
+	losses := f.losses(ctx, a, old, plan)
+	if len(plan.Changes) > 0 { // with losses only to be checked: --force is no remedy for an invalid value
+		err := a.ApplyDefinitions(ctx, f.target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
 		if refused, ok := errors.AsType[*admin.RefusedError](err); ok {
 			return plan.Refused(refused)
 		}
@@ -105,6 +106,10 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 			return err
 		}
 	}
+	if len(losses) > 0 {
+		return losses
+	}
+	warnOfOrder := a.OrderWarner(ctx)
 	for _, t := range plan.Topics {
 		before, after := old.Topics[t.Config.TopicName], map[string]*protocol.TopicConfig{}
 		maps.Copy(after, before)
@@ -112,6 +117,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 			after[b] = t.Config
 		}
 		warnOfDuplicates(cmd, admin.DedupWarning(t.Config.TopicName, before, after))
+		warnOfOrder(before, after)
 	}
 	return f.print(cmd, old, plan)
 }
@@ -143,11 +149,39 @@ func (f *applyFlags) losses(ctx context.Context, a *admin.Admin, old *admin.Defi
 		} else if len(removed) > 0 {
 			err = nothingUnread(ctx, a, f.target, name, removed)
 		}
-		if err != nil {
+		if err = cmp.Or(err, keepsAsLong(old, plan, t)); err != nil {
 			faults = append(faults, definitions.Fault{Line: plan.Line("topic", name), Text: err.Error()})
 		}
 	}
 	return faults
+}
+
+// keepsAsLong returns an error if the attributes of a topic shorten its retention time. Leaving one out can do so, too.
+func keepsAsLong(old *admin.Defined, plan *definitions.Plan, t protocol.TopicDefinition) error {
+	for _, b := range t.Brokers {
+		before := old.Topics[t.Config.TopicName][b]
+		if before == nil || maps.Equal(before.Attributes, t.Config.Attributes) {
+			continue
+		}
+		general := old.Running[b]["fileReservedTime"]
+		if next := retentionHours(t.Config, cmp.Or(plan.Settings["fileReservedTime"], general)); next < retentionHours(before, general) {
+			return fmt.Errorf("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed: this needs --force",
+				t.Config.TopicName, counted(next, "hour"))
+		}
+	}
+	return nil
+}
+
+// retentionHours returns how long brokers with a value of fileReservedTime keep the messages of a topic.
+func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
+	if own, err := strconv.ParseInt(cfg.Attributes["reserve.time"], 10, 64); err == nil && own > 0 {
+		return own
+	}
+	if local, err := strconv.ParseInt(cfg.Attributes["tiered.local.time"], 10, 64); err == nil && local >= 0 {
+		return math.MaxInt64 // the tiered store keeps them for ever
+	}
+	hours, _ := strconv.ParseInt(general, 10, 64) // brokers refuse what is not a number
+	return hours
 }
 
 func (f *applyFlags) print(cmd *cobra.Command, old *admin.Defined, plan *definitions.Plan) error {

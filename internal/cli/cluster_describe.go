@@ -55,6 +55,7 @@ func newClusterDescribe() *cobra.Command {
 		Use:   "describe",
 		Short: "Show all brokers with their load, disk usage and replication lag",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			f.errOut = nil // the headline says it all
 			a, done, err := f.open()
 			if err != nil {
 				return err
@@ -67,9 +68,10 @@ func newClusterDescribe() *cobra.Command {
 				defer cancel()
 				var servers, controllers string
 				var outage *admin.Outage
+				var whole bool // the target is the cluster of the outage
 				asking.Go(func() {
 					if state, err := a.ClusterState(ctx); err == nil {
-						outage = state.Outage()
+						outage, whole = state.Outage(), f.target.Broker == "" && cmp.Or(f.target.Cluster, state.Cluster) == state.Cluster
 					}
 				})
 				if f.output.value != "json" {
@@ -85,6 +87,9 @@ func newClusterDescribe() *cobra.Command {
 				infos, inSync, syncErr := addReplicas(ctx, a, f.target, infos)
 				asking.Wait()
 				head, err := servers+controllers, errors.Join(err, syncErr)
+				if outage != nil && err == nil && whole && outage.Cause != admin.ServersDown { // all brokers of a group may be missing
+					err = outage
+				}
 				if outage != nil && (err == nil || outage.Cause == admin.ServersDown) {
 					head = outage.Error() + "\n\n" + head
 				}

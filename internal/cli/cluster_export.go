@@ -26,7 +26,7 @@ func newClusterExport() *cobra.Command {
 		Example: "  goddard cluster export > cluster.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, done, err := f.openWhole(cmd)
+			a, done, err := f.open()
 			if err != nil {
 				return err
 			}
@@ -49,18 +49,12 @@ func newClusterExport() *cobra.Command {
 				}
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "goddard: not exported, because it is set for single brokers: %s is %s\n", key, strings.Join(values, ", "))
 			}
-			_, err = cmd.OutOrStdout().Write(text)
+			if _, err = cmd.OutOrStdout().Write(text); err == nil && len(d.Absent) > 0 {
+				return fmt.Errorf("the export is incomplete: %w", &admin.AbsentError{Groups: d.Absent})
+			}
 			return err
 		},
 	}
-	f.addTo(cmd)
+	f.addWithoutBroker(cmd, "text", "json")
 	return cmd
-}
-
-// openWhole is open for a command that concerns all brokers of a cluster.
-func (f *clusterFlags) openWhole(cmd *cobra.Command) (*admin.Admin, func(), error) {
-	if f.target.Broker != "" {
-		return nil, nil, usagef("--broker cannot be used: '%s' concerns a whole cluster", cmd.CommandPath())
-	}
-	return f.open()
 }

@@ -105,7 +105,9 @@ func (c *connection) explain(err error) error {
 // missingMasters describes which brokers have no master now. Name servers know only the topics of masters. It returns "" if all have one, or if
 // that is not known.
 func (c *connection) missingMasters() string {
-	a, err := c.admin(similarTimeout)
+	quiet := *c
+	quiet.errOut = nil
+	a, err := quiet.admin(similarTimeout)
 	if err != nil {
 		return ""
 	}
@@ -118,6 +120,9 @@ func (c *connection) missingMasters() string {
 	}
 	if len(info.BrokerAddrTable) == 0 {
 		return "no broker is registered"
+	}
+	if absent := a.Absent(admin.AllClusters); len(absent) > 0 {
+		return "no broker of " + absent[0] + " runs"
 	}
 	for _, name := range slices.Sorted(maps.Keys(info.BrokerAddrTable)) {
 		if b := info.BrokerAddrTable[name]; b != nil && b.Master() == "" {

@@ -38,7 +38,13 @@ func newClusterPlacement() *cobra.Command {
 				if f.output.value == "json" {
 					return printJSON(cmd.OutOrStdout(), p)
 				}
-				return printPlacement(cmd.OutOrStdout(), p)
+				if err := printPlacement(cmd.OutOrStdout(), p); err != nil {
+					return err
+				}
+				if closed := a.NotWritable(cmd.Context(), p); len(closed) > 0 {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nDrained, or being drained: %s. 'goddard broker drain GROUP --undo' lets producers write again.\n", strings.Join(closed, ", "))
+				}
+				return err
 			})
 		},
 	}

@@ -48,7 +48,8 @@ func newClusterRebalance() *cobra.Command {
 		Long: "Give all servers about the same number of replicas and masters. Run it after servers have joined.\n\n" +
 			"1. Groups are added until there is one for each server.\n" +
 			"2. Topics that are on all groups get queues in the new ones. Ordered and deduplicated topics are left as they are, and listed.\n" +
-			"   Name topics with --keep whose producers choose queues by a key although the topic is not marked as ordered.\n" +
+			"   Name topics with --keep whose producers choose queues by a key although the topic is not marked as ordered. The controllers\n" +
+			"   remember these names until this step is complete.\n" +
 			"3. Replicas move: the new one copies the messages, and the old one is deleted when the new one is in sync.\n\n" +
 			"The controllers make the moves, also after Ctrl-C or a restart of servers. Run the command again to watch them and to complete\n" +
 			"step 2. In a cluster in which every server has every group, the first rebalance needs --replicas.",
@@ -89,6 +90,7 @@ func (r *rebalancing) check(cmd *cobra.Command) error {
 	case set("groups") && q.Groups < 1:
 		return fmt.Errorf("--groups %d: want at least 1", q.Groups)
 	}
+	q.Keep = strings.Join(r.keep, ",")
 	if q.Action, q.Rate = protocol.PlacementRebalance, r.rate.value(cmd); r.cancel {
 		q.Action = protocol.PlacementCancel
 	}
@@ -118,7 +120,11 @@ func (r *rebalancing) run(cmd *cobra.Command, a *admin.Admin) error {
 		}
 	}
 	if r.request.DryRun {
-		return r.report(cmd, plan, "planned", "dry run: nothing was changed")
+		text := "dry run: nothing was changed"
+		if len(plan.NewGroups)+len(plan.Moves) == 0 {
+			text = "no group has to be added, and no replica has to move\n" + text
+		}
+		return r.report(cmd, plan, "planned", text)
 	}
 	if len(plan.NewGroups)+len(plan.Moves) > 0 && r.confirm.needed(cmd) {
 		if err := r.confirm.ask(cmd, "Make these changes?"); err != nil {

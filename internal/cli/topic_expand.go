@@ -56,6 +56,7 @@ func newTopicExpand() *cobra.Command {
 				return f.explain(err)
 			}
 			warnOfDuplicates(cmd, a.DedupWarningAfter(cmd.Context(), args[0], changes))
+			a.NoticeOrder(cmd.Context(), changes)
 			if f.dryRun {
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}

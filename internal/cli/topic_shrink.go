@@ -6,6 +6,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,6 +37,7 @@ func newTopicShrink() *cobra.Command {
 				return f.explain(err)
 			}
 			warnOfDuplicates(cmd, a.DedupWarningAfter(ctx, topic, changes))
+			a.NoticeOrder(ctx, changes)
 			if f.dryRun {
 				return f.report(cmd, "would be shrunk", topic, changes)
 			}
@@ -55,6 +57,9 @@ func newTopicShrink() *cobra.Command {
 			})
 			if errors.Is(err, context.Canceled) {
 				return errors.New("interrupted: producers no longer write to the queues, which remain readable; to continue, run the command again")
+			}
+			if _, partial := errors.AsType[*admin.PartialError](err); partial {
+				return fmt.Errorf("%w\nProducers no longer write to the queues. To complete their removal, run the command again", f.explain(err))
 			}
 			if err != nil {
 				return f.explain(err)

@@ -82,6 +82,7 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 		}
 	}
 	warnOfDuplicates(cmd, admin.DedupWarning(topic, before, after))
+	a.OrderWarner(cmd.Context())(before, after)
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}

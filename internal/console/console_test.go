@@ -54,6 +54,7 @@ type options struct {
 	patience    time.Duration // with brokers; 0: a busy machine does not matter
 	maxRead     int64         // of one search; 0: the default
 	brokers     int           // 0: one
+	slaves      int           // of each
 	nameServers []string      // in addition to that of the cluster
 	broker      func(*broker.Config)
 	users       *auth.Directory // nil: the console's own
@@ -61,7 +62,7 @@ type options struct {
 
 func startWith(t *testing.T, o options) *rig {
 	t.Helper()
-	r := &rig{t: t, dir: t.TempDir(), cluster: testcluster.Start(t, testcluster.Config{Brokers: o.brokers, Broker: o.broker})}
+	r := &rig{t: t, dir: t.TempDir(), cluster: testcluster.Start(t, testcluster.Config{Brokers: o.brokers, Slaves: o.slaves, Broker: o.broker})}
 	defaults := broker.DefaultConfig()
 	var err error
 	r.console, err = New(Config{

@@ -400,5 +400,5 @@ func clearDeadLetters(ctx context.Context, c *call, in *groupName) (*done, error
 	if err := c.deleteTopic(ctx, protocol.DeadLetterTopic(in.Group)); err != nil {
 		return nil, err
 	}
-	return &done{c.deleted("The dead letters of group %s were deleted.", in.Group), "/dead-letters"}, nil
+	return &done{c.deleted("The dead letters of group %s were deleted.", in.Group, false), "/dead-letters"}, nil
 }

@@ -179,5 +179,5 @@ func deleteGroup(ctx context.Context, c *call, in *groupRemoval) (*done, error) 
 	if _, err := c.admin.DeleteGroup(ctx, c.target, in.Group, in.Offsets); err != nil {
 		return nil, err
 	}
-	return &done{c.deleted("Group %s was deleted.", in.Group), "/groups"}, nil
+	return &done{c.deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group)), "/groups"}, nil
 }

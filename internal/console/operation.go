@@ -162,14 +162,31 @@ func (c *call) warnAbsent() {
 		return
 	}
 	if c.absent = c.snap.absent(c.admin.Silent); len(c.absent) > 0 {
-		c.warnings = append(c.warnings, c.say("Data is missing here, because these brokers do not respond: %s.", strings.Join(c.absent, ", ")))
+		var silent, masterless []string
+		for _, name := range c.absent {
+			if slices.ContainsFunc(c.snap.Nodes, func(n admin.NodeInfo) bool { return n.Name == name && n.Table != nil && !c.admin.Silent(n.Addr) }) {
+				masterless = append(masterless, name)
+			} else {
+				silent = append(silent, name)
+			}
+		}
+		if len(silent) > 0 {
+			c.warnings = append(c.warnings, c.say("Data is missing here, because these brokers do not respond: %s.", strings.Join(silent, ", ")))
+		}
+		if len(masterless) > 0 {
+			c.warnings = append(c.warnings, c.say("Data may be old or missing here, because only slaves of these brokers respond: %s.", strings.Join(masterless, ", ")))
+		}
 	}
 }
 
-// deleted returns the message about a deletion. Brokers that are missing were not asked, and what they have returns with them.
-func (c *call) deleted(format, name string) string {
+// deleted returns the message about a deletion. Brokers that are missing were not asked, and what they have returns with them, unless
+// they follow the shared metadata. shared is false for what the metadata does not have, such as dead letters.
+func (c *call) deleted(format, name string, shared bool) string {
 	text := c.say(format, name)
-	if absent := c.snap.absent(c.admin.Silent); len(absent) > 0 {
+	absent := slices.DeleteFunc(c.snap.absent(c.admin.Silent), func(name string) bool {
+		return shared && c.admin.Shared() && c.snap.State != nil && slices.ContainsFunc(c.snap.State.Groups, func(g protocol.GroupState) bool { return g.Name == name })
+	})
+	if len(absent) > 0 {
 		text += " " + c.say("These brokers do not respond, and may still have it: %s. Delete it again when they run.", strings.Join(absent, ", "))
 	}
 	return text

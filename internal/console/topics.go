@@ -379,7 +379,7 @@ func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {
 	if err := c.deleteTopic(ctx, in.Topic); err != nil {
 		return nil, err
 	}
-	text := c.deleted("Topic %s was deleted.", in.Topic)
+	text := c.deleted("Topic %s was deleted.", in.Topic, !protocol.IsRetryTopic(in.Topic) && !protocol.IsDeadLetterTopic(in.Topic))
 	servers, _ := c.admin.NameServers(ctx) // they were just used
 	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.admin.Silent(addr) }); len(silent) > 0 {
 		text += " " + c.say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))

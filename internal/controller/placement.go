@@ -25,6 +25,7 @@ type Placement struct {
 	NextNumber int            `json:"nextNumber"`         // of a group. Numbers and names are not used again
 	Servers    []PlacedServer `json:"servers"`
 	Groups     []PlacedGroup  `json:"groups"`
+	Keep       []string       `json:"keep,omitempty"` // see protocol.Placement; never modified
 }
 
 // Founding describes a new cluster whose groups are not placed yet.
@@ -59,6 +60,7 @@ const (
 	MinRate           = 1 << 20 // bytes per second. A slower follower would be disconnected
 	DefaultRate       = 50 << 20
 	maxReleased       = maxReplicas
+	maxKeep           = 16 << 10 // bytes of Keep, with commas
 )
 
 // MostPlacedGroups returns the highest number of groups with a number of replicas each.

@@ -204,6 +204,11 @@ func refusal(format string, args ...any) error {
 // change makes the placement that a request asks for.
 func (p *planning) change(q *protocol.ChangePlacementRequest) error {
 	next := p.Placement
+	defer func() {
+		if !slices.ContainsFunc(next.Groups, func(g PlacedGroup) bool { return g.New }) {
+			next.Keep = nil
+		}
+	}()
 	switch {
 	case p.state.Placement == nil && (q.Action != protocol.PlacementRebalance || q.Replicas == 0):
 		return refusal("in this cluster, every server has every group: 'goddard cluster rebalance --replicas 3' puts each group on three servers instead")
@@ -216,6 +221,11 @@ func (p *planning) change(q *protocol.ChangePlacementRequest) error {
 	}
 	switch q.Action {
 	case protocol.PlacementRebalance:
+		keep := slices.Concat(next.Keep, strings.FieldsFunc(q.Keep, func(r rune) bool { return r == ',' }))
+		slices.Sort(keep)
+		if next.Keep = slices.Compact(keep); len(strings.Join(next.Keep, ",")) > maxKeep {
+			return refusal("the names of the topics to keep have more than %d KiB: mark such topics with 'goddard topic update --order'", maxKeep>>10)
+		}
 		return p.rebalance(int(q.Replicas), int(q.Groups))
 	case protocol.PlacementEmpty:
 		return p.empty(q.Server)

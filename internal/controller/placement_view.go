@@ -21,9 +21,11 @@ func (c *Controller) viewLocked(now time.Time, p *Placement) *protocol.Placement
 		view.Servers = append(view.Servers, protocol.PlacedServer{Addr: s.Addr, Rack: s.Rack, Leaving: s.Leaving, Responds: responds || !complete})
 	}
 	if p != nil {
-		view.Replicas, view.Rate = int32(p.Replicas), p.Rate
+		view.Replicas, view.Rate, view.Keep = int32(p.Replicas), p.Rate, p.Keep
 		for _, s := range p.Servers {
-			addServer(s)
+			if c.state.node(s.ID) != nil || p.uses(s.ID) { // otherwise it was removed just now
+				addServer(s)
+			}
 		}
 		for i := range p.Groups {
 			view.Groups = append(view.Groups, c.placedViewLocked(now, p, &p.Groups[i]))

@@ -102,6 +102,7 @@ func TestPlan(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
 		"topics: [{name: old, queues: 4}]":                                           "1 old [a] perm r -> rw, reserve.time 5 -> unset",
+		"settings: {fileReservedTime: 72}":                                           "1 fileReservedTime [] stays 72, and no longer follows the default or the configuration files",
 		"topics: [{name: old, queues: 4, brokers: [b]}]":                             "1 old [b] queues 4",
 		"topics:\n- {name: new, queues: 1}\n- {name: new, queues: 2, brokers: [a]}":  "2 new [b] queues 1; 3 new [a] queues 2",
 		"groups:\n- &x {name: g, retryMax: 2}\n- {<<: *x, name: h}":                  "2 g [a b] retryMax 2; 3 h [a b] retryMax 2",
@@ -122,7 +123,10 @@ func TestFaultsNameTheirLine(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                                    "the file is empty",
 		"just text":                           "line 1: the file: want lines of the form KEY: VALUE",
-		"topics:\n\t- name: a":                "line 2: not valid YAML",
+		"topics:\n\t- name: a":                "line 2: not valid YAML: the line is indented with a tab",
+		"topics:\n- name: a\n\tqueues: 1":     "line 3: not valid YAML: the line is indented with a tab",
+		"topics: [\n":                         "line 1: not valid YAML here",
+		"# a comment\n":                       "the file is empty",
 		"\ntopic: []":                         `line 2: unknown key "topic": did you mean topics?`,
 		"topics:\n  name: a":                  "line 2: topics: want a list",
 		"topics:\n- queues: 1":                "line 2: the topic has no name",

@@ -91,6 +91,7 @@ func (f Faults) orNil() error {
 type parser struct {
 	faults   Faults
 	expanded int
+	sections int // keys at the top of its documents
 }
 
 // Parse reads YAML or JSON in UTF-8. The error is Faults.
@@ -105,11 +106,11 @@ func Parse(text []byte) (*File, error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, syntaxFault(err)
+			return nil, syntaxFault(err, text)
 		}
 		p.document(f, document.Content[0])
 	}
-	if len(p.faults) == 0 && len(bytes.TrimSpace(text)) == 0 {
+	if len(p.faults) == 0 && p.sections == 0 {
 		p.faults.add(0, "the file is empty: want topics, groups or settings, as 'goddard cluster export' writes them")
 	}
 	checkRepeated(&p.faults, &topics, f.topics)
@@ -117,17 +118,23 @@ func Parse(text []byte) (*File, error) {
 	return f, p.faults.orNil()
 }
 
-func syntaxFault(err error) Faults {
+func syntaxFault(err error, file []byte) Faults {
 	text, line := strings.TrimPrefix(err.Error(), "yaml: "), 0
 	if n, _ := fmt.Sscanf(text, "line %d:", &line); n == 1 {
 		_, text, _ = strings.Cut(text, ": ")
+	}
+	number := 0
+	for content := range bytes.Lines(file) {
+		if number++; (number == max(line, 1) || number == line+1) && bytes.HasPrefix(bytes.TrimLeft(content, " "), []byte("\t")) {
+			return Faults{{number, "not valid YAML: the line is indented with a tab: use spaces"}}
+		}
 	}
 	return Faults{{line, "not valid YAML here or just below: " + text}}
 }
 
 func (p *parser) document(f *File, root *yaml.Node) {
 	for key, value := range p.pairs(root, "the file") {
-		switch key.Value {
+		switch p.sections++; key.Value {
 		case "topics":
 			f.topics = append(f.topics, entries(p, &topics, value)...)
 		case "groups":

@@ -75,7 +75,11 @@ func (p *Plan) planSetting(faults *Faults, d *admin.Defined, s setting) {
 		return
 	}
 	p.Settings[s.key] = s.value
-	p.Changes = append(p.Changes, Change{Line: s.line, Kind: "setting", Name: s.key, Text: strings.Join(old, " or ") + " -> " + config.Shown(s.key, s.value)})
+	text := strings.Join(old, " or ") + " -> " + config.Shown(s.key, s.value)
+	if slices.Equal(old, []string{s.value}) {
+		text = "stays " + s.value + ", and no longer follows the default or the configuration files"
+	}
+	p.Changes = append(p.Changes, Change{Line: s.line, Kind: "setting", Name: s.key, Text: text})
 }
 
 // similar returns a question with the known key that is nearly the same as key, or "".

@@ -6,6 +6,7 @@ package nameserver
 import (
 	"fmt"
 	"log/slog"
+	"net/url"
 	"strings"
 	"time"
 
@@ -230,7 +231,20 @@ func (h *brokerHandler) members(x *remoting.Exchange) (*remoting.Command, error)
 }
 
 func (h *brokerHandler) clusterInfo(*remoting.Exchange) (*remoting.Command, error) {
-	return mark(&remoting.Command{Body: h.table.clusterInfo()}, h.metadata.Shared()), nil
+	resp := &remoting.Command{Body: h.table.clusterInfo()}
+	if !h.metadata.Shared() {
+		return resp, nil
+	}
+	absent := url.Values{}
+	for group, cluster := range h.metadata.BrokerGroups() {
+		if len(h.table.members(group)) == 0 {
+			absent.Set(group, cluster)
+		}
+	}
+	if len(absent) > 0 {
+		resp.Fields.Add(protocol.AbsentField, absent.Encode())
+	}
+	return mark(resp, true), nil
 }
 
 func (h *brokerHandler) wipeWritePerm(x *remoting.Exchange) (*remoting.Command, error) {

@@ -15,6 +15,10 @@ type ChangeMetadataResponse struct {
 // After a change it means that the other name servers of the cluster make it, too.
 const SharedField = "goddardShared"
 
+// AbsentField is in a response to GET_BROKER_CLUSTER_INFO with SharedField if the cluster has broker groups none of whose brokers is
+// registered. It has their names and those of their clusters, encoded like the query of a URL: broker-b=DefaultCluster.
+const AbsentField = "goddardAbsent"
+
 // Scope holds fields that Goddard's tools add to requests that change topics (17, 215), consumer groups (200, 207) and settings (25), and to
 // APPLY_DEFINITIONS. A tool first sends the request with Groups to one broker. If the response has a Decision, the controllers have decided
 // the change, and the broker may not have made it yet. The tool then sends the request with Decided to each broker, which responds when it

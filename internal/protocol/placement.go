@@ -13,6 +13,8 @@ type Placement struct {
 	Rate    int64          `json:"rate"`
 	Servers []PlacedServer `json:"servers"` // that have or can get brokers, sorted by address
 	Groups  []PlacedGroup  `json:"groups"`  // in the order of their creation
+	// Keep has the topics that get no queues in the groups that are New, sorted.
+	Keep []string `json:"keep,omitempty"`
 }
 
 // PlacedServer is a server in a Placement.
@@ -113,11 +115,12 @@ type ChangePlacementRequest struct {
 	Rate     *int64 `header:"rate"`               // see Placement.Rate; nil: as before
 	Server   string `header:"server,omitempty"`   // PlacedServer.Addr
 	Group    string `header:"group,omitempty"`
+	Keep     string `header:"keep,omitempty"` // topics to add to Placement.Keep, separated by commas
 }
 
 // Values of ChangePlacementRequest.Action.
 const (
-	PlacementRebalance   = "rebalance"   // uses Replicas, Groups and Rate
+	PlacementRebalance   = "rebalance"   // uses Replicas, Groups, Rate and Keep
 	PlacementCancel      = "cancel"      // ends all moves
 	PlacementEmpty       = "empty"       // moves the replicas of Server to others; uses Rate
 	PlacementExpanded    = "expanded"    // Group is no longer New

@@ -42,6 +42,10 @@ func TestOutageIsNamedOnce(t *testing.T) {
 		t.Errorf("exit code %d, want 1 with a line for the cause and one for the remedy:\n%s", r.code, r.err)
 	}
 
+	if r := run(t, "", "config", "set", "fileReservedTime=100", "-n", left.nameServer); r.code != 1 || !strings.Contains(r.err, "repeat it when the controllers have a leader") {
+		t.Errorf("config set without a majority: %+v", r)
+	}
+
 	c.servers[1].startReady()
 	eventually(t, "the remedy has worked", func() bool { return describe().code == 0 && writable() == 3 })
 }

@@ -391,7 +391,7 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 		c.await("all servers respond", func(p *protocol.Placement) bool {
 			return !slices.ContainsFunc(p.Servers, func(s protocol.PlacedServer) bool { return !s.Responds })
 		})
-		wantExit(t, c.background("cluster", "rebalance", "--rate", "0", "--keep", "keyed"))
+		wantExit(t, c.background("cluster", "rebalance", "--rate", "0")) // the controllers remember --keep
 		p := c.settled(6, 3)
 		c.wantStoresAsPlaced(p)
 		for _, s := range c.servers {
@@ -476,6 +476,9 @@ func TestPlacedServersFail(t *testing.T) {
 	gone.kill()
 	c.servers = c.servers[:3]
 	c.mustRun("cluster", "remove", gone.nameServer)
+	if p := c.await("there is a leader", func(*protocol.Placement) bool { return true }); p.Server(gone.nameServer) != nil {
+		t.Errorf("the removed server is still listed: %+v", p.Servers)
+	}
 	c.wantStoresAsPlaced(c.settled(4, 2))
 	load.consume(c.clients(), "readers")()
 }

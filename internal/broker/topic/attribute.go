@@ -75,6 +75,21 @@ func (k attributeKind) check(value string) error {
 	return nil
 }
 
+// CheckAttributes returns an error for the first attribute that is unknown or has an invalid value. Unlike RocketMQ's texts, which
+// the responses to its requests have, the error names the attribute.
+func CheckAttributes(values map[string]string) error {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		kind, known := attributes[key]
+		if !known {
+			return fmt.Errorf("unknown attribute %.100q: want %s", key, strings.Join(slices.Sorted(maps.Keys(attributes)), ", "))
+		}
+		if err := kind.check(values[key]); err != nil {
+			return fmt.Errorf("attribute %s: %w", key, err)
+		}
+	}
+	return nil
+}
+
 // Changes of the attributes of a topic: "+key" sets a value, "-key" (without a value) removes the attribute.
 type Changes map[string]string
 
