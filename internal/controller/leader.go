@@ -23,11 +23,12 @@ import (
 
 // leading is what a controller needs as leader, or to notice that there is none. It belongs to the goroutine of consensus.
 type leading struct {
-	proposals map[uint64]func(Result) // events that are not applied yet
-	lastID    uint64                  // of a proposal
-	electing  map[string]bool         // groups whose election is not applied yet
-	unelected map[string]*unelected   // by group: why no master can be elected
-	senders   map[uint64]string       // addresses of controllers that are not in the state yet
+	proposals map[uint64]func(Result)              // events that are not applied yet
+	changes   map[uint64][]func(*remoting.Command) // who waits for changes of metadata, by their ids
+	lastID    uint64                               // of a proposal
+	electing  map[string]bool                      // groups whose election is not applied yet
+	unelected map[string]*unelected                // by group: why no master can be elected
+	senders   map[uint64]string                    // addresses of controllers that are not in the state yet
 	// newSenders is the number of additions to senders since the connections to all of them were closed.
 	newSenders int
 	refused    faultlog.Fault       // invalid raft messages

@@ -40,12 +40,20 @@ type ChangeMetadata struct {
 	metadata.Change
 }
 
+// applied reports whether a recent change has taken effect, and returns the revision of the table. m may be nil.
+func (m *Metadata) applied(id uint64) (revision int64, ok bool) {
+	if m == nil {
+		return 0, false
+	}
+	return m.Table.Revision(), slices.Contains(m.Recent, id)
+}
+
 func (s *State) changeMetadata(e *ChangeMetadata) error {
 	if s.Metadata == nil {
 		s.Metadata, s.RefuseOlder = new(Metadata), strconv.Itoa(dataformat.Metadata)
 	}
 	m := s.Metadata
-	if slices.Contains(m.Recent, e.ID) {
+	if _, ok := m.applied(e.ID); ok {
 		return nil
 	}
 	before := m.Table.Revision()
@@ -148,24 +156,33 @@ func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change
 	if len(body) > metadata.MaxChange || bytes.Count(body, []byte("{")) > maxObjects {
 		return 0, fmt.Errorf("%w: it has more than %d MiB or %d objects: make it in several parts", metadata.ErrInvalid, metadata.MaxChange>>20, maxObjects)
 	}
-	for began := time.Now(); ; {
-		if resp := c.askLeaderToChange(ctx, e, body); resp != nil && resp.Code == protocol.Success {
+	perMiB := time.Duration(len(body)>>20) * time.Second
+	for led := time.Now(); ; {
+		if resp := c.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && resp.Code == protocol.Success {
 			return changeResult(resp)
 		}
 		select {
 		case <-ctx.Done():
-			return 0, metadata.ErrUnavailable
 		case <-time.After(tick):
 		}
-		if _, known := c.Masters(); !known && time.Since(began) > leaderlessFor {
+		c.mu.Lock()
+		revision, applied := c.state.Metadata.applied(e.ID)
+		if c.hasLeaderLocked() {
+			led = time.Now()
+		}
+		c.mu.Unlock()
+		switch {
+		case applied: // only the response is missing
+			return revision, nil
+		case ctx.Err() != nil, time.Since(led) > leaderlessFor+perMiB:
 			return 0, metadata.ErrUnavailable
 		}
 	}
 }
 
 // askLeaderToChange returns the response of the leader to an event, which body encodes, or nil.
-func (c *Controller) askLeaderToChange(ctx context.Context, e *ChangeMetadata, body []byte) *remoting.Command {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout+time.Duration(len(body)>>20)*time.Second)
+func (c *Controller) askLeaderToChange(ctx context.Context, e *ChangeMetadata, body []byte, timeout time.Duration) *remoting.Command {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
 	self, leader, cluster := c.self, c.leaderAddrLocked(), c.state.ID
@@ -235,22 +252,47 @@ func (c *Controller) changeMetadataRequest(x *remoting.Exchange) (*remoting.Comm
 }
 
 // proposeMetadata proposes an event and passes the response to done, unless it returns false. It does not block.
+//
+// A repeated event is not appended to the log again. Slow controllers can be so busy with a large one that its sender gives up waiting, or
+// that they elect another leader, and each further copy would have the same effect.
 func (c *Controller) proposeMetadata(e *ChangeMetadata, done func(*remoting.Command)) bool {
 	return c.consensus.tryCall(func() {
 		if c.state.Metadata == nil {
 			done(response(nil, errNotLeader))
 			return
 		}
-		c.propose(Event{Metadata: e}, func(r Result) {
-			h := &protocol.ChangeMetadataResponse{Conflict: errors.Is(r.Err, metadata.ErrConflict)}
-			if r.Err != nil && !h.Conflict && !errors.Is(r.Err, metadata.ErrInvalid) {
-				done(response(nil, r.Err))
-				return
+		if c.changes == nil {
+			c.changes = map[uint64][]func(*remoting.Command){}
+		}
+		if c.changes[e.ID] = append(c.changes[e.ID], done); len(c.changes[e.ID]) > 1 {
+			return
+		}
+		respond := func(r Result) {
+			for _, done := range c.changes[e.ID] {
+				done(c.changeResponse(r.Err))
 			}
-			if h.Revision = c.state.Metadata.Table.Revision(); r.Err != nil {
-				h.Refusal = r.Err.Error()
+			delete(c.changes, e.ID)
+		}
+		c.consensus.confirm(func(leads bool) { // then the events of earlier leaders are applied
+			if _, applied := c.state.Metadata.applied(e.ID); applied {
+				respond(Result{})
+			} else if leads {
+				c.propose(Event{Metadata: e}, respond)
+			} else {
+				respond(Result{Err: errNotLeader})
 			}
-			done(&remoting.Command{Fields: header.Collect(header.Of(h))})
 		})
 	})
+}
+
+// changeResponse returns the response to a change of metadata with its outcome.
+func (c *Controller) changeResponse(err error) *remoting.Command {
+	h := &protocol.ChangeMetadataResponse{Conflict: errors.Is(err, metadata.ErrConflict)}
+	if err != nil && !h.Conflict && !errors.Is(err, metadata.ErrInvalid) {
+		return response(nil, err)
+	}
+	if h.Revision = c.state.Metadata.Table.Revision(); err != nil {
+		h.Refusal = err.Error()
+	}
+	return &remoting.Command{Fields: header.Collect(header.Of(h))}
 }
