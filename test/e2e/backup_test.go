@@ -349,6 +349,14 @@ func clusterIsBackedUpAndRestored(t *testing.T, url string) {
 	}
 	mustRun(t, "", "backup", "verify", url)
 
+	size := func(flags ...string) string {
+		_, rest, _ := strings.Cut(mustRun(t, "", append([]string{"backup", "restore", url, "--data", t.TempDir()}, flags...)...), "), ")
+		return strings.Split(rest, " to ")[0]
+	}
+	if all := size(); size("--broker", "broker-b") == all {
+		t.Errorf("one group is reported with the size of all, %s", all)
+	}
+
 	one := start(t, setup{command: "server", data: restoreBackup(t, url)})
 	(&cluster{t, []*server{one}}).waitRouted("load")
 	wantMessages(t, one, "load", acked)

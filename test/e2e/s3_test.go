@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/archive"
 )
@@ -23,6 +24,7 @@ func TestS3(t *testing.T) {
 		"errors name cause and remedy":                 s3ErrorsAreExplained,
 		"more than 1000 objects":                       s3HasManyObjects,
 		"large objects while requests fail":            s3TakesLargeObjectsDespiteFailures,
+		"commands wait for a slow service":             s3IsSlow,
 		"the master fails during an upload":            s3UploadIsContinuedByNextMaster,
 		"the master fails during a backup":             s3BackupIsContinuedAtNextMaster,
 		"a cluster is restored on one and three nodes": func(t *testing.T, p *s3Proxy) { clusterIsBackedUpAndRestored(t, p.url("cluster")) },
@@ -123,6 +125,28 @@ func s3TakesLargeObjectsDespiteFailures(t *testing.T, p *s3Proxy) {
 	s = start(t, setup{command: "server", data: restoreBackup(t, url, "--tiered-store", p.url("large/restored"))})
 	if got := dial(t, s.broker).readPatiently("t", len(bodies)); !slices.Equal(got, bodies) {
 		t.Error("the restored messages differ")
+	}
+}
+
+// The first download for each topic takes longer than a broker waits.
+func s3IsSlow(t *testing.T, p *s3Proxy) {
+	s := start(t, setup{command: "server", set: tieredSettings(p.url("slow"))})
+	commands := map[string]string{"a": "topic export", "b": "consume"}
+	for topic := range commands {
+		mustRun(t, "", "topic", "create", topic, "-q", "1", "-a", "tiered.local.time=0", "-n", s.nameServer)
+		dial(t, s.broker).sendNumbered(topic, topic, 100)
+	}
+	eventually(t, "three log files are removed", func() bool { return numberedFiles(t, s.logDir())[0] > 150_000 })
+	for topic, command := range commands {
+		var delayed atomic.Bool
+		p.hold.Store(new(func(r *http.Request) {
+			if r.Header.Get("Range") != "" && strings.Contains(r.URL.Path, "/"+topic+"/") && !delayed.Swap(true) {
+				time.Sleep(3 * time.Second)
+			}
+		}))
+		if out := mustRun(t, "", append(strings.Fields(command), topic, "-o", "json", "-n", s.nameServer)...); strings.Count(out, "\n") != 100 || !delayed.Load() {
+			t.Errorf("%s: %d messages; delayed: %v", command, strings.Count(out, "\n"), delayed.Load())
+		}
 	}
 }
 
