@@ -4,8 +4,16 @@
 package cli
 
 import (
+	"context"
+	"io"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/signing"
 )
 
 func TestMQAdminManagesAndCopiesUsers(t *testing.T) {
@@ -42,4 +50,42 @@ func TestMQAdminManagesAndCopiesUsers(t *testing.T) {
 			t.Errorf("%s: code %d, %q; want %q", step.line, code, got, step.want)
 		}
 	}
+}
+
+// Operators of RocketMQ create the users first, and turn access control on afterwards.
+func TestUsersArePreparedWithoutAccessControl(t *testing.T) {
+	t.Parallel()
+	server := func(args ...string) *guarded {
+		return &guarded{t: t, process: start(t, quiet(t, append([]string{"server", "--console=false"}, args...)...)...)}
+	}
+	const create = "mqadmin createUser -c DefaultCluster -u root -t Super -p " + rootSecret
+	server().expect(signing.Credentials{}, create, false, "access control is off")
+
+	data := t.TempDir()
+	g := server("--data", data, "--set", "authenticationMetadataProvider=Local", "--set", "proxyProtocolTrustedAddresses=127.0.0.1")
+	g.expect(signing.Credentials{}, create, true, "success")
+	g.expect(signing.Credentials{}, "user list", false, "access control is off")
+	if want := "every program on this machine can change users"; !strings.Contains(g.stderr.String(), want) {
+		t.Errorf("the log lacks %q:\n%s", want, g.stderr.String())
+	}
+	remote := remoting.NewClient(nil, func(ctx context.Context, addr string) (net.Conn, error) {
+		nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		if err == nil {
+			_, err = io.WriteString(nc, "PROXY TCP4 192.0.2.1 127.0.0.1 1234 10911\r\n")
+		}
+		return nc, err
+	}, remoting.DefaultConfig())
+	defer func() { _ = remote.Close() }()
+	conn, err := remote.Conn(t.Context(), g.says["broker"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if resp := (signedConn{t: t, conn: conn}).call(&remoting.Command{Code: protocol.AuthListUser}); resp.Code != protocol.NoPermission || len(resp.Body) > 0 {
+		t.Errorf("from another machine: code %d, %s", resp.Code, resp.Body)
+	}
+	g.signal(t, syscall.SIGTERM)
+
+	g = server("--data", data, "--set", "authenticationEnabled=true", "--set", "authorizationEnabled=true")
+	g.expect(signing.Credentials{}, "user list", false, "")
+	g.expect(signing.Credentials{AccessKey: "root", SecretKey: rootSecret}, "user list", true, "root")
 }

@@ -68,6 +68,7 @@ type accessSettings struct {
 	Home           string `rmq:"rocketmqHome"`
 	Authentication bool   `rmq:"authenticationEnabled"`
 	Authorization  bool   `rmq:"authorizationEnabled"`
+	Provider       string `rmq:"authenticationMetadataProvider"`
 	Anonymous      string `rmq:"authenticationWhitelist"`
 	Unchecked      string `rmq:"authorizationWhitelist"`
 	Initial        string `rmq:"initAuthenticationUser"`
@@ -124,6 +125,10 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 	}
 	switches := a.switches()
 	if f.auth == "" && len(switches) == 0 {
+		if s.node.PrepareUsers = a.Provider != "" && s.node.Broker != nil; s.node.PrepareUsers {
+			s.node.Notices = append(s.node.Notices, "authenticationMetadataProvider is set, but access control is off: "+
+				"every program on this machine can change users and read their secret keys with mqadmin; authenticationEnabled=true or --auth ends that")
+		}
 		return
 	}
 	c := &node.AccessConfig{Stored: f.auth != "" || a.Authentication || a.Authorization}

@@ -218,6 +218,13 @@ func (c *Conn) PeerCertificates() []*x509.Certificate { return c.peerCertificate
 // LocalAddr returns the local address as "ip:port".
 func (c *Conn) LocalAddr() string { return c.nc.LocalAddr().String() }
 
+// IsLocal reports whether the connection comes from this machine.
+func (c *Conn) IsLocal() bool {
+	remote := c.RemoteAddrPort().Addr()
+	local, err := netip.ParseAddrPort(c.LocalAddr())
+	return remote.IsLoopback() || err == nil && local.Addr().Unmap() == remote
+}
+
 // Backlogged reports whether so many bytes wait to be written (Config.OutgoingLimit) that no more requests are read. Callers
 // that answer older requests should then send small responses.
 func (c *Conn) Backlogged() bool { return c.out.overLimit() }

@@ -5,7 +5,6 @@ package auditroute
 
 import (
 	"encoding/json"
-	"net/netip"
 
 	"github.com/goddard-mq/goddard/internal/audit"
 	"github.com/goddard-mq/goddard/internal/protocol"
@@ -19,7 +18,7 @@ const maxQuery = 4 << 10 // bytes
 // so the route is then for clients on the same machine and for those with the cluster key. Logins to the console are in the log, too.
 func Route(log *audit.Log, process string, gate router.Gate) router.Route {
 	read := func(x *remoting.Exchange) (*remoting.Command, error) {
-		if c := gate.Caller(x); (gate.Guard == nil || gate.Guard.LogOnly() && c.User == "") && !c.HasKey && !isLocal(x.Conn) {
+		if c := gate.Caller(x); (gate.Guard == nil || gate.Guard.LogOnly() && c.User == "") && !c.HasKey && !x.Conn.IsLocal() {
 			return nil, protocol.Errorf(protocol.NoPermission, "without access control, the audit log can only be read on the machine of the server, "+
 				"or with the cluster key in GODDARD_CLUSTER_KEY_FILE")
 		}
@@ -44,9 +43,3 @@ func Route(log *audit.Log, process string, gate router.Gate) router.Route {
 	}
 }
 
-// isLocal reports whether a connection comes from this machine.
-func isLocal(c *remoting.Conn) bool {
-	remote := c.RemoteAddrPort().Addr()
-	local, err := netip.ParseAddrPort(c.LocalAddr())
-	return remote.IsLoopback() || err == nil && local.Addr().Unmap() == remote
-}

@@ -25,7 +25,8 @@ type handler struct {
 	broker string // identifies the broker that answers
 }
 
-// Routes returns the routes of a broker with an address. Without access control they refuse all requests; users may be nil then.
+// Routes returns the routes of a broker with an address. Without access control they refuse requests, except those of mqadmin on this
+// machine while users are prepared; users may be nil then.
 func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Route {
 	h := &handler{users, gate, broker}
 	// The lane is their own: without a quorum, changes wait for seconds.
@@ -41,14 +42,22 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 		{Code: protocol.AuthDeleteACL, Name: "delete acl", Handle: h.deleteACL},
 		{Code: protocol.AuthGetACL, Name: "acl", Handle: h.getACL},
 		{Code: protocol.AuthListACL, Name: "acls", Handle: h.listACLs},
+	}
+	ofRocketMQ := len(routes)
+	routes = append(routes, []router.Route{
 		{Code: protocol.ListUsers, Name: "list users", Handle: h.list},
 		{Code: protocol.ChangeUser, Name: "change user", Handle: h.change},
 		{Code: protocol.ExplainAccess, Name: "explain access", Handle: h.explain},
 		{Code: protocol.ListRefusals, Name: "list refusals", Handle: h.refusals},
-	}
+	}...)
 	for i := range routes {
 		r := &routes[i]
-		if r.Access, r.Lane = router.Manage.On(router.Cluster), lane; gate.Guard == nil {
+		r.Access, r.Lane = router.Manage.On(router.Cluster), lane
+		switch {
+		case gate.Guard != nil:
+		case i < ofRocketMQ && users.Preparing():
+			r.Handle = onlyLocal(r.Handle)
+		default:
 			r.Handle, r.Lane = refuse, nil
 		}
 	}
@@ -58,6 +67,16 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 // refuse answers while access control is off. Otherwise everybody could read secret keys, or prepare an administrator.
 func refuse(*remoting.Exchange) (*remoting.Command, error) {
 	return nil, protocol.Errorf(protocol.SystemError, "access control is off: start the server with --auth, or with --auth=log, which refuses nobody")
+}
+
+// onlyLocal refuses requests from other machines.
+func onlyLocal(handle func(*remoting.Exchange) (*remoting.Command, error)) func(*remoting.Exchange) (*remoting.Command, error) {
+	return func(x *remoting.Exchange) (*remoting.Command, error) {
+		if !x.Conn.IsLocal() {
+			return nil, protocol.Errorf(protocol.NoPermission, "without access control, users can only be managed on the machine of the broker: run mqadmin there")
+		}
+		return handle(x)
+	}
 }
 
 // author returns a Change with the caller of a request.
