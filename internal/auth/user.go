@@ -199,10 +199,19 @@ func (u *User) dropEmpty() {
 	u.Entries = slices.DeleteFunc(u.Entries, func(e Entry) bool { return e.Actions == 0 })
 }
 
-// Replace replaces the entries with the same resource and type of policy, as RocketMQ does.
+// Replace replaces the entries with the same resource and type of policy in their places, as RocketMQ does. Other entries are appended.
 func (u *User) Replace(entries []Entry) {
-	for _, e := range entries {
-		u.Entries = slices.DeleteFunc(u.Entries, func(old Entry) bool { return old.Resource == e.Resource && old.Default == e.Default })
+	old := u.Entries
+	same := func(e Entry) func(Entry) bool {
+		return func(other Entry) bool { return other.Resource == e.Resource && other.Default == e.Default }
 	}
-	u.Entries = append(u.Entries, entries...)
+	place := func(e Entry) int {
+		if i := slices.IndexFunc(old, same(e)); i >= 0 {
+			return i
+		}
+		return len(old)
+	}
+	kept := slices.DeleteFunc(slices.Clone(old), func(e Entry) bool { return slices.ContainsFunc(entries, same(e)) })
+	u.Entries = append(kept, entries...)
+	slices.SortStableFunc(u.Entries, func(a, b Entry) int { return place(a) - place(b) })
 }

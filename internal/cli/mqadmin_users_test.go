@@ -35,7 +35,7 @@ func TestMQAdminManagesAndCopiesUsers(t *testing.T) {
 		{"getUser -b FROM -u nobody", 1, "does not exist"},
 		{"createAcl -b FROM -s User:shop -r Topic:a,Group:g* -a Pub,Sub -i 10.0.0.0/8 -d Allow", 0, "create acl to FROM success."},
 		{"updateAcl -b FROM -s User:shop -r Topic:a -a Pub -d Deny", 0, "update acl to FROM success."},
-		{"getAcl -b FROM -s User:shop", 0, "User:shop Custom Group:g* [Pub, Sub] [10.0.0.0/8] Allow"},
+		{"getAcl -b FROM -s User:shop", 0, "Topic:a [Pub] null Deny User:shop Custom Group:g* [Pub, Sub] [10.0.0.0/8] Allow"},
 		{"copyUser -f FROM -t TO -u shop,nobody", 1, "nothing was copied"},
 		{"copyUser -f FROM -t TO", 0, "copy user of shop from FROM to TO success."},
 		{"copyAcl -f FROM -t TO -s User:shop", 0, "copy acl of User:shop from FROM to TO success."},
