@@ -42,4 +42,3 @@ func Route(log *audit.Log, process string, gate router.Gate) router.Route {
 		Lane: router.NewLane(router.LaneConfig{Name: "audit", Workers: 1, Capacity: 100}),
 	}
 }
-
