@@ -270,7 +270,6 @@ func TestNoWait(t *testing.T) {
 	l.writing.Lock()
 	l.Append(&q, []Draft{draft("1")}, answer{&a, "waits"}, false)
 	l.Append(&q, []Draft{draft("2")}, answer{&a, "does not"}, true)
-	l.writing.Unlock()
 	disk.FailWrites(func(op faultfs.Op) error {
 		if op.Kind == faultfs.OpSync {
 			a.mu.Lock()
@@ -282,6 +281,7 @@ func TestNoWait(t *testing.T) {
 		}
 		return nil
 	})
+	l.writing.Unlock() // only now: the log also commits by itself
 	l.Commit()
 	if got := <-told; got != "[does not PUT_OK 2@186 flush does not] 93" {
 		t.Errorf("before the sync: %s", got)
