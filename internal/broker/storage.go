@@ -109,7 +109,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	b.state = state.New(state.Deps{
 		Logger: b.log, FS: d.FS, Dir: dir, Host: b.storeHost(), Replica: cfg.Identity.Role == Slave, CopyPause: d.timings().Copy,
 		Topics: b.topics, Groups: b.groups, Modes: b.modes, Members: b.members, Locks: b.locks, Offsets: b.offsets,
-		Delay: b.delay, Timers: b.timers, Transactions: b.transactions,
+		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes,
 		TopicRemoved: func(name string) {
 			b.broadcast.RemoveTopic(name)
 			b.stats.RemoveTopic(name)

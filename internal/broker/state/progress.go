@@ -144,7 +144,8 @@ func (s *State) recordProgress(ctx context.Context) error {
 	deliveries, last := int64(-1), int64(0)
 	for {
 		released := s.store.Released()
-		old := released-last >= progressBytes
+		// A slave keeps the log from the last progress on. Files of tiered topics are to go as soon as they are full.
+		old := released-last >= progressBytes || len(s.d.Topics.Tiered()) > 0 && released/s.d.LogFileBytes != last/s.d.LogFileBytes
 		if s.progress.searchFrom.Load() < math.MaxInt64 && s.d.Timers.HasAdded() && s.progress.settled.Load() {
 			if added.IsZero() {
 				added = time.Now()

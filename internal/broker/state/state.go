@@ -33,6 +33,8 @@ type Deps struct {
 	Replica bool
 	// CopyPause is the least time between two copies of the tables, and between two attempts to pass on kept offsets.
 	CopyPause time.Duration
+	// LogFileBytes is the size of a file of the commit log.
+	LogFileBytes int64
 
 	Topics       *topic.Table
 	Groups       *group.Table
