@@ -60,7 +60,7 @@ func TestDirectoryIsNamedAbsolutely(t *testing.T) {
 	t.Parallel()
 	home, err := os.UserHomeDir()
 	if err != nil {
-		t.Skip(err)
+		t.Skipf("needs a home directory: %v", err)
 	}
 	here, _ := os.Getwd()
 	for text, want := range map[string]string{
