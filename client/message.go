@@ -36,7 +36,7 @@ type Message struct {
 	// NoWait requests a response before the message is flushed to disk and replicated
 	// (RocketMQ: property WAIT=false).
 	NoWait bool
-	// Resend says that the message is sent again on purpose: a deduplication window stores it although it has a message with the same
+	// Resend is true if the message is sent again on purpose: a deduplication window stores it although it has a message with the same
 	// keys. [Received.Message] sets it.
 	Resend bool
 

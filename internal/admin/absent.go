@@ -33,7 +33,7 @@ func (a *Admin) noteAbsent(field string) {
 	}
 }
 
-// noticeAbsent tells the user about absent groups, for calls that need no list of brokers.
+// noticeAbsent reports absent groups to the user. It is for calls that need no list of brokers.
 func (a *Admin) noticeAbsent(ctx context.Context) {
 	if a.notice != nil && a.absent.Load() == nil {
 		_, _ = a.Clusters(ctx) // only for the notice

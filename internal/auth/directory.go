@@ -37,7 +37,7 @@ type DirectoryConfig struct {
 	Guard    *Guard       // gets the users; nil: access control is off
 	Logger   *slog.Logger // nil: nothing is logged
 	OnChange func(Change) // may be nil
-	// Preparing lets clients on this machine manage users while access control is off.
+	// Preparing is true if clients on this machine may manage users while access control is off.
 	Preparing bool
 }
 

@@ -29,7 +29,7 @@ type fileUser struct {
 	user
 	Reset bool `json:"reset,omitempty"` // the password replaces all others of the user
 	Moved bool `json:"moved,omitempty"` // to the metadata. Only earlier releases still use the entry
-	// Refused says why the user cannot log in with a password that was reset. The entry then counts as moved, and has no hash.
+	// Refused is the reason why the user cannot log in with a password that was reset. The entry then counts as moved, and has no hash.
 	Refused string `json:"refused,omitempty"`
 }
 

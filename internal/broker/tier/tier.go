@@ -44,7 +44,7 @@ type Log interface {
 	// Record writes a change if this broker is a master with slaves. It does not block. wait blocks until the change is committed, or
 	// returns why it may not be.
 	Record(change []byte) (wait func() error)
-	// Save makes the files of all tables contain the state records below a physical offset, and reports whether they do. It may block.
+	// Save writes the files of all tables, and reports whether they contain the state records below a physical offset. It may block.
 	Save(end int64) bool
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/protocol"
 )
 
-// attrLocalTime makes a topic tiered. It is the time in hours for which its messages stay in the log at least; -1: the topic is not tiered.
+// attrLocalTime is the time in hours for which the messages of a tiered topic stay in the log at least; -1: the topic is not tiered.
 // The attribute reserve.time is then the time for which they stay in the tiered store. Goddard's own.
 const attrLocalTime = "tiered.local.time"
 
