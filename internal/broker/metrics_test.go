@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // series returns the values of a metric by their labels "a=1 b=2", with only the given labels. A histogram has its count.
@@ -196,4 +198,41 @@ func TestReplicationMetrics(t *testing.T) {
 	}
 	m.stop()
 	s.untilSeries("goddard_broker_replication_connected", "", map[string]float64{"": 0})
+}
+
+// scrapingDisk calls scrape before it opens a file.
+type scrapingDisk struct {
+	vfs.FS
+	scrape func()
+}
+
+func (d scrapingDisk) Open(name string, flag int) (vfs.File, error) {
+	d.scrape()
+	return d.FS.Open(name, flag)
+}
+
+// The HTTP port and the OTLP exporter run while a broker opens. A scrape must not read tables that are still being filled.
+func TestNoMetricsBeforeTheBrokerIsOpen(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	families := func() int {
+		all, err := registry.Gather()
+		if err != nil {
+			t.Error(err)
+		}
+		return len(all)
+	}
+	var first sync.Once
+	early := -1
+	disk := scrapingDisk{vfs.OS, func() { first.Do(func() { early = families() }) }}
+	s, err := Open(t.Context(), testConfig(t), Deps{FS: disk, Metrics: registry})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if open := families(); early != 0 || open == 0 {
+		t.Errorf("%d metrics while the broker opens, %d afterwards", early, open)
+	}
+	if err := s.Shutdown(t.Context()); err != nil {
+		t.Error(err)
+	}
 }

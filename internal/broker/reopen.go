@@ -34,7 +34,7 @@ type reopening struct {
 type Server struct {
 	cfg     Config // for the next broker
 	deps    Deps
-	metrics *currentMetrics
+	metrics currentMetrics
 	ctx     context.Context // ends when the server stops
 	stop    context.CancelFunc
 
@@ -57,16 +57,12 @@ func Open(ctx context.Context, cfg Config, d Deps) (*Server, error) {
 	s := &Server{cfg: cfg, deps: d, changed: make(chan struct{})}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if d.Metrics != nil {
-		s.metrics = &currentMetrics{}
-		if err := d.Metrics.Register(s.metrics); err != nil {
+		if err := d.Metrics.Register(&s.metrics); err != nil {
 			return nil, fmt.Errorf("register metrics: %w", err)
 		}
 	}
 	var err error
 	if s.broker, err = s.open(ctx, nil); err != nil {
-		if s.metrics != nil {
-			s.metrics.registry.Store(nil) // the caller may try again
-		}
 		s.stop()
 		return nil, err
 	}
@@ -79,12 +75,14 @@ func (s *Server) open(ctx context.Context, e *role.ReopenError) (*Broker, error)
 	if d.Slaves != nil {
 		d.Slaves = newHeldListener(s.ctx, d.Slaves)
 	}
-	if s.metrics != nil {
-		registry := prometheus.NewRegistry()
-		s.metrics.registry.Store(registry)
-		d.Metrics = registry
+	s.DropMetrics()
+	registry := prometheus.NewRegistry()
+	d.Metrics = registry
+	b, err := New(ctx, s.cfg, d)
+	if err == nil {
+		s.metrics.registry.Store(registry) // only now: collectors read tables that New fills without a lock
 	}
-	return New(ctx, s.cfg, d)
+	return b, err
 }
 
 // Broker returns the present broker.
@@ -254,11 +252,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 }
 
 // DropMetrics removes the metrics of a broker that was shut down, so that the process can start another one with the same name.
-func (s *Server) DropMetrics() {
-	if s.metrics != nil {
-		s.metrics.registry.Store(nil)
-	}
-}
+func (s *Server) DropMetrics() { s.metrics.registry.Store(nil) }
 
 // heldListener is a listener whose Close ends Accept, but leaves the port open until ctx ends. Then the port must be closed before clients are
 // asked to connect to another broker: their new connections would be reset.
