@@ -117,8 +117,8 @@ func TestParseUniqueID(t *testing.T) {
 	}
 }
 
+// Not parallel: all ids of the process share the counter.
 func TestNewUniqueID(t *testing.T) {
-	t.Parallel()
 	before := time.Now().Truncate(time.Millisecond)
 	id := message.NewUniqueID()
 	info, err := message.ParseUniqueID(id, time.Now())
