@@ -411,8 +411,10 @@ func lastLine(text string) string {
 func TestIdleServerResources(t *testing.T) {
 	t.Parallel()
 	s := start(t, setup{command: "server"})
-	if memory := s.rss(); memory > 40<<20 {
-		t.Errorf("%d MiB of memory", memory>>20)
+	all, heap := s.rss(), s.memory("RssAnon") // the difference is pages of the binary
+	t.Logf("%d KiB resident, %d KiB of them anonymous", all>>10, heap>>10)
+	if all > 40<<20 || heap > 16<<20 {
+		t.Error("want at most 40 MiB resident and 16 MiB anonymous")
 	}
 	eventually(t, "a start within 2 s", func() bool { // 0.1 s if the machine is not busy
 		s.stop()

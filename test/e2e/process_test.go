@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // maxWait limits every wait. It is long because the machine may be busy.
@@ -51,8 +52,21 @@ var binaryPath = sync.OnceValues(func() (string, error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build goddard: %w\n%s", err, out)
 	}
-	return path, nil
+	return path, uncache(path)
 })
+
+// uncache removes a file from the page cache, so that a process reads it from disk, as after a boot. The linker leaves the binary there in
+// large pieces that Linux maps whole. The resident memory of a server would be 3 to 4 MB higher, and differ from build to build.
+func uncache(path string) error {
+	f, err := vfs.OS.Open(path, os.O_RDONLY)
+	if err != nil {
+		return err
+	}
+	size, sizeErr := f.Size()
+	syncErr := f.Sync() // dirty pages would stay
+	f.Evict(0, size)
+	return errors.Join(sizeErr, syncErr, f.Close())
+}
 
 func goddard(t testing.TB) string {
 	t.Helper()
@@ -164,21 +178,27 @@ func (p *process) stop() {
 // rss returns the resident memory of the process in bytes.
 func (p *process) rss() int64 {
 	p.t.Helper()
+	return p.memory("VmRSS")
+}
+
+// memory returns a size from /proc/PID/status in bytes.
+func (p *process) memory(field string) int64 {
+	p.t.Helper()
 	cmd, _ := p.running()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
 	if errors.Is(err, os.ErrNotExist) {
 		p.t.Skip("needs /proc to read the memory of another process")
 	}
 	for line := range strings.Lines(string(status)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kb, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")), 10, 64)
 			if err != nil {
-				p.t.Fatalf("VmRSS: %v", err)
+				p.t.Fatalf("%s: %v", field, err)
 			}
 			return kb << 10
 		}
 	}
-	p.t.Fatal("no VmRSS")
+	p.t.Fatalf("no %s", field)
 	return 0
 }
 
