@@ -73,8 +73,12 @@ func sameLogs(t testing.TB, a, b *running) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Equal(bytes.TrimRight(got, "\x00"), bytes.TrimRight(want, "\x00")) {
-			t.Errorf("%s differs", filepath.Base(file))
+		if got, want = bytes.TrimRight(got, "\x00"), bytes.TrimRight(want, "\x00"); !bytes.Equal(got, want) {
+			at := 0
+			for at < min(len(got), len(want)) && got[at] == want[at] {
+				at++
+			}
+			t.Errorf("%s differs from byte %d on:\n%.400q, want\n%.400q", filepath.Base(file), at, got[at:], want[at:])
 		}
 	}
 }
