@@ -63,10 +63,12 @@ func WithoutMaster(nodes []Node) (slaves []Node) {
 	return slaves
 }
 
-// NodeInfo is the state of a node. Table has the names and texts of GET_BROKER_RUNTIME_INFO; it is nil if the node did not respond.
+// NodeInfo is the state of a node. Table has the names and texts of GET_BROKER_RUNTIME_INFO; it is nil if the node did not respond,
+// or refused.
 type NodeInfo struct {
 	Node
-	Table map[string]string
+	Table   map[string]string
+	Refused bool // the caller has no right to read the state
 }
 
 // Number returns a number from the table, 0 if there is none.
@@ -115,22 +117,17 @@ func (a *Admin) nodeInfos(ctx context.Context, t Target, h *protocol.RuntimeInfo
 	if err != nil {
 		return nil, err
 	}
-	tables, err := each("ask for the state of the brokers", nodes, func(n Node) (map[string]string, error) {
+	return each("ask for the state of the brokers", nodes, func(n Node) (NodeInfo, error) {
 		resp, err := a.ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(h)})
 		if err != nil {
-			return nil, err
+			return NodeInfo{Node: n, Refused: protocol.HasCode(err, protocol.NoPermission)}, err
 		}
 		info, err := read[protocol.KVTable](resp, "the state of "+n.String())
 		if err != nil {
-			return nil, err
+			return NodeInfo{Node: n}, err
 		}
-		return info.Table, nil
+		return NodeInfo{Node: n, Table: info.Table}, nil
 	})
-	infos := make([]NodeInfo, len(nodes))
-	for i, n := range nodes {
-		infos[i] = NodeInfo{Node: n, Table: tables[i]}
-	}
-	return infos, err
 }
 
 // Replication is the replication state of a node.

@@ -38,7 +38,8 @@ type nodeLine struct {
 	Oldest   moment  `json:"oldest,omitzero"`  // message
 	InSync   *bool   `json:"inSync,omitempty"` // nil: there are no controllers, or no leader
 	Started  moment  `json:"startedAt,omitzero"`
-	NoAnswer bool    `json:"noAnswer,omitempty"` // the broker is registered, but did not respond
+	NoAnswer bool    `json:"noAnswer,omitempty"` // the broker is registered, but did not report its state
+	Refused  bool    `json:"refused,omitempty"`  // because the caller has no right to read it
 	// Format is the highest data format that the broker understands, and StoredFormat that of its directory. LowestFormat is the lowest
 	// Format of all listed brokers. They are 0 if they are unknown.
 	Format       int `json:"dataFormat,omitempty"`
@@ -222,7 +223,7 @@ func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos
 }
 
 func nodeLineOf(n *admin.NodeInfo, masters map[string]*admin.NodeInfo) nodeLine {
-	line := nodeLine{Cluster: n.Cluster, Broker: n.Name, ID: n.ID, Addr: n.Addr, NoAnswer: n.Table == nil}
+	line := nodeLine{Cluster: n.Cluster, Broker: n.Name, ID: n.ID, Addr: n.Addr, NoAnswer: n.Table == nil, Refused: n.Refused}
 	if n.Table == nil {
 		return line
 	}
@@ -304,7 +305,11 @@ func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo,
 			behind += ", not in sync"
 		}
 		if line.NoAnswer {
-			rows.add(line.Cluster, line.Broker, role, line.Addr, "does not respond", "-", "-", "-", "-", "-", "-", "-")
+			cause := "does not respond"
+			if line.Refused {
+				cause = "no permission"
+			}
+			rows.add(line.Cluster, line.Broker, role, line.Addr, cause, "-", "-", "-", "-", "-", "-", "-")
 			continue
 		}
 		version := cmp.Or(line.Version, "-")

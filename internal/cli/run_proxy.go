@@ -5,7 +5,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"net"
 
 	"github.com/spf13/cobra"
@@ -45,7 +44,7 @@ func (g *grpcFlags) addTo(flags *pflag.FlagSet, r roles) {
 // config returns the configuration of the endpoint, or nil if it is disabled.
 func (g *grpcFlags) config(defaultHost string) (*node.ProxyConfig, error) {
 	if (g.certFile == "") != (g.keyFile == "") {
-		return nil, errors.New("--grpc-cert-file and --grpc-key-file are needed together")
+		return nil, usagef("--grpc-cert-file and --grpc-key-file are needed together")
 	}
 	if g.listen == "" {
 		return nil, nil

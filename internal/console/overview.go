@@ -219,6 +219,8 @@ func (c *call) problems() []problem {
 		path := "/brokers/" + url.PathEscape(n.Addr)
 		disk := n.Number("commitLogDiskRatio")
 		switch {
+		case n.Refused:
+			errs = append(errs, problem{levelError, c.say("Broker %s at %s refuses the credentials of the console.", nodeTitle(&n.Node), n.Addr), path})
 		case n.Table == nil && s.explained(n.Name, n.Addr):
 		case n.Table == nil:
 			errs = append(errs, problem{levelError, c.say("Broker %s at %s does not respond.", nodeTitle(&n.Node), n.Addr), path})
