@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -155,7 +156,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 			undeleted[group] = err
 			continue
 		}
-		n.log.Info("a group has moved to other servers, and its store here is deleted", "group", group, "store", loaded.Broker.Store.Root)
+		root := loaded.Broker.Store.Root
+		kept, _ := fs.Glob(os.DirFS(root), "*") // fails only for a bad pattern
+		n.log.Info("a group has moved to other servers, and its store here is deleted", "group", group, "store", root, "kept", kept)
 	}
 	return undeleted
 }

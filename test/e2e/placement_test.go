@@ -153,6 +153,11 @@ func (c *placedCluster) serverAt(addr string) *server {
 func (s *server) stores() (groups []string, logBytes int64) {
 	dirs, _ := filepath.Glob(filepath.Join(s.data, "store*"))
 	for _, dir := range dirs {
+		// A killed master may have had messages that the next one lacks. They are kept when the store is deleted.
+		if left, _ := os.ReadDir(dir); len(left) == 1 && left[0].Name() == "truncated" {
+			s.t.Logf("%s has only truncated messages", dir)
+			continue
+		}
 		group, further := strings.CutPrefix(filepath.Base(dir), "store-")
 		if !further {
 			group = brokerName
