@@ -111,3 +111,19 @@ func TestMastersWithoutReplica(t *testing.T) {
 		t.Errorf("without a replica: %v, want b", got)
 	}
 }
+
+func TestRefusalIsNoAbsentBroker(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	for _, refused := range []bool{false, true} {
+		n := node("a", 0, nil)
+		n.Table, n.Refused = nil, refused
+		problems := (&call{Console: r.console, snap: &snapshot{Nodes: []admin.NodeInfo{n}}}).problems()
+		has := func(text string) bool {
+			return slices.ContainsFunc(problems, func(p problem) bool { return strings.Contains(p.Text, text) })
+		}
+		if has("refuses the credentials") != refused || has("does not respond") == refused {
+			t.Errorf("refused: %t, problems: %v", refused, problems)
+		}
+	}
+}
