@@ -52,8 +52,11 @@ func startTieredServer(t *testing.T) *tieredServer {
 		m := &client.Message{Topic: "orders", Keys: []string{"order" + strconv.Itoa(i)}, Body: fmt.Appendf(nil, "p:%d", i),
 			Properties: map[string]string{"padding": strings.Repeat("x", 1000)}}
 		if i == 1 {
-			m.Tag = "go"                     // for grpchello
-			time.Sleep(2 * time.Millisecond) // messages have times in milliseconds
+			m.Tag = "go" // for grpchello
+			first := time.Now().UnixMilli()
+			eventually(t, time.Minute, func() string { return "the millisecond of the first message has passed" }, func() bool {
+				return time.Now().UnixMilli() > first
+			})
 			s.beforeSecond = time.Now()
 		}
 		sent, err := p.Send(t.Context(), m)
