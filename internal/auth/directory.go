@@ -37,8 +37,8 @@ type DirectoryConfig struct {
 	Guard    *Guard       // gets the users; nil: access control is off
 	Logger   *slog.Logger // nil: nothing is logged
 	OnChange func(Change) // may be nil
-	// Preparing is true if clients on this machine may manage users while access control is off.
-	Preparing bool
+	// AllowLocalAdmin is true if clients on this machine may manage users while access control is off.
+	AllowLocalAdmin bool
 }
 
 // Directory reads and changes the users in the cluster's metadata. All methods may be called concurrently.
@@ -66,8 +66,8 @@ func (d *Directory) Guard() *Guard {
 	return d.cfg.Guard
 }
 
-// Preparing returns DirectoryConfig.Preparing. d may be nil.
-func (d *Directory) Preparing() bool { return d != nil && d.cfg.Preparing }
+// AllowLocalAdmin returns DirectoryConfig.AllowLocalAdmin. d may be nil.
+func (d *Directory) AllowLocalAdmin() bool { return d != nil && d.cfg.AllowLocalAdmin }
 
 const unenforcedNotice = "there are users with keys, but this server runs without access control and serves everybody; --auth turns it on"
 

@@ -125,7 +125,7 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 	}
 	switches := a.switches()
 	if f.auth == "" && len(switches) == 0 {
-		if s.node.PrepareUsers = a.Provider != "" && s.node.Broker != nil; s.node.PrepareUsers {
+		if s.node.AllowLocalAdmin = a.Provider != "" && s.node.Broker != nil; s.node.AllowLocalAdmin {
 			s.node.Notices = append(s.node.Notices, "authenticationMetadataProvider is set, but access control is off: "+
 				"every program on this machine can change users and read their secret keys with mqadmin; authenticationEnabled=true or --auth ends that")
 		}

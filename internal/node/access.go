@@ -55,7 +55,7 @@ func (n *node) openAccess() error {
 		n.background("access control", guard.Run)
 		n.closeReplication()
 	}
-	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log, OnChange: n.auditUser, Preparing: n.cfg.PrepareUsers})
+	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log, OnChange: n.auditUser, AllowLocalAdmin: n.cfg.AllowLocalAdmin})
 	n.background("users", n.users.Run)
 	if n.cfg.Cluster == nil { // clients may come as soon as the ports are served
 		return n.createInitial(context.Background())

@@ -26,12 +26,12 @@ type handler struct {
 }
 
 // Routes returns the routes of a broker with an address. Without access control they refuse requests, except those of mqadmin on this
-// machine while users are prepared; users may be nil then.
+// machine if users.AllowLocalAdmin is true; users may be nil then.
 func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Route {
 	h := &handler{users, gate, broker}
 	// The lane is their own: without a quorum, changes wait for seconds.
 	lane := router.NewLane(router.LaneConfig{Name: "users", Workers: 4, Capacity: 1000})
-	routes := []router.Route{
+	rocketMQ := []router.Route{
 		{Code: protocol.AuthCreateUser, Name: "create user", Handle: h.createUser},
 		{Code: protocol.AuthUpdateUser, Name: "update user", Handle: h.updateUser},
 		{Code: protocol.AuthDeleteUser, Name: "delete user", Handle: h.deleteUser},
@@ -43,25 +43,27 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 		{Code: protocol.AuthGetACL, Name: "acl", Handle: h.getACL},
 		{Code: protocol.AuthListACL, Name: "acls", Handle: h.listACLs},
 	}
-	ofRocketMQ := len(routes)
-	routes = append(routes, []router.Route{
+	goddard := []router.Route{
 		{Code: protocol.ListUsers, Name: "list users", Handle: h.list},
 		{Code: protocol.ChangeUser, Name: "change user", Handle: h.change},
 		{Code: protocol.ExplainAccess, Name: "explain access", Handle: h.explain},
 		{Code: protocol.ListRefusals, Name: "list refusals", Handle: h.refusals},
-	}...)
-	for i := range routes {
-		r := &routes[i]
-		r.Access, r.Lane = router.Manage.On(router.Cluster), lane
-		switch {
-		case gate.Guard != nil:
-		case i < ofRocketMQ && users.Preparing():
-			r.Handle = onlyLocal(r.Handle)
-		default:
-			r.Handle, r.Lane = refuse, nil
-		}
 	}
-	return routes
+	protect := func(routes []router.Route, allowLocal bool) []router.Route {
+		for i := range routes {
+			r := &routes[i]
+			r.Access, r.Lane = router.Manage.On(router.Cluster), lane
+			switch {
+			case gate.Guard != nil:
+			case allowLocal:
+				r.Handle = onlyLocal(r.Handle)
+			default:
+				r.Handle, r.Lane = refuse, nil
+			}
+		}
+		return routes
+	}
+	return append(protect(rocketMQ, users.AllowLocalAdmin()), protect(goddard, false)...)
 }
 
 // refuse answers while access control is off. Otherwise everybody could read secret keys, or prepare an administrator.
