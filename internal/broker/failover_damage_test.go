@@ -266,6 +266,8 @@ func TestMissingFilesAreReported(t *testing.T) {
 	broken.Store(false)
 	follower = startReplica(t, g.testController, follower.cfg, func(d *Deps) { d.FS = disk })
 	g.registersAs(follower, role.DamagedAt(0))
+	// Opening the broker again closes its connections.
+	follower.until("the follower is open again, and copies the log", func() bool { return follower.server.Broker().store.LogEnd() > 0 })
 	master.until("the follower is back in the in-sync set", func() bool { return len(g.members()) == 2 })
 	g.accepts(master, "b")
 	g.has(follower, "a", "b")
@@ -309,6 +311,7 @@ func TestDamagedMasterIsReplaced(t *testing.T) {
 	}
 	g.elect(2, 1)
 	g.registersAs(only, role.DamagedAt(at))
+	only.until("the broker is open again, without the damage", func() bool { _, damaged := only.server.Broker().store.Damage(); return !damaged })
 	g.accepts(next, "fifth message")
 	g.has(only, "first message", "second message", "fourth message", "fifth message")
 }
