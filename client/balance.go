@@ -4,8 +4,8 @@
 package client
 
 import (
-	"github.com/goddard-mq/goddard/internal/assign"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/routing/assign"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Balance is a strategy that assigns the queues of a topic to the members of a group (RocketMQ:

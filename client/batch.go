@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // SendBatch sends several messages with few requests and blocks until brokers have stored them. It

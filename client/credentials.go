@@ -6,8 +6,8 @@ package client
 import (
 	"errors"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 // Credentials identify the client to brokers with access control. SecurityToken is only needed for

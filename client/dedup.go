@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ErrDuplicate is wrapped by the error of [Producer.SendInTransaction] and [Producer.Request] if the deduplication window of the topic has

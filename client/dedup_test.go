@@ -12,8 +12,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // windowOnThreeGroups starts a cluster with the topic T, which has a window by key.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Delivery is the time at which consumers receive a message. The zero value means immediately.

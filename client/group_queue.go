@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // ErrUnreadable is wrapped by the error about a message whose compressed body is damaged, or larger

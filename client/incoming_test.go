@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func record(body []byte, sysFlag int32, offset int64) []byte {

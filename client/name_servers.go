@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // SetNameServers replaces the name servers, see [NameServers]. Running requests are not affected. After

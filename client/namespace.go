@@ -3,7 +3,7 @@
 
 package client
 
-import "github.com/goddard-mq/goddard/internal/protocol"
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
 // Namespace separates the topics and groups of several tenants or environments in one cluster. Topic
 // orders of the namespace test is called test%orders at the brokers. Clients in the same namespace use

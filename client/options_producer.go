@@ -6,7 +6,7 @@ package client
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // ProducerGroup sets the name of the producer group, which should be shared by all producers of the

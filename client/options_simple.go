@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // SimpleConsumerOption is an option of NewSimpleConsumer.

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/trace"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
 // outgoing is an encoded message or batch. All attempts to send it share it; only the queue

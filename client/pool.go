@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // pool runs the handlers of a consumer on a fixed number of workers, which the assigned queues

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ErrInvisibleTimeEnded is wrapped by the error of [SimpleConsumer.Ack] or [SimpleConsumer.ChangeInvisible] if the call was too late. The

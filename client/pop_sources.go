@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.

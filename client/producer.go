@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // Producer sends messages. Its methods may be called concurrently (RocketMQ: DefaultMQProducer).

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // rates counts what a consumer does with the messages of a topic. Administrators see the last minute.

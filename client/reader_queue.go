@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has

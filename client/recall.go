@@ -7,11 +7,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/trace"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
 // Recall cancels a message with [After] or [At] that is not delivered yet. handle is the RecallHandle of

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // recentQueues holds the queues of topics, including those of brokers that were lost a short time ago and are probably restarting.

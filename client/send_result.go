@@ -6,8 +6,8 @@ package client
 import (
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // SendResult describes where a message is stored. The zero value means that no broker has confirmed

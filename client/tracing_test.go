@@ -17,7 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
-	"github.com/goddard-mq/goddard/internal/trace"
+	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
 // traced returns the events in the trace topic, and the keys of the trace messages.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // swallowing is a way to a server on which requests of one code are lost.

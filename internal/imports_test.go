@@ -33,8 +33,8 @@ const roles = "nameserver/...,broker/...,controller/...,proxy/...,console/..."
 
 var rules = []rule{
 	// Processes and roles.
-	{from: "...", to: "cli/...", except: "cmd/goddard", why: "cli is the top layer: only main starts it"},
-	{from: "...", to: "node/...", except: "cli", why: "node builds a process from its roles, and only cli starts processes"},
+	{from: "...", to: "cli/...", except: "cmd/goddard,cli", why: "cli is the top layer: only main starts it"},
+	{from: "...", to: "node/...", except: "cli,node", why: "node builds a process from its roles, and only cli starts processes"},
 	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", why: "only node builds roles; all other packages send them requests"},
 
 	{from: "nameserver/...", to: "broker/...,controller/...,proxy/...,console/...", why: "roles communicate over the network"},
@@ -44,44 +44,44 @@ var rules = []rule{
 	{from: "console/...", to: "nameserver/...,broker/...,controller/...,proxy/...", why: "roles communicate over the network"},
 
 	{from: "broker/...", to: "broker", why: "package broker connects the packages below it, which get what they need as interfaces or functions"},
-	{from: "broker/produce/...,broker/consume/...,broker/group/...,broker/transaction/...,broker/redelivery/...", to: "remoting/...,router/...", why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
+	{from: "broker/produce/...,broker/consume/...,broker/group/...,broker/transaction/...,broker/redelivery/...", to: "transport/remoting/...,access/router/...", why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
 	{from: "broker/produce/...,broker/consume/...", to: "broker/role/...,broker/state/...", why: "sending and reading declare the little that they need to know about the role"},
 
 	// Files.
-	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,inspect/...,backup/...,testcluster/...", why: "only brokers store messages, and a restore builds a store for them"},
-	{from: "archive/...", to: "remoting/...,router/...,protocol/...,message/...,store/...", why: "archive stores blocks of bytes, and does not interpret them"},
-	{from: "...", to: "github.com/minio/...", except: "archive", why: "only archive knows S3"},
-	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,inspect/...", why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
-	{from: "inspect/...", to: "remoting/...,router/...,route/...,nameserver/...,broker/...,client/...,admin/...,node/...", why: "inspect reads files and needs no running server"},
-	{from: "...", to: "inspect/...", except: "cli/...", why: "inspect is for commands that read the files of a stopped broker"},
+	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,cli/inspect/...,backup/...,testcluster/...", why: "only brokers store messages, and a restore builds a store for them"},
+	{from: "disk/archive/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...", why: "archive stores blocks of bytes, and does not interpret them"},
+	{from: "...", to: "github.com/minio/...", except: "disk/archive", why: "only archive knows S3"},
+	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,cli/inspect/...", why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
+	{from: "cli/inspect/...", to: "transport/remoting/...,access/router/...,routing/route/...,nameserver/...,broker/...,client/...,admin/...,node/...", why: "inspect reads files and needs no running server"},
+	{from: "...", to: "cli/inspect/...", except: "cli/...", why: "inspect is for commands that read the files of a stopped broker"},
 	{from: "store/commitlog/...", to: "store,store/consumequeue/...,store/keyindex/...", why: "queues and index are built from the log, which does not depend on them"},
 	{from: "store/consumequeue/...", to: "store,store/commitlog/...,store/keyindex/...", why: "package store connects log, queues and index"},
 	{from: "store/keyindex/...", to: "store,store/commitlog/...,store/consumequeue/...", why: "package store connects log, queues and index"},
 	{from: "store/retention/...", to: "store,store/commitlog/...,store/consumequeue/...,store/keyindex/...", why: "package store connects retention with log and queues"},
-	{from: "store/...", to: "remoting/...,protocol/...,router/...,route/...", why: "the message store does not depend on the network protocol"},
+	{from: "store/...", to: "transport/remoting/...,wire/protocol/...,access/router/...,routing/route/...", why: "the message store does not depend on the network protocol"},
 
 	// Network protocol and messages.
-	{from: "remoting/...", to: "protocol/...,router/...,message/...,javajson/...", why: "remoting transfers commands and does not interpret them"},
-	{from: "protocol/...", to: "remoting/...,router/...", why: "protocol defines requests and opens no connections"},
-	{from: "header/...,javajson/...,statefile/...,segment/...,vfs/...", to: "remoting/...,router/...,protocol/...,message/...,store/...,broker/...", why: "the lowest layer does not depend on the layers that use it"},
-	{from: "message/...,filter/...", to: "remoting/...,router/...,protocol/...,store/...", why: "the message format does not depend on how messages are sent or stored"},
-	{from: "trace/...", to: "remoting/...,router/...,protocol/...,message/...,store/...,route/...,client/...", why: "trace only converts between trace events and the text in message bodies"},
-	{from: "assign/...", to: "remoting/...,router/...,store/...,route/...", why: "queue assignment is a pure function, which clients and brokers share"},
+	{from: "transport/remoting/...", to: "wire/protocol/...,access/router/...,wire/message/...,wire/javajson/...", why: "remoting transfers commands and does not interpret them"},
+	{from: "wire/protocol/...", to: "transport/remoting/...,access/router/...", why: "protocol defines requests and opens no connections"},
+	{from: "wire/header/...,wire/javajson/...,disk/statefile/...,disk/segment/...,disk/vfs/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,broker/...", why: "the lowest layer does not depend on the layers that use it"},
+	{from: "wire/message/...,wire/filter/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,store/...", why: "the message format does not depend on how messages are sent or stored"},
+	{from: "wire/trace/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...,client/...", why: "trace only converts between trace events and the text in message bodies"},
+	{from: "routing/assign/...", to: "transport/remoting/...,access/router/...,store/...,routing/route/...", why: "queue assignment is a pure function, which clients and brokers share"},
 
 	// Configuration and metrics.
-	{from: "config/...", to: "remoting/...,router/...,protocol/...,message/...,store/...,route/...", why: "config fills any struct; the packages define their own settings"},
-	{from: "metrics/...", to: "remoting/...,router/...,protocol/...,message/...,store/...,route/...", why: "metrics serves any metric; the packages define their own"},
-	{from: "remoting/...,router/...,protocol/...,message/...,store/...,nameserver/...,route/...,admin/...,client/...", to: "metrics/...", why: "packages register their metrics with the prometheus.Registerer that they get"},
+	{from: "config/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...", why: "config fills any struct; the packages define their own settings"},
+	{from: "node/metrics/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...", why: "metrics serves any metric; the packages define their own"},
+	{from: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,nameserver/...,routing/route/...,admin/...,client/...", to: "node/metrics/...", why: "packages register their metrics with the prometheus.Registerer that they get"},
 
 	// Clients.
-	{from: "client/...", to: "store/...,config/...,metrics/...,router/...,statefile/...,bench/...", except: "client/clienttest", why: "applications that import the client need no server code"},
+	{from: "client/...", to: "store/...,config/...,node/metrics/...,access/router/...,disk/statefile/...,cli/bench/...", except: "client/clienttest", why: "applications that import the client need no server code"},
 	{from: "...", to: "testcluster/...,client/clienttest", except: "testcluster/...,client/clienttest", why: "only tests start servers this way; clienttest does it for the tests of applications"},
 	{from: "client/...", to: "github.com/spf13/...,github.com/prometheus/...,go.opentelemetry.io/...", except: "client/clientprom,client/clientotel", why: "applications that import the client get few dependencies"},
-	{from: "route/...,admin/...", to: "store/...", why: "route and admin use a cluster through requests only"},
+	{from: "routing/route/...,admin/...", to: "store/...", why: "route and admin use a cluster through requests only"},
 
 	// Libraries.
-	{from: "protocol/...,broker/...,nameserver/...,route/...,remoting/...,router/...,client/...", to: "encoding/json", why: "JSON of the protocol must be compatible with Java's fastjson: use javajson"},
-	{from: "...", to: "faultfs/...", why: "the simulated disk is for tests; production code uses vfs"},
+	{from: "wire/protocol/...,broker/...,nameserver/...,routing/route/...,transport/remoting/...,access/router/...,client/...", to: "encoding/json", why: "JSON of the protocol must be compatible with Java's fastjson: use javajson"},
+	{from: "...", to: "disk/faultfs/...", why: "the simulated disk is for tests; production code uses vfs"},
 	{from: "...", to: "testing", except: "testcluster/...,client/clienttest", why: "the binary contains no test code"},
 	{from: "...", to: "log", why: "packages log to the slog.Logger that they get"},
 }
@@ -182,7 +182,7 @@ func TestCheckReportsOnlyForbiddenImports(t *testing.T) {
 	}
 	pkgs := []pkg{
 		{ImportPath: module + "cmd/goddard", Imports: []string{module + "internal/cli", "os"}},
-		{ImportPath: module + "internal/store/commitlog", Imports: []string{module + "internal/segment"}},
+		{ImportPath: module + "internal/store/commitlog", Imports: []string{module + "internal/disk/segment"}},
 		{ImportPath: module + "internal/store", Imports: []string{module + "internal/store/commitlog", "github.com/spf13/cobra"}},
 		{ImportPath: module + "internal/store/commitlog/sync", Imports: []string{module + "internal/store"}},
 		{ImportPath: module + "internal/storekeeper", Imports: []string{module + "internal/climate"}},

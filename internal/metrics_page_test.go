@@ -15,16 +15,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/audit"
-	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/proxy"
-	"github.com/goddard-mq/goddard/internal/quota"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 var update = flag.Bool("update", false, "write the reference pages in docs")

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/proxy"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // To update the page after a change: go test ./internal -run TestRightsPage -update

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // link is a connection of a client to a server. It forwards frames in both directions, except those with a fault.

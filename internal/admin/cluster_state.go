@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ClusterState is the state of the servers and broker groups of a cluster with controllers.

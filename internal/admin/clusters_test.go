@@ -9,8 +9,8 @@ import (
 
 	. "github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestResetWithoutAClusterFollowsTheRoute(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ExistsError is returned if a topic or consumer group is not created because it exists.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // DeadLetters describes the dead letters of a group: the queues of its dead-letter topic.

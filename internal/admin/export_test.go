@@ -6,7 +6,7 @@ package admin
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // Tests that use package client are in package admin_test, because client imports this package. These methods are for them.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	. "github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestRateOfAGroupCountsCommitsAndNotPulls(t *testing.T) {

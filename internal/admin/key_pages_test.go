@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	. "github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // byTimeOnly answers queries by key as RocketMQ's broker does: the newest 64 messages up to a time, without a word about others.

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"regexp"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // accessRemark matches the refusals of access control, of Goddard and RocketMQ. NO_PERMISSION is also the code for a topic or a broker

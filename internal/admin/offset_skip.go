@@ -7,7 +7,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // PlanSkipAll returns the changes by which a group skips all messages of a topic. If the group pops, these include its retries.

@@ -10,7 +10,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // orderConf is the entry of a topic in ORDER_TOPIC_CONFIG. With orderMessageEnable, producers use exactly its queues, so it has to follow

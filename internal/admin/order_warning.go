@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // isOrdered reports whether the keys of a topic must stay in their queues. order has the entries of ORDER_TOPIC_CONFIG.

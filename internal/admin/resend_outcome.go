@@ -8,8 +8,8 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Outcome counts what a group has done with the dead letters that were resent to it.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // A broker that takes a send and goes away without an answer: nobody may be told that it was not stored.

@@ -7,9 +7,9 @@ import (
 	"context"
 	"maps"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // StoppedGroups finds the consumer groups whose settings let them receive no messages, for a caller that asks again and again. The zero value

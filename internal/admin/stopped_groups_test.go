@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	. "github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Many groups are read again only after a change, which must not be missed.

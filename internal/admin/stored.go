@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Place is the position of a message in a queue. The topic is known from the context.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Target selects the part of a cluster that a call applies to. The zero value selects the only cluster.

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // transactionsInLog finds the pending transactions of a broker that cannot list them (RocketMQ). Their half messages

@@ -6,7 +6,7 @@ package admin
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Unprotected returns the addresses of the brokers that serve everybody, if other brokers of their cluster enforce access control. infos

@@ -6,7 +6,7 @@ package admin
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Unread returns the number of unread messages in each queue of a topic: for the consumer group that is furthest behind, or

@@ -10,9 +10,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // TopicConfigsToChange is like TopicConfigs. With shared metadata, it also has the broker groups that are not in the route because they have no master.

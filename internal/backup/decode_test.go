@@ -14,8 +14,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/archive"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func FuzzManifest(f *testing.F) {

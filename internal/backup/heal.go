@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // healEarlier uploads the chunks again that earlier backups of the group lack, as far as the master still has their records. Equal records give

@@ -7,7 +7,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // Pruning is what has to be deleted so that only the newest backups are left.

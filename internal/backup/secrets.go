@@ -13,7 +13,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
 )
 
 // Key encrypts the secret keys in a backup.

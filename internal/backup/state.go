@@ -12,7 +12,7 @@ import (
 	"io"
 	"regexp"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // statePath matches the paths that state files can have. A restore writes no others.

@@ -6,7 +6,7 @@ package backup
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // Verify reads all objects of some backups, each once, and compares them with their checksums and hashes. With a key, it also decrypts the

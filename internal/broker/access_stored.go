@@ -9,14 +9,14 @@ package broker
 import (
 	"errors"
 
-	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/router"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // storedAccess says how a request refers to a message.

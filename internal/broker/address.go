@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/registration"
-	"github.com/goddard-mq/goddard/internal/resolve"
+	"github.com/goddard-mq/goddard/internal/transport/resolve"
 )
 
 // advertise completes the addresses that the broker registers for clients and slaves: missing ones are set to an address of this

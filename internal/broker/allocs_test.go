@@ -8,9 +8,9 @@ package broker
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The allocations are those of the whole way through a socket. The test is not parallel, because AllocsPerRun counts those of all goroutines.

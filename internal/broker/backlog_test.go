@@ -6,7 +6,7 @@ package broker
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestLagOfAGroupWithAFilter(t *testing.T) {

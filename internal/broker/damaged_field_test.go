@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // beforeBody is the number of bytes before the body in a record with IPv4 addresses.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // flipSecondEntry flips a bit in the physical offset of the second entry in queue 0 of a topic.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // oneSecondOrNever sets delay levels of which only the first ends while a test runs.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // In these tests, a request has found its group and topic, and one of them is deleted before the request has its effect.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func filterBits(c *Config) {

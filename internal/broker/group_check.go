@@ -5,9 +5,9 @@ package broker
 
 import (
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // groupCheckHandler serves CHECK_CONSUMER_GROUPS (900001), a request of Goddard's own. It returns the faults that the last

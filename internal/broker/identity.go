@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Role is the role of a broker in its replica group.

@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // InProcess makes the requests of the gRPC endpoint in the same process, without a connection. The endpoint has checked the rights of its

@@ -17,8 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // typedSend returns a send of a client without a connection.

@@ -6,7 +6,7 @@ package broker
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/access/router"
 )
 
 // lanes limit the number of concurrent requests of each kind. Requests that do not block, such as most sends and pulls, do not run on

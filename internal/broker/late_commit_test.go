@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A slave passes on a commit late, after an administrator has changed the group at the master.

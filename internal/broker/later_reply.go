@@ -6,11 +6,11 @@ package broker
 import (
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // laterReply sends a result of package produce or consume as the response to a request. It is reused, so that a request allocates nothing:

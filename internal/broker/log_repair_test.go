@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // slowProxy passes requests to a broker. It returns its responses with 20 KB/s until fast is called.

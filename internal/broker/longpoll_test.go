@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const holdFlag = protocol.PullSuspend | protocol.PullSubscription

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Members with many long subscriptions do not make the list of a group's members unreadable.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // lagMetrics computes how far consumer groups are behind. It is a prometheus.Collector.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Whatever a group committed, tools are told of no negative lag, and of none larger than the queue.

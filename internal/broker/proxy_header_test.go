@@ -7,8 +7,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A client's address comes from a PROXY header only when a configured load balancer sent that.

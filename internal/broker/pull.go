@@ -13,8 +13,8 @@ package broker
 
 import (
 	"github.com/goddard-mq/goddard/internal/broker/consume"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func (b *Broker) newPullHandler() *pullHandler {

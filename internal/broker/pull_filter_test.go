@@ -16,7 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func filtering(c *Config) { c.Filter.Properties = true }

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Only transferMsgByHeap=false lets a damaged body pass, and only that of a large message. A damaged header never passes.

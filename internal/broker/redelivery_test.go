@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Each accepted message can be retried 16 times and stored as a dead letter, whatever the size of its properties and body and the

@@ -6,8 +6,8 @@ package broker
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Delayed, timed and transactional messages wait for a queue that the topic no longer has, or that is being removed. They arrive in another one.

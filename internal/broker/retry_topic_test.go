@@ -6,7 +6,7 @@ package broker
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A group has a retry topic from the moment it exists, however it comes to be, and name servers know the topic: members ask

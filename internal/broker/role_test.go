@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A slave that acts as the master forwards messages. When its brokerRole is changed, it becomes the master, and no connection is closed.

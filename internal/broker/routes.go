@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/auth/useradmin"
+	"github.com/goddard-mq/goddard/internal/access/auth/useradmin"
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/route"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // handlers contains the handlers of all requests.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The broker starts with the largest number that a request can give to a setting, and with any other value, and accepts messages.

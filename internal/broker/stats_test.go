@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func twoQueues(c *protocol.TopicConfig) { c.ReadQueueNums, c.WriteQueueNums = 2, 2 }

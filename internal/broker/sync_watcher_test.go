@@ -6,7 +6,7 @@ package broker
 import (
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // syncWatcher calls a function before each sync of some files. While that function blocks, other files can be used. A function of

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // joinTiered starts a replica with small log files.

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // javaStore copies a store of a Java broker with undelivered timer messages, half messages and delayed messages. It consists of the

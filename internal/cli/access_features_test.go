@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestTieredMessagesKeepTheirRights(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 func TestRefusalsAndChangesAreExplained(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/archive"
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 const archiveHelp = "URL is file:///DIRECTORY or s3://BUCKET/PREFIX. S3 needs AWS_ENDPOINT_URL, or ?endpoint=https://HOST in the URL, and credentials:\n" +

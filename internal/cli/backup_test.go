@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 func TestInvalidArgumentsOfBackupCommands(t *testing.T) {

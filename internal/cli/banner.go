@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/node"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // banner is the start message of a server: ports, data directory, and what an acknowledgement means.

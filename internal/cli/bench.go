@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/bench"
+	"github.com/goddard-mq/goddard/internal/cli/bench"
 )
 
 func newBench() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/bench"
+	"github.com/goddard-mq/goddard/internal/cli/bench"
 )
 
 // benchResult runs a command line with JSON output in this process.

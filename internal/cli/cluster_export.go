@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/definitions"
+	"github.com/goddard-mq/goddard/internal/cli/definitions"
 )
 
 func newClusterExport() *cobra.Command {

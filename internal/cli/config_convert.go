@@ -16,7 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
-	"github.com/goddard-mq/goddard/internal/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
 )
 
 func newConfigConvert() *cobra.Command {

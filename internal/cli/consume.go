@@ -19,8 +19,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/textvalue"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // consumeFlags holds the flags of the command consume.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/signing"
-	"github.com/goddard-mq/goddard/internal/textfile"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // contexts holds the clusters that a user has given names to. They are in contexts.json in the user's configuration directory.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/inspect"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
 )
 
 func newDumpConfig() *cobra.Command {

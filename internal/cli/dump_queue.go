@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/inspect"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newDumpConsumeQueue() *cobra.Command {

@@ -4,8 +4,8 @@
 package cli
 
 import (
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/inspect"
 )
 
 // hideSecrets replaces the secret keys, passwords and their hashes in a part of a state file. name is that of the value.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/inspect"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/signing"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 // inUTF16 returns ASCII text as PowerShell saves it.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/inspect"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func newMessageRestore() *cobra.Command {

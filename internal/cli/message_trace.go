@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/textvalue"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // traceFlags holds the flags of the command message trace.

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/mqadmin"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/cli/mqadmin"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 // newMQAdmin returns the command mqadmin. Package mqadmin parses its arguments, because RocketMQ's options have other rules.

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestMQAdminManagesAndCopiesUsers(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/textfile"
-	"github.com/goddard-mq/goddard/internal/textvalue"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // produceFlags holds the flags of the command produce.

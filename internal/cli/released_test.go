@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestScriptsOfEarlierReleases(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/faultlog"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
 // newRunCommand completes the command that starts a process with the given roles.

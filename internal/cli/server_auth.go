@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 // authMode is the value of --auth.

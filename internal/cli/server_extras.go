@@ -19,7 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // extras holds these settings. --print-config shows them only if they are set.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/goddard-mq/goddard/internal/clusterkey"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
 // roles selects the roles that a command starts.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // tlsTarget returns the settings tls.* of the process.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // storedLine is the JSON form of a stored message: that of consume, plus fields of retried messages.

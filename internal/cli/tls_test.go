@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // mutualTLS has the certificates of a cluster that requires them.

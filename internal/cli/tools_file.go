@@ -15,8 +15,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/goddard-mq/goddard/internal/signing"
-	"github.com/goddard-mq/goddard/internal/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
 // credentialsOfRocketMQ returns those in conf/tools.yml below ROCKETMQ_HOME, which RocketMQ's mqadmin uses. A file that lacks a key gets a warning.

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/messagefile"
+	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 )
 
 // importFlags holds the flags of the command topic import.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/signing"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The responses of RocketMQ 5.5.0 to AUTH_LIST_USER and AUTH_LIST_ACL, after mqadmin's createUser, updateUser and createAcl.

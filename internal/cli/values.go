@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/goddard-mq/goddard/internal/textvalue"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // parseValues lets package textvalue read all durations and numbers in the flags of cmd and of the commands below it.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/inspect"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
 )
 
 // printReport writes a report as text: a summary, and the findings by severity.

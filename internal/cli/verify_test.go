@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/inspect"
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
 )
 
 // A server's directory while it runs, after kill -9, after a proper stop, and damaged.

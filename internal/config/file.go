@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
 )
 
 // File reads a layer from a file in RocketMQ's properties format. Each key occurs once in the layer. Paths name the directories that have

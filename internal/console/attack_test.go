@@ -16,7 +16,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/audit"
+	"github.com/goddard-mq/goddard/internal/access/audit"
 )
 
 // A login of one user does not allow more guesses of the password of another.

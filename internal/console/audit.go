@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/audit"
+	"github.com/goddard-mq/goddard/internal/access/audit"
 )
 
 type auditEntry = audit.Entry

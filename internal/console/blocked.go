@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // blockedQueue is a queue in which an ordered consumer does not get past a message. More members do not help: all later messages of the

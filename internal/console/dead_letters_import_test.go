@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/messagefile"
+	"github.com/goddard-mq/goddard/internal/admin/messagefile"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func TestExportOfDeadLettersCanBeImported(t *testing.T) {

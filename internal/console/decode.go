@@ -19,9 +19,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/goddard-mq/goddard/internal/audit"
-	"github.com/goddard-mq/goddard/internal/textfile"
-	"github.com/goddard-mq/goddard/internal/textvalue"
+	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // decode returns the parameters of a request. Times without a zone are in zone.

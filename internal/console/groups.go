@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // traceProducer begins the names of the producer groups with which clients report traces.

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/faultlog"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
 // history stores series of numbers for the charts in one file of bounded size. Each series has several rings of cells: the last

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // TestWriteExampleHistory writes two weeks of statistics for the screenshots of test/console.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // jobs runs the jobs that resend dead letters, and knows which ones were resent. Goddard's brokers store that for all consoles. The

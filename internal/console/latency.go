@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // addTimes adds the appends of a node since the last round to times, by the upper bound of their duration in ms.

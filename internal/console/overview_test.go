@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The overview names a group that falls further behind, with the reason that its page shows.

@@ -6,8 +6,8 @@ package console
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/auth"
-	"github.com/goddard-mq/goddard/internal/metadata"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 )
 
 // A password works before it is in the metadata, so the rules must hold then, too.

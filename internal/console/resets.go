@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // resets stores the last reset of offsets in each topic of a group, so that skipped messages do not count as consumed. It forgets them

@@ -18,8 +18,8 @@ import (
 	"time"
 	_ "time/tzdata" // times are shown in the time zone of the browser, also in a container without this database
 
+	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/audit"
 )
 
 const apiPath = "/api/v1"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // serversPage shows the servers of a cluster with controllers, and where the brokers of each group are.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestLateUploadsAreAProblem(t *testing.T) {

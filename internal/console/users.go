@@ -20,9 +20,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/auth"
-	"github.com/goddard-mq/goddard/internal/faultlog"
-	"github.com/goddard-mq/goddard/internal/metadata"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
 // role is an auth.Role. Each role includes the ones before it.

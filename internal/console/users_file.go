@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/statefile"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 const usersFile = "users.json"

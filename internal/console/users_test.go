@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/auth"
-	"github.com/goddard-mq/goddard/internal/metadata"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 )
 
 // Each server of an earlier release has its own users.json.

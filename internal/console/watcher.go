@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // watcher asks the brokers of each cluster for rates, lag and disk usage, and stores the numbers in the history. What it costs does

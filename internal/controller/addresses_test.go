@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // waitStoredAddrs waits until the files of all servers have their present addresses.

@@ -19,10 +19,10 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/goddard-mq/goddard/internal/dataformat"
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A cluster is created once. Each server without a cluster draws a random id and stores it before it asks the others. If

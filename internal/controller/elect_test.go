@@ -6,8 +6,8 @@ package controller_test
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // An administrator chooses another master. The present one is asked to resign, so that it can answer its last messages first. If it does not, it

@@ -4,8 +4,8 @@
 package controller
 
 import (
-	"github.com/goddard-mq/goddard/internal/dataformat"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Formats of brokers are not part of the State, because older controllers would refuse such events. Each controller learns them from

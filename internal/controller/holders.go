@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // New controllers know nothing of the messages that servers bring along: those of a single server, of a backup, or of a cluster whose

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Only the leader extends the lease of a master, only while it can reach a majority, and never while another master is to be elected.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // links keeps a connection to each other server: controllers and brokers. It sends them requests without a response, and

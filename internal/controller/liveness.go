@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/lease"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cluster/lease"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Timeouts of brokers. A lower masterTimeout would cause needless switches when a machine is overloaded; each costs about

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/metadata"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 

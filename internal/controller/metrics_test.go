@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // series returns the values of all metrics of a server, such as "election_total{C broker-a new_master_elected}". Histograms have their

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A replica moves in three steps, each of which is an event. So another leader continues where the last one has stopped.

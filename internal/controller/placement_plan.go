@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/placement"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/controller/placement"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // planning makes the next placement. It does not change the state.

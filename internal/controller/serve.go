@@ -9,8 +9,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // Server is a controller with a port of its own. In a process with a name server, the controller uses its port instead.

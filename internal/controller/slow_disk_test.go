@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 )
 
 // The disk of a controller is slow, and it always has something to store. It replaces a master that has failed all the same.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // State is what all controllers of a cluster store. They change it with the same events in the same order.

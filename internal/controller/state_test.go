@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Each step changes the state of the previous one. It is written as "epoch master [in-sync set](set epoch) of brokers", with the ids of

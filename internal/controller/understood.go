@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/dataformat"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // allUnderstand returns an error that names the controllers that may not understand entries of format 3. It is called at the leader, on the

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // Config contains the settings of a name server. Keys and defaults are those of RocketMQ (NamesrvConfig, NettyServerConfig).

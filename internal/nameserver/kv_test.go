@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func contains(s, part string) bool { return strings.Contains(s, part) }

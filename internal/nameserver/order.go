@@ -6,7 +6,7 @@ package nameserver
 import (
 	"maps"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Producers choose the queue of a key by the number of writable queues, and leave out groups without a master. So during a failover, most

@@ -8,8 +8,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A PROXY header is accepted from configured load balancers only.

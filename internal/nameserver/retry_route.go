@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // retryRequests finds consumers that request the route of a retry topic before it exists.

@@ -6,7 +6,7 @@ package nameserver
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A Java consumer requests the route of its retry topic twice before the topic exists, and then not for 30 s.

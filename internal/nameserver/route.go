@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // routeOptions are the settings that change the content of a route.

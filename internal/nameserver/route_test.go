@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The texts are what RocketMQ 5.5.0 answers.

@@ -6,7 +6,7 @@ package nameserver
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // unregistration is a request to remove a registration. It waits in a queue before it is applied. If the broker registers

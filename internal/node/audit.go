@@ -12,12 +12,12 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/audit"
-	"github.com/goddard-mq/goddard/internal/audit/auditroute"
-	"github.com/goddard-mq/goddard/internal/auth"
+	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/access/audit/auditroute"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/proxy"
-	"github.com/goddard-mq/goddard/internal/router"
 )
 
 // openAudit creates the audit log. It is closed after all roles have stopped.

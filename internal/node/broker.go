@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/metrics"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 // brokerPart is a running broker.

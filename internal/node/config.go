@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/clusterkey"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/nameserver"
-	"github.com/goddard-mq/goddard/internal/signing"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // Config is the configuration of a process. A role that is nil does not run in it.

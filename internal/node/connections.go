@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // maxHTTPConnections leaves open files and memory for the broker in the same process, if many clients connect to the HTTP port. They fit

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/metrics"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 // serveHTTP starts an HTTP server that closes connections only because of their number. It returns its address.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
 func TestWarningWithoutClusterKey(t *testing.T) {

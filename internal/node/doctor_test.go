@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // diagnosed returns the findings of Diagnose by check.

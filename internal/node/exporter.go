@@ -6,7 +6,7 @@ package node
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/metrics"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 // startExporter serves the metrics, and nothing else, at Config.Exporter. RocketMQ's brokers and controllers all have the same default port,

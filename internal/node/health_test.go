@@ -9,7 +9,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/metrics"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 func TestReady(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/metrics"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 // newHTTP returns the HTTP server for /healthz, /readyz, /metrics and /debug/pprof/. Profiles contain data from memory

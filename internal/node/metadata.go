@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/metadata"
 )
 
 // openMetadata opens the metadata, which all roles use. It is closed after them.

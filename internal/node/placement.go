@@ -22,8 +22,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	brokerrole "github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Limits of a cluster with placement.

@@ -4,10 +4,10 @@
 package node
 
 import (
-	"github.com/goddard-mq/goddard/internal/audit/auditroute"
-	"github.com/goddard-mq/goddard/internal/quota"
-	"github.com/goddard-mq/goddard/internal/quota/quotaroute"
-	"github.com/goddard-mq/goddard/internal/router"
+	"github.com/goddard-mq/goddard/internal/access/audit/auditroute"
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/access/quota/quotaroute"
+	"github.com/goddard-mq/goddard/internal/access/router"
 )
 
 // openQuotas reads the quotas, which the brokers and the gRPC endpoint of the process share.

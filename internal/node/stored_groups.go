@@ -11,7 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // firstGroupOf returns the group to which the messages of the first broker belong. The name of a store that has been in a cluster need not be

@@ -13,8 +13,8 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/goddard-mq/goddard/internal/clusterkey"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // openTLS reads the certificates and the cluster key of a process.

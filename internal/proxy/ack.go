@@ -16,8 +16,8 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/goddard-mq/goddard/internal/auth"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 var errHandleExpired = &refusal{pb.Code_INVALID_RECEIPT_HANDLE, "receipt handle is expired: the invisible time is over, and the message is delivered again"}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/auth"
-	"github.com/goddard-mq/goddard/internal/quota"
-	"github.com/goddard-mq/goddard/internal/route"
-	"github.com/goddard-mq/goddard/internal/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // Config holds the settings of a Server.

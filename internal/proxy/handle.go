@@ -8,7 +8,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // handle is the receipt handle that a client gets. That of a message from a lite topic has the name as a further field, so that no

@@ -15,7 +15,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // incoming is a stored message on its way to a client. It holds the parts of the message in one allocation.

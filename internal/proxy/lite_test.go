@@ -14,8 +14,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/mqadmin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cli/mqadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func withLMQs(c *broker.Config) { c.Store.LMQ.Enable, c.Store.LMQ.Dispatch = true, true }

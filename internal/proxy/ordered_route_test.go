@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestKeysStayWithLostGroup(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/proxy"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func attemptOf(m *pb.Message) int32 { return m.SystemProperties.GetDeliveryAttempt() }

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/clusterkey"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
 // transports are the ways in which the official clients connect by default.

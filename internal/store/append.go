@@ -11,9 +11,9 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // scheduleTopic holds delayed messages. Their tags codes are not hashes of tags but the times at which they are due.

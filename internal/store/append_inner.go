@@ -9,9 +9,9 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // maxInner is the maximum number of messages in an inner batch. Units of queues store it in 16 bits.

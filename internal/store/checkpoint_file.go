@@ -14,8 +14,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // The file checkpoint has 4096 bytes. The first 48 have the format and meaning of RocketMQ's StoreCheckpoint. RocketMQ

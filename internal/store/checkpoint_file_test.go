@@ -8,9 +8,9 @@ import (
 	"os"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func openedCheckpoint(t testing.TB, disk *faultfs.Disk) *checkpointFile {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // FlushDiskType determines when an append is acknowledged.

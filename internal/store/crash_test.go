@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // A life is a store from its start to the moment the power goes. What the world knows of it:

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // vandal damages files of a store that nobody has open. What it did is in did.

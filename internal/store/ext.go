@@ -4,8 +4,8 @@
 package store
 
 import (
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // addExt adds to r what ConsumeQueueExt stores of the record, if the queue uses it. The filter bits are in dst, which

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // manifest is what a Java broker answered about its store.

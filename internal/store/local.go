@@ -6,8 +6,8 @@ package store
 import (
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Local is the part of a store that is on this machine, for those who copy it to an archive or restore it from there. Unlike the methods of

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 func TestLockExcludesOtherBrokers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // evictionCounter is a file system that counts the bytes that are removed from the page cache.

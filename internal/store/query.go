@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // QueryResult is the result of a query by key.

@@ -7,8 +7,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // readAhead is a part of the log that was read together with an earlier record, because the next messages of the queue lie there. It is in the

@@ -6,7 +6,7 @@ package store
 import (
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // batchOf is a client batch of n messages with the same body and properties.

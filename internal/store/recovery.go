@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // recovery finds the end of the log, and makes queues and index match it.

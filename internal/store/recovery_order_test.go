@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // flipped is a killed store with 12 messages in each of two queues. A bit is wrong in one of the records.

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Release determines when messages become readable and their senders are notified.

@@ -7,9 +7,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // This file connects package retention to the log and to what is derived from it.

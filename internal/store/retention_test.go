@@ -17,10 +17,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/retention"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // hourly is a configuration that removes expired files at any hour.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // StateTopic is the topic of state records. They contain changes of the broker's settings and of the progress of consumers, for the

@@ -13,12 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
 	"github.com/goddard-mq/goddard/internal/store/retention"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Store is the message store. Its methods may be called concurrently.

@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Tier has the first messages of some queues, also after the log files with them were removed. The store reads them from there, so its

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // A deleted topic does not come back, however the store stops; one created again begins at offset 0 and keeps its own

@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/retention"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Deps holds the dependencies of the store. Callbacks must not block, unless their comment says otherwise.

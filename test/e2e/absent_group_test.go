@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The only server of a group fails. Name servers then have no trace of the group, and no command may pretend that its result is complete.

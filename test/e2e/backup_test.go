@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // createdBackup is the output of goddard backup create.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // The broker is killed ten times under load. Each acknowledged message must be at its acknowledged offset, offsets have

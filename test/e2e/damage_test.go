@@ -13,7 +13,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // damage is a way to damage the end of a log after kill -9. The last record starts at position at in the file.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Masters are killed while they get and deliver timed messages, and while producers end transactions. Each acknowledged timed message is

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // logDir returns the directory of the broker's log.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // Clients send frames byte by byte, several frames in one write, and frames that end early, all at the same time. Each

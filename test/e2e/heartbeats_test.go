@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Clients, 400 in the long variant, send heartbeats with 50 new consumer groups each. The broker creates all groups with

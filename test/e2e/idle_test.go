@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Connections that send nothing, or half a frame, use little memory and do not affect other clients.

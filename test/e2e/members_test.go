@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // All members of a group are notified when a member joins, unregisters, or closes its connection, so that they can

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // admin runs a command against a cluster, and returns what it has printed to both outputs.

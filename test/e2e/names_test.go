@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Topic names have a maximum length and allowed characters. An invalid name is refused by every request and leaves

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A broker registers every new topic with all its name servers at once. A restarted name server has all routes after

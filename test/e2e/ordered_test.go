@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/route"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // Two of three servers are killed, so that at least one group has no master. The route of an ordered topic still has all queues for

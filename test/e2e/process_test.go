@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // maxWait limits every wait. It is long because the machine may be busy.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The first five messages of a queue are deleted and it ends at offset 10. At every offset, the response to a pull

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Master and slave are killed in turn. Acknowledged messages are on both, consumers continue at the slave while the master is down, and

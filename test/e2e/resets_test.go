@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // resetTo resets the offsets of a group in all queues to a time in milliseconds, or to the end if ms is negative. It

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // TestS3 runs backups and tiered storage with a real S3 server: make s3.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // sdkProducer returns a producer that is closed when the test ends.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A cluster of build 2f01b67 is upgraded server by server, while the commands of both versions change it. Nothing is lost or comes back, and

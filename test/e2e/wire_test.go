@@ -8,8 +8,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 )
 
 // wire is a client's connection to a server.

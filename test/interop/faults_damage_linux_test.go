@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 

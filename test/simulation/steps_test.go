@@ -12,7 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // rates are the numbers of steps of each kind among 1000. They differ between histories: some failures need many elections, others

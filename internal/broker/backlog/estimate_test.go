@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/filter"
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/filter"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // queue is a queue of any length in which every hundredth message has the tags code 1 and the property n=0.

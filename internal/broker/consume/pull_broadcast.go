@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // setPuller sets the puller of a pull in broadcasting mode: the client that a proxy names, or the member on the connection.

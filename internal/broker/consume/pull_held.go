@@ -9,8 +9,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // maxHold is the longest time that a pull is held. RocketMQ's clients request 15 to 30 s.

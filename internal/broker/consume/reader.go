@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Settings are the settings of the broker that concern pulls. See the broker's Config for their keys.

@@ -11,7 +11,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/metadata"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 )
 
 // ErrLocal is returned if a change cannot be decided for the cluster. The brokers make it one by one.

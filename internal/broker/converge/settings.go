@@ -17,10 +17,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/faultlog"
-	"github.com/goddard-mq/goddard/internal/metadata"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // setting is the value of an entry of the kind metadata.Settings. The key is that of the setting, for one broker group GROUP/KEY.

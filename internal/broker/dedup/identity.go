@@ -8,8 +8,8 @@ import (
 	"hash/maphash"
 	"maps"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // identity is what a message has in common with its duplicates. It is read from the form in which the message is stored, so that

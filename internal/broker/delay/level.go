@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // maxWait is the longest wait for a message that is due later. The clock may be set meanwhile.

@@ -6,8 +6,8 @@ package group
 import (
 	"maps"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // forbidRead is the bit that forbids a group to read a topic (RocketMQ: 1 shifted by PermName.INDEX_PERM_READ).

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // LockChange is the content of a state record: the queues that a client has locked, or not any longer.

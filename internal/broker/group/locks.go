@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // LockLife is the default time after which a queue lock expires if it is not renewed. Clients renew locks every 20 s and

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Client identifies the sender of a heartbeat: one process on one connection.

@@ -4,7 +4,7 @@
 package group
 
 import (
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Peer is the connection or stream on which the broker reaches a client. Values are compared and used as keys of maps. No method blocks.

@@ -10,9 +10,9 @@ import (
 	"maps"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Replace replaces the groups of a slave by those of its master, with the topics that they may not read. System groups stay.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // SubscriptionMismatch describes differences between the members of a group. The zero value means that there are none.

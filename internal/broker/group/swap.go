@@ -5,7 +5,7 @@ package group
 
 // Changes that come from the metadata of the cluster, see package converge.
 
-import "github.com/goddard-mq/goddard/internal/protocol"
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
 // Replacement is new settings of a group, and those that they replace. Old is nil for a new group.
 type Replacement struct{ Old, New *Config }

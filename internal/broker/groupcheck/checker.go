@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Source calls f for each group that has members, one at a time. f does not retain the group.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // pass is one check of all groups.

@@ -6,7 +6,7 @@ package lite
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // client is one consumer of a group.

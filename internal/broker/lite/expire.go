@@ -9,7 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // minExpiration is the shortest life of a lite topic without messages (RocketMQ: minLiteTTl). None is deleted for as long after a

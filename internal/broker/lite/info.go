@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // maxListed is the largest number of lite topics in an answer.

@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Pop takes messages from one lite topic of a client, or waits for them until the poll time has passed or ctx ends. A result

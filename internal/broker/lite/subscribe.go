@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Subscribe changes the lite topics of a client. unsubscribed tells this client later that another one has taken over a lite

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/fairshare"
+	"github.com/goddard-mq/goddard/internal/broker/fairshare"
 )
 
 // Errors of Hold and ResumeNow.

@@ -6,8 +6,8 @@ package nametable
 import (
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ValidTopic reports whether a topic of that name can exist. The rule is for existing names, such as those in files of a

@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The master of a replica group writes the changes of the table to its log, for its slaves. A change contains all offsets of a group in

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A client keeps the offset that it reads next in its memory. When a topic is deleted and created again, its members go on at their

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // separator separates topic and group in the keys of the file. Neither name may contain it.

@@ -23,8 +23,8 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 var (

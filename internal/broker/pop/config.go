@@ -3,7 +3,7 @@
 
 package pop
 
-import "github.com/goddard-mq/goddard/internal/protocol"
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
 // Config holds the settings of POP consumption.
 type Config struct {

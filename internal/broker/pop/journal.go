@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Waiter receives the outcome of a change, once. Its methods must not block. Of the waiters of one state record, all get Committed

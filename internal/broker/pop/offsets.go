@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The offset table has the lowest unacknowledged offset of each queue. So retention, lag, drain and a Java broker that takes over the

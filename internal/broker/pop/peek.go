@@ -4,8 +4,8 @@
 package pop
 
 import (
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // position returns where the next pop of a request would read a queue. again reports whether it would deliver messages again instead,

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // polls holds the requests that wait for messages. A request that waits has no goroutine. Each subscription gets one while

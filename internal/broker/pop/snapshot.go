@@ -14,7 +14,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // snapshot is the file with the state. It has no backup: an older state would lack the changes that the log does not repeat.

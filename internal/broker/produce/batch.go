@@ -7,8 +7,8 @@ import (
 	"errors"
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // batchOverhead is the number of bytes that the records of a batch may have in addition to the maximum message size (RocketMQ:

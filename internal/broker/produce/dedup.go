@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // duplicateWait is how long a send waits for its window to be loaded, or for the first message to be committed. Clients give up after 3 s.

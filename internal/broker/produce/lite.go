@@ -5,8 +5,8 @@ package produce
 
 import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // addLiteQueue makes the store add a message with a lite topic to the light message queue of that lite topic. RocketMQ also accepts

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Pending is a send that waits for the store. It holds only what the result needs: there is one for each send in flight, and it is

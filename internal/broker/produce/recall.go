@@ -9,8 +9,8 @@ import (
 	"fmt"
 
 	"github.com/goddard-mq/goddard/internal/broker/timer"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 var errNoTimer = protocol.Errorf(protocol.IllegalOperation, "recall failed, %v", timer.ErrNotFound)

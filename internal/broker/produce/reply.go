@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 
 	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // PrepareReply checks the reply to a request message. It returns the message, which aliases req.Body, and the result for its sender. If

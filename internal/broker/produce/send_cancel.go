@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/timer"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // cancelTime limits how long a send searches for the message that it cancels. Clients have given up by then.

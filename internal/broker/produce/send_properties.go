@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // sentProperties holds the properties of a sent message that the broker acts on. If a name occurs twice, the last value counts, as

@@ -6,7 +6,7 @@ package produce
 import (
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func TestWhatTheBrokerReadsOfProperties(t *testing.T) {

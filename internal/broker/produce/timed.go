@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/broker/timer"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // timed reports whether a message is to be delivered at a certain time. A message that was copied from a delivered one is not.

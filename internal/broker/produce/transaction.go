@@ -13,9 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: "Find prepared transaction message failed"}

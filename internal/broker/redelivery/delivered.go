@@ -6,8 +6,8 @@ package redelivery
 import (
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Delivered is a set of messages that waited in a system topic and were delivered, by the physical offset at which they waited.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // expendable are the properties that are removed from a copy, in this order, until the others fit. None is set by the application.

@@ -10,8 +10,8 @@ import (
 	"sort"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Store is the part of the message store that redelivery reads from and appends to.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/remoting"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // A name server restarts. The broker registers soon after its return, however the connection broke: until then, routes lack the broker.

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/statefile"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Epoch is the part of a log that one master has written.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // The files of two Java replicas after five elections.

@@ -16,10 +16,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/clusterkey"
-	"github.com/goddard-mq/goddard/internal/dataformat"
-	"github.com/goddard-mq/goddard/internal/faultlog"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Copy is the log to which a follower copies that of its master. Its start and end are equal if it is empty.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // A follower stores the epochs of the master's log. One that is newer than the master would keep the broker out of its group for ever: the

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/lease"
+	"github.com/goddard-mq/goddard/internal/cluster/lease"
 )
 
 // Decision is what the controller has decided about a group.

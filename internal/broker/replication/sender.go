@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/dataformat"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
 
 // follower is the connection of a follower at its master. One goroutine sends the log, another one receives reports.

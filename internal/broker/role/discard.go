@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // ownFiles are the files that a broker writes in the directory of its store, apart from its messages and the directory config.

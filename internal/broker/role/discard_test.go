@@ -10,8 +10,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 func TestDiscardKeepsWhatIsNotTheBrokers(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
-	"github.com/goddard-mq/goddard/internal/faultlog"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // failover gives a broker the role that the controller of its group has decided.

@@ -4,7 +4,7 @@
 package role
 
 import (
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // HAInfo serves EXCHANGE_BROKER_HA_INFO (906): where slaves of this broker connect to.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replication"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Probe lets the tests of package broker, which run whole brokers, cause situations that otherwise depend on timing. Servers do not use it.

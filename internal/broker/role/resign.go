@@ -8,9 +8,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/header"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // resignWait limits how long a master that stops waits until its followers have all messages, and resignTimeout how long it waits for

@@ -6,7 +6,7 @@ package role
 import (
 	"errors"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // phase is a step on the way from slave to master.

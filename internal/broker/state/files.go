@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/javajson"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
 // ownFiles are the files in the config directory that describe this broker and not its group.

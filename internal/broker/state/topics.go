@@ -9,7 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // RemoveTopics deletes topics at a master: their settings, their queues, and what all other tables have about them. It waits for the disk

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/histogram"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/observe/histogram"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Names of counters, as tools ask for them (VIEW_BROKER_STATS_DATA). Topics and

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // backlog describes the messages of a tiered topic that are not uploaded yet.

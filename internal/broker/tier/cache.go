@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // cache has the parts of objects that were used last. It loads each part on a goroutine of its own, which goes on if the request that needs

@@ -12,8 +12,8 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/archive"
-	"github.com/goddard-mq/goddard/internal/javajson"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
 // change is a part of a catalog, as JSON. State records, pages for slaves and the file are all changes. Applying one again, and then all that

@@ -7,8 +7,8 @@ import (
 	"container/heap"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // collectBytes is the memory for the records that were read from all queues of a topic, but are not added to the object yet.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // Config holds the settings of tiered storage. The keys are Goddard's own.

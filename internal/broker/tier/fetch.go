@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/goddard-mq/goddard/internal/archive"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
 // download reads and decodes a block of an object.

@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Lead is called when the broker becomes the master. It makes the queues continue where the catalog ends.

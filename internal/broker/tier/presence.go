@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/archive"
-	"github.com/goddard-mq/goddard/internal/faultlog"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
 // presence has the results of the last search for objects whose messages are about to leave the log. The master has verified each upload,

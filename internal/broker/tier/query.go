@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 const (

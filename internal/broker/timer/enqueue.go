@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/message"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
-	"github.com/goddard-mq/goddard/internal/vfs"
 )
 
 // Entry is a message in the index.

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // javaFiles is the content of the files that a Java broker left, and the messages of its queue rmq_sys_wheel_timer.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 

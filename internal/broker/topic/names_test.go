@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/protocol"
-	"github.com/goddard-mq/goddard/internal/statefile"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A name in the file or the journal that cannot be that of a directory is left out with a warning that names it. The other

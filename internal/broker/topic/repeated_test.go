@@ -7,8 +7,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A change that could not be written is effective in memory. The same request again changes nothing, and must not succeed before the change

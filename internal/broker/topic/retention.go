@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // attrLocalTime is the time in hours for which the messages of a tiered topic stay in the log at least; -1: the topic is not tiered.

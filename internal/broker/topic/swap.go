@@ -8,7 +8,7 @@ package topic
 import (
 	"cmp"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Replacement is new settings of a topic, and those that they replace. Old is nil for a new topic.

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // System selects the system topics that are created when the broker starts.

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/protocol"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ends stores the ends of transactions that no request has asked for.

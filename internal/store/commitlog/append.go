@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // ErrQueueRemoved is returned by Append if the queue was removed. Look it up again.

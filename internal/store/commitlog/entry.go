@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Status is the result of an append (RocketMQ: PutMessageStatus).

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // magicPrefix is the common prefix of both magic numbers of records.

@@ -10,8 +10,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // ErrNoRecord is returned if there is no record at an offset, or none that readers may see yet.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 )
 
 func eachFlush(t *testing.T, test func(t *testing.T, sync bool)) {

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/goddard-mq/goddard/internal/message"
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Check selects what a scan verifies in addition to the layout of records.

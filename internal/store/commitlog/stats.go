@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/histogram"
+	"github.com/goddard-mq/goddard/internal/observe/histogram"
 )
 
 // PutBounds are RocketMQ's buckets of append durations, and three below a millisecond.

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/linger"
+	"github.com/goddard-mq/goddard/internal/store/linger"
 )
 
 // writeLoop writes group after group, and syncs each with sync flush. The records that are appended meanwhile are the next group. With async flush

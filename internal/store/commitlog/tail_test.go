@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 )
 
 // Followers get the bytes of the files, in one piece although they are in several chunks. This is also so after the log was cut, if the next record

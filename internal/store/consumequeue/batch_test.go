@@ -11,9 +11,9 @@ import (
 	"os"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/faultfs"
-	"github.com/goddard-mq/goddard/internal/segment"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 func newBatchQueue(t testing.TB, fs vfs.FS, dir string) *Queue {

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/goddard-mq/goddard/internal/segment"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // ExtUnit contains further data of a message, in separate files of the queue (RocketMQ: ConsumeQueueExt, CqExtUnit):

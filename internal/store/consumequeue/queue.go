@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/segment"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Queue is one consume queue. Units are numbered by their position in the files. In a simple queue the number of a unit is

@@ -10,7 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Save writes the units that are in memory to the files. They are durable after Sync. If another goroutine is saving the

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/goddard-mq/goddard/internal/segment"
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Set contains what the queues of a store share: directory, open files and memory.

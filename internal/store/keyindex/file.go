@@ -11,7 +11,7 @@ import (
 	"math/bits"
 	"os"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 const (

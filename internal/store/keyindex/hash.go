@@ -6,7 +6,7 @@ package keyindex
 import (
 	"math"
 
-	"github.com/goddard-mq/goddard/internal/message"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // KeyHash returns the hash of a key as stored in the index: that of topic#key, or of topic#T#key if the key is a tag.

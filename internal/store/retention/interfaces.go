@@ -6,7 +6,7 @@ package retention
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/segment"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 )
 
 // Log is what retention needs of the commit log. Offsets are physical.

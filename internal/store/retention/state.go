@@ -13,7 +13,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // state is the state of retention that survives restarts. The file retention.json contains it:

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 var errScripted = errors.New("scripted")

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package auditroute connects the audit log with the remoting protocol: it records the requests that change something, and serves
+// READ_AUDIT_LOG.
+package auditroute
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ofOperators are the requests with router.Internal that people send. Servers send the others all the time.
+var ofOperators = []int32{
+	protocol.ControllerElectMaster, protocol.CleanBrokerData, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement, protocol.ActAsMaster,
+}
+
+// Bodies are left out, because they may have secrets, except for those of these requests.
+var (
+	withSettings = []int32{protocol.UpdateBrokerConfig, protocol.UpdateNameServerConfig}
+	withJSON     = []int32{protocol.UpdateAndCreateTopicList, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList, protocol.ChangeQuota}
+)
+
+// changes reports whether the requests of a route are recorded. Changes of users are reported by their directory, which knows what they mean.
+func changes(r *router.Route) bool {
+	switch r.Access.Action {
+	case router.Create, router.Update, router.Delete:
+		return true
+	}
+	return slices.Contains(ofOperators, r.Code)
+}
+
+// Record returns r with handlers that add its requests to a log, if these change something. An entry is added with the response.
+func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
+	if !changes(&r) {
+		return r
+	}
+	action := strings.ToLower(strings.ReplaceAll(r.Name, "_", " "))
+	record := func(handle router.HandlerFunc) router.HandlerFunc {
+		return func(x *remoting.Exchange) (*remoting.Command, error) {
+			if _, begun := x.Observer.(*pending); !begun {
+				c := gate.Caller(x)
+				e := audit.Entry{User: c.User, Address: c.Addr.Addr().Unmap().String(), Action: actionOf(action, &x.Request), Via: audit.ViaRemoting}
+				e.Object, e.Details = describe(&x.Request)
+				x.Observer = &pending{log, e, x.Observer}
+			}
+			return handle(x)
+		}
+	}
+	if r.Handle = record(r.Handle); r.Inline != nil {
+		r.Inline = record(r.Inline)
+	}
+	return r
+}
+
+// actionOf returns the action of an entry. The same codes serve for requests that only check a change.
+func actionOf(action string, req *remoting.Command) string {
+	var scope protocol.Scope
+	var placement protocol.ChangePlacementRequest
+	switch {
+	case req.Code == protocol.ApplyDefinitions && header.Decode(req.Fields, &scope) == nil && scope == protocol.Scope{}:
+		return "check definitions"
+	case req.Code == protocol.ControllerChangePlacement && header.Decode(req.Fields, &placement) == nil && placement.DryRun:
+		return "check placement"
+	}
+	return action
+}
+
+// pending is the entry of a request without a response.
+type pending struct {
+	log   *audit.Log
+	entry audit.Entry
+	next  remoting.Observer // may be nil
+}
+
+// Answered implements remoting.Observer.
+func (p *pending) Answered(resp *remoting.Command, a remoting.Answer) {
+	if resp.Code != protocol.Success {
+		p.entry.Error = cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
+	}
+	p.log.Add(p.entry)
+	if p.next != nil {
+		p.next.Answered(resp, a)
+	}
+}
+
+const (
+	maxFields = 40      // details of an entry
+	maxBody   = 1 << 20 // bytes of a body that is read
+)
+
+// objectFields name what a request acts on.
+var objectFields = []string{"topic", "consumerGroup", "group", "groupName", "destGroup", "brokerName", "namespace", "key", "kind", "name"}
+
+// describe returns the object of a request, and its parameters without secrets.
+func describe(req *remoting.Command) (object string, details json.RawMessage) {
+	fields := map[string]string{}
+	add := func(name, value string) {
+		if len(fields) < maxFields && value != "" {
+			fields[audit.Shortened(name, audit.MaxDetail/2)] = audit.Shortened(config.Shown(name, value), audit.MaxDetail)
+		}
+	}
+	for _, f := range router.WithoutSignature(req.Fields) {
+		if name := string(f.Key); !strings.HasPrefix(name, "goddardCaller") {
+			add(name, string(f.Value))
+		}
+	}
+	switch {
+	case len(req.Body) > maxBody:
+	case slices.Contains(withSettings, req.Code):
+		settings, _ := config.ParseProperties(req.Body)
+		for _, s := range settings {
+			add(s.Key, s.Value)
+		}
+	case req.Code == protocol.ApplyDefinitions:
+		describeDefinitions(req.Body, add)
+	case slices.Contains(withJSON, req.Code):
+		var members map[string]json.RawMessage
+		_ = json.Unmarshal(req.Body, &members)
+		for name, value := range members {
+			add(name, string(bytes.Trim(value, `"`)))
+		}
+	}
+	var names []string
+	for _, name := range objectFields {
+		if value := fields[name]; value != "" {
+			names = append(names, value)
+			delete(fields, name)
+		}
+	}
+	if len(fields) > 0 {
+		details, _ = json.Marshal(fields)
+	}
+	return strings.Join(names, " "), details
+}
+
+// describeDefinitions adds the names and the settings in the body of APPLY_DEFINITIONS.
+func describeDefinitions(body []byte, add func(name, value string)) {
+	var d protocol.Definitions
+	if javajson.Unmarshal(body, &d) != nil {
+		return
+	}
+	var topics, groups []string
+	for _, t := range d.Topics {
+		if t.Config != nil {
+			topics = append(topics, t.Config.TopicName)
+		}
+	}
+	for _, g := range d.Groups {
+		if g.Config != nil {
+			groups = append(groups, g.Config.GroupName)
+		}
+	}
+	add("topics", strings.Join(topics, ","))
+	add("groups", strings.Join(groups, ","))
+	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
+		add(key, d.Settings[key])
+	}
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package quotaroute
+
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const maxChange = 4 << 10 // bytes
+
+// Routes returns the routes that read and change quotas. Any broker serves them. users is whether access control is on.
+func Routes(l *quota.Limiter, users bool) []router.Route {
+	answer := func(listing quota.Listing) (*remoting.Command, error) {
+		listing.Users = users
+		body, err := json.Marshal(listing)
+		return &remoting.Command{Body: body}, err
+	}
+	list := func(*remoting.Exchange) (*remoting.Command, error) { return answer(l.List()) }
+	change := func(x *remoting.Exchange) (*remoting.Command, error) {
+		var c quota.Change
+		if len(x.Request.Body) > maxChange || json.Unmarshal(x.Request.Body, &c) != nil {
+			return nil, protocol.Errorf(protocol.InvalidParameter, "the body must be the change of a quota, in at most %d bytes of JSON", maxChange)
+		}
+		switch listing, err := l.Change(x.Context(), &c); {
+		case errors.Is(err, quota.ErrInvalid), errors.Is(err, metadata.ErrInvalid):
+			return nil, &protocol.Error{Code: protocol.InvalidParameter, Remark: err.Error()}
+		case errors.Is(err, metadata.ErrUnavailable):
+			return nil, &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: err.Error()}
+		case err != nil:
+			return nil, err
+		default:
+			return answer(listing)
+		}
+	}
+	// The lane is their own: without a quorum, changes wait for seconds.
+	lane := router.NewLane(router.LaneConfig{Name: "quotas", Workers: 2, Capacity: 1000})
+	return []router.Route{
+		{Code: protocol.ListQuotas, Name: "list quotas", Access: router.Get.On(router.Cluster), Handle: list, Lane: lane},
+		{Code: protocol.ChangeQuota, Name: "change quota", Access: router.Update.On(router.Cluster), Handle: change, Lane: lane},
+	}
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messagefile
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Message is the message of one line.
+type Message struct {
+	Line  int
+	Topic string // to which it was first sent; "" if the line names none
+	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown.
+	Broker     string
+	Queue      int32
+	Born       time.Time // zero if the line has no time
+	Flag       int32
+	Properties map[string]string // including id, tag and keys, with RocketMQ's names
+	Body       []byte
+}
+
+// ignored lists the fields of exports that describe the stored copy, and are not part of a message.
+var ignored = []string{"offset", "offsetId", "place", "stored", "storedAt", "bornHost", "attempts", "originalId", "reason", "bodyGbk"}
+
+// fields holds the values of a line that were not read yet, and the first error.
+type fields struct {
+	values map[string]json.RawMessage
+	err    error
+}
+
+// parse returns the message of a line that is not empty.
+func parse(line []byte) (*Message, error) {
+	if !utf8.Valid(line) {
+		return nil, errors.New("the text is not UTF-8: save the file as UTF-8, and put binary bodies into bodyBase64")
+	}
+	if line[0] != '{' {
+		return nil, fmt.Errorf("want a JSON object such as {\"body\":\"text\"}, not %.20q. jq -c '.[]' converts a JSON array, and 'goddard produce' sends plain lines", line)
+	}
+	values, err := object(line)
+	if err != nil {
+		return nil, err
+	}
+	f := &fields{values: values}
+	m := &Message{Flag: f.number("flag", 0), Born: f.time("bornAt"), Properties: f.properties(), Body: f.body()}
+	m.Topic, m.Broker, m.Queue = f.text("topic"), f.text("broker"), f.number("queue", -1)
+	if original := f.text("originalTopic"); protocol.IsDeadLetterTopic(m.Topic) || protocol.IsRetryTopic(m.Topic) {
+		m.Topic, m.Broker, m.Queue = cmp.Or(original, m.Topic), "", -1
+	}
+	if fault := f.text("fault"); fault != "" {
+		f.fail("the export could not decompress the body (%s): remove the field fault to import the compressed bytes", fault)
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.values)) {
+		if !slices.Contains(ignored, name) { // before other errors, because a misspelled field causes them
+			return nil, fmt.Errorf("unknown field %.40q: want body or bodyBase64, and optionally id, tag, keys, shardingKey, flag and properties", name)
+		}
+	}
+	if f.err != nil {
+		return nil, f.err
+	}
+	return m, nil
+}
+
+// object returns the values of a JSON object, without those that are null. Unlike json.Unmarshal, it refuses a name that occurs twice.
+func object(text []byte) (map[string]json.RawMessage, error) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	if first, err := d.Token(); err != nil || first != json.Delim('{') {
+		return nil, errors.New("want a JSON object")
+	}
+	values := map[string]json.RawMessage{}
+	for d.More() {
+		token, err := d.Token()
+		var value json.RawMessage
+		if err == nil {
+			err = d.Decode(&value)
+		}
+		if err != nil {
+			return nil, syntaxError(err)
+		}
+		name, _ := token.(string)
+		if values[name] != nil {
+			return nil, fmt.Errorf("%.40q occurs twice", name)
+		}
+		values[name] = value
+	}
+	if _, err := d.Token(); err != nil {
+		return nil, syntaxError(err)
+	}
+	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
+		return nil, fmt.Errorf("%.20q follows the object: want one object per line, without commas between them", rest)
+	}
+	maps.DeleteFunc(values, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+	return values, nil
+}
+
+func syntaxError(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("the object does not end in this line: the file is cut off, or is indented JSON, which jq -c . converts")
+	}
+	return fmt.Errorf("invalid JSON: %w", err)
+}
+
+func (f *fields) fail(format string, args ...any) {
+	if f.err == nil {
+		f.err = fmt.Errorf(format, args...)
+	}
+}
+
+// take returns the value of a field and marks it as read. It returns nil if the line has no such field.
+func (f *fields) take(name string) json.RawMessage {
+	value := f.values[name]
+	delete(f.values, name)
+	return value
+}
+
+func (f *fields) text(name string) string { return f.scalar(name, f.take(name)) }
+
+// scalar returns a string, or a number or a boolean as it is written. what names the value in errors.
+func (f *fields) scalar(what string, value json.RawMessage) string {
+	switch {
+	case value == nil || string(value) == "null":
+		return ""
+	case value[0] == '{' || value[0] == '[':
+		f.fail("%s must be a string, not an object or a list: in jq, tojson makes a string of it", what)
+		return ""
+	case value[0] != '"':
+		return string(value)
+	}
+	var text string
+	if err := json.Unmarshal(value, &text); err != nil {
+		f.fail("%s: %w", what, err)
+	}
+	const replacement = string(utf8.RuneError) // json.Unmarshal puts it in the place of half a surrogate pair
+	if n := strings.Count(text, replacement); n > 0 && n > bytes.Count(value, []byte(replacement))+bytes.Count(bytes.ToLower(value), []byte(`\ufffd`)) {
+		f.fail(`%s has half a surrogate pair (\ud800 to \udfff), which is no character: put binary bodies into bodyBase64`, what)
+	}
+	return text
+}
+
+func (f *fields) number(name string, missing int32) int32 {
+	text := f.text(name)
+	if text == "" {
+		return missing
+	}
+	n, err := textvalue.Int(strings.TrimSuffix(text, ".0"), 32) // data frames write a column with gaps as fractions
+	if err != nil {
+		f.fail("%s %.40q: %w", name, text, err)
+	}
+	return int32(n)
+}
+
+func (f *fields) time(name string) time.Time {
+	text := f.text(name)
+	if text == "" {
+		return time.Time{}
+	}
+	at, err := textvalue.Clock{Now: time.Now()}.Time(text)
+	if err != nil {
+		f.fail("%s %.40q: %w", name, text, err)
+	}
+	return at
+}
+
+// binary decodes a field in base64. It accepts both alphabets, and missing padding.
+func (f *fields) binary(name string) []byte {
+	text := strings.TrimRight(f.text(name), "=\r\n")
+	encoding := base64.RawStdEncoding
+	if strings.ContainsAny(text, "-_") {
+		encoding = base64.RawURLEncoding
+	}
+	data, err := encoding.DecodeString(text)
+	if err != nil {
+		f.fail("%s: %w", name, err)
+	}
+	return data
+}
+
+func (f *fields) body() []byte {
+	text, data := f.text("body"), f.binary("bodyBase64")
+	switch {
+	case text != "" && len(data) > 0:
+		f.fail("body and bodyBase64 are both set: remove one of them")
+	case text != "":
+		data = []byte(text)
+	case len(data) == 0:
+		f.fail("body and bodyBase64 are missing or empty: RocketMQ has no empty messages")
+	}
+	if len(data) > message.DefaultMaxDecompressed {
+		f.fail("the body has more than %d MiB", message.DefaultMaxDecompressed>>20)
+	}
+	return data
+}

@@ -1,0 +1,378 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package definitions
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// File is a file of definitions.
+type File struct {
+	topics   []entry[topicConfig]
+	groups   []entry[groupConfig]
+	settings []setting
+}
+
+type entry[C any] struct {
+	line    int
+	name    string
+	config  *C
+	brokers []string // nil: the entry names none
+}
+
+type setting struct {
+	line       int
+	key, value string
+}
+
+// Limits of a file.
+const (
+	MaxBytes    = 16 << 20
+	maxEntries  = 100_000 // of each list
+	maxInner    = 1000    // brokers or attributes of an entry
+	maxExpanded = 5 << 20 // values, with those that aliases repeat
+	maxFaults   = 20      // in an error
+)
+
+// Fault is what is wrong in a line of a file.
+type Fault struct {
+	Line int // 0: unknown
+	Text string
+}
+
+// Faults is the error about a file.
+type Faults []Fault
+
+// Error returns the first faults, one per line.
+func (f Faults) Error() string { return f.In("") }
+
+// In is like Error with the name of the file.
+func (f Faults) In(name string) string {
+	var lines []string
+	for _, one := range f[:min(len(f), maxFaults)] {
+		where := name
+		if one.Line > 0 {
+			where = strings.TrimPrefix(fmt.Sprintf("%s, line %d", name, one.Line), ", ")
+		}
+		lines = append(lines, strings.TrimPrefix(where+": "+one.Text, ": "))
+	}
+	if len(f) > maxFaults {
+		lines = append(lines, fmt.Sprintf("and %d further faults", len(f)-maxFaults))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (f *Faults) add(line int, format string, args ...any) {
+	*f = append(*f, Fault{line, fmt.Sprintf(format, args...)})
+}
+
+// orNil returns the faults sorted by line, or nil if there are none.
+func (f Faults) orNil() error {
+	if len(f) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(f, func(a, b Fault) int { return a.Line - b.Line })
+	return f
+}
+
+// parser collects the faults of a file.
+type parser struct {
+	faults   Faults
+	expanded int
+	sections int // keys at the top of its documents
+}
+
+// Parse reads YAML or JSON in UTF-8. The error is Faults.
+func Parse(text []byte) (*File, error) {
+	if len(text) > MaxBytes {
+		return nil, Faults{{Text: fmt.Sprintf("the file has more than %d MiB: divide it", MaxBytes>>20)}}
+	}
+	var p parser
+	f := new(File)
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var document yaml.Node
+		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, syntaxFault(err, text)
+		}
+		p.document(f, document.Content[0])
+	}
+	if len(p.faults) == 0 && p.sections == 0 {
+		p.faults.add(0, "the file is empty: want topics, groups or settings, as 'goddard cluster export' writes them")
+	}
+	checkRepeated(&p.faults, &topics, f.topics)
+	checkRepeated(&p.faults, &groups, f.groups)
+	return f, p.faults.orNil()
+}
+
+func syntaxFault(err error, file []byte) Faults {
+	text, line := strings.TrimPrefix(err.Error(), "yaml: "), 0
+	if n, _ := fmt.Sscanf(text, "line %d:", &line); n == 1 {
+		_, text, _ = strings.Cut(text, ": ")
+	}
+	number := 0
+	for content := range bytes.Lines(file) {
+		if number++; (number == max(line, 1) || number == line+1) && bytes.HasPrefix(bytes.TrimLeft(content, " "), []byte("\t")) {
+			return Faults{{number, "not valid YAML: the line is indented with a tab: use spaces"}}
+		}
+	}
+	return Faults{{line, "not valid YAML here or just below: " + text}}
+}
+
+func (p *parser) document(f *File, root *yaml.Node) {
+	for key, value := range p.pairs(root, "the file") {
+		switch p.sections++; key.Value {
+		case "topics":
+			f.topics = append(f.topics, entries(p, &topics, value)...)
+		case "groups":
+			f.groups = append(f.groups, entries(p, &groups, value)...)
+		case "settings":
+			for key, value := range p.pairs(value, "settings") {
+				text, ok := p.text(key.Value, value)
+				switch {
+				case !ok:
+				case strings.ContainsAny(text, "\r\n"):
+					p.faults.add(key.Line, "setting %.100s: a value cannot have several lines", key.Value)
+				case slices.ContainsFunc(f.settings, func(s setting) bool { return s.key == key.Value }):
+					p.faults.add(key.Line, "setting %.100s occurs twice", key.Value)
+				case len(f.settings) >= maxInner:
+					p.faults.add(key.Line, "there are more than %d settings", maxInner)
+				default:
+					f.settings = append(f.settings, setting{key.Line, key.Value, strings.TrimSpace(text)})
+				}
+			}
+		default:
+			p.unknown(key, []string{"topics", "groups", "settings"})
+		}
+	}
+}
+
+// resolve returns the node for which an alias stands, and nil for null.
+func (p *parser) resolve(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	before := p.expanded
+	if p.expanded += 1 + len(n.Content); p.expanded > maxExpanded && before <= maxExpanded {
+		p.faults.add(n.Line, "with its aliases, the file has more than %d values", maxExpanded)
+	}
+	if n.Tag == "!!null" || p.expanded > maxExpanded {
+		return nil
+	}
+	return n
+}
+
+// pairs returns the keys and values of a mapping. Those that << includes follow, unless the mapping has the key itself.
+func (p *parser) pairs(n *yaml.Node, what string) iter.Seq2[*yaml.Node, *yaml.Node] {
+	return func(yield func(key, value *yaml.Node) bool) {
+		seen := map[string]bool{}
+		for depth := 0; n != nil && depth < 10; depth++ {
+			if n = p.resolve(n); n == nil {
+				return
+			}
+			if n.Kind != yaml.MappingNode {
+				p.faults.add(n.Line, "%s: want lines of the form KEY: VALUE", what)
+				return
+			}
+			var included *yaml.Node
+			for pair := range slices.Chunk(n.Content, 2) {
+				switch key := pair[0]; {
+				case key.Tag == "!!merge":
+					included = pair[1]
+				case key.Kind != yaml.ScalarNode:
+					p.faults.add(key.Line, "%s: a key must be a plain text", what)
+				case seen[key.Value] && depth == 0:
+					p.faults.add(key.Line, "%s: %.100s occurs twice", what, key.Value)
+				case !seen[key.Value]:
+					if seen[key.Value] = true; !yield(key, pair[1]) {
+						return
+					}
+				}
+			}
+			n = included
+		}
+	}
+}
+
+// list returns the elements of a sequence.
+func (p *parser) list(n *yaml.Node, what string, limit int) []*yaml.Node {
+	switch n = p.resolve(n); {
+	case n == nil:
+	case n.Kind != yaml.SequenceNode:
+		p.faults.add(n.Line, "%s: want a list, with - before each element", what)
+	case len(n.Content) > limit:
+		p.faults.add(n.Line, "%s: %d elements are too many, the limit is %d", what, len(n.Content), limit)
+	default:
+		return n.Content
+	}
+	return nil
+}
+
+// text returns a single value.
+func (p *parser) text(key string, n *yaml.Node) (string, bool) {
+	switch value := p.resolve(n); {
+	case value == nil:
+		p.faults.add(n.Line, "%.100s has no value", key)
+	case value.Kind != yaml.ScalarNode:
+		p.faults.add(n.Line, "%.100s: want a single value", key)
+	default:
+		return value.Value, true
+	}
+	return "", false
+}
+
+func (p *parser) unknown(key *yaml.Node, known []string) {
+	hint := "want " + strings.Join(known, ", ")
+	for _, other := range known {
+		if len(key.Value) < 100 && config.Distance(strings.ToLower(key.Value), strings.ToLower(other)) <= 2 {
+			hint = "did you mean " + other + "?"
+			break
+		}
+	}
+	p.faults.add(key.Line, "unknown key %.100q: %s", key.Value, hint)
+}
+
+func entries[C any](p *parser, k *kind[C], n *yaml.Node) (list []entry[C]) {
+	for _, element := range p.list(n, k.noun+"s", maxEntries) {
+		before := len(p.faults)
+		e := readEntry(p, k, element)
+		if err := k.checkName(e.name); e.name == "" && len(p.faults) == before {
+			p.faults.add(e.line, "the %s has no name", k.noun)
+		} else if e.name != "" && err != nil {
+			p.faults.add(e.line, "%s %.100q: %s", k.noun, e.name, reasonOf(err))
+		}
+		if t, ok := any(e.config).(*topicConfig); ok && len(p.faults) == before {
+			if err := checkQueues(t); err != nil {
+				p.faults.add(e.line, "topic %s: %v", e.name, err)
+			}
+		}
+		if len(p.faults) == before {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+func reasonOf(err error) string {
+	if known, ok := errors.AsType[*protocol.Error](err); ok {
+		return known.Remark
+	}
+	return err.Error()
+}
+
+func checkQueues(c *topicConfig) error {
+	if c.ReadQueueNums == unset || c.WriteQueueNums == unset {
+		return errors.New("want queues, or both readQueues and writeQueues")
+	}
+	return nil
+}
+
+func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
+	e := entry[C]{line: n.Line}
+	var keys, values []*yaml.Node
+	for key, value := range p.pairs(n, "a "+k.noun) {
+		if key.Value == "name" {
+			e.name, _ = p.text("name", value)
+		} else {
+			keys, values = append(keys, key), append(values, value)
+		}
+	}
+	e.config = k.create(e.name)
+	for i, key := range keys {
+		fields := slices.DeleteFunc(slices.Clone(k.fields), func(f field[C]) bool {
+			return f.key != key.Value && (key.Value != "queues" || f.key != "readQueues" && f.key != "writeQueues")
+		})
+		switch {
+		case key.Value == "brokers":
+			e.brokers = p.brokers(key, values[i])
+		case key.Value == "attributes":
+			*k.attributes(e.config) = p.attributes(values[i])
+		case len(fields) == 0:
+			p.unknown(key, k.keys())
+		case len(fields) > 1 && slices.ContainsFunc(keys, func(o *yaml.Node) bool { return o.Value == fields[0].key || o.Value == fields[1].key }):
+			p.faults.add(key.Line, "want either queues, or readQueues and writeQueues")
+		default:
+			text, ok := p.text(key.Value, values[i])
+			for _, f := range fields {
+				if err := f.set(e.config, text); err != nil && ok {
+					p.faults.add(key.Line, "%s: %.100q: %v", key.Value, text, err)
+					break
+				}
+			}
+		}
+	}
+	return e
+}
+
+// keys returns the keys that an entry can have.
+func (k *kind[C]) keys() []string {
+	keys := []string{"name"}
+	for _, f := range k.fields {
+		if f.key == "readQueues" {
+			keys = append(keys, "queues")
+		}
+		keys = append(keys, f.key)
+	}
+	return append(keys, "attributes", "brokers")
+}
+
+func (p *parser) brokers(key, n *yaml.Node) (names []string) {
+	before := len(p.faults)
+	for _, element := range p.list(n, "brokers", maxInner) {
+		if name, ok := p.text("a broker", element); ok {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 && len(p.faults) == before {
+		p.faults.add(key.Line, "brokers is empty: name some, or remove the line")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (p *parser) attributes(n *yaml.Node) map[string]string {
+	attributes := map[string]string{}
+	for key, value := range p.pairs(n, "attributes") {
+		text, ok := p.text(key.Value, value)
+		switch {
+		case !ok:
+		case key.Value == "" || text == "" || strings.ContainsAny(key.Value[:1], "+-") || len(attributes) >= maxInner:
+			p.faults.add(key.Line, "attribute %.100q: want at most %d names, each without a sign and with a value", key.Value, maxInner)
+		default:
+			attributes[key.Value] = text
+		}
+	}
+	return attributes
+}
+
+// checkRepeated adds a fault for each entry that concerns the same brokers as an earlier one with its name.
+func checkRepeated[C any](faults *Faults, k *kind[C], list []entry[C]) {
+	type place struct{ name, broker string }
+	lines := map[place]int{}
+	for _, e := range list {
+		brokers := e.brokers
+		if brokers == nil {
+			brokers = []string{""}
+		}
+		for _, b := range brokers {
+			if line, found := lines[place{e.name, b}]; found {
+				faults.add(e.line, "%s %s is also in line %d: entries with the same name need different brokers", k.noun, e.name, line)
+				break
+			}
+			lines[place{e.name, b}] = e.line
+		}
+	}
+}

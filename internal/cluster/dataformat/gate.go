@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package dataformat
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+)
+
+// Member is another broker of the replica group.
+type Member struct {
+	Addr   string
+	Format int // the highest that it understands; 0: unknown, because it was not heard of
+}
+
+// Options configures a Gate.
+type Options struct {
+	FS     vfs.FS
+	Root   string       // directory of the store
+	Logger *slog.Logger // nil: none
+	// Members returns the other brokers of the group. It may block for some seconds.
+	Members func() ([]Member, error)
+	// Complete is set if Members also returns the brokers that do not run, as controllers do. Otherwise the Gate remembers older peers
+	// for some time after they have disconnected.
+	Complete bool
+	// HadPeers is set if the directory shows that the broker has belonged to a group of several.
+	HadPeers bool
+	Now      func() time.Time // nil: time.Now
+}
+
+// ErrNotAll is returned by Require while a member may not understand a format.
+var ErrNotAll = errors.New("not all brokers of the group are known to understand it")
+
+// askPause is how long Require repeats a refusal without asking the members again.
+const askPause = time.Second
+
+// Gate holds the stored format of a broker, and decides when it may rise. The caller must have locked the directory.
+type Gate struct {
+	o      Options
+	stored atomic.Int64
+
+	asking  sync.Mutex // held by Require, before mu
+	refusal refusal
+
+	mu    sync.Mutex // held while the format rises, so that no older peer connects meanwhile
+	peers peers
+}
+
+// refusal is the last error of Require.
+type refusal struct {
+	version int
+	at      time.Time
+	err     error
+}
+
+// Open reads the format of a directory. The error wraps ErrNewer if this binary must not use the directory.
+func Open(o Options) (*Gate, error) {
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	version, err := Read(o.FS, o.Root)
+	if err != nil {
+		return nil, err
+	}
+	g := &Gate{o: o}
+	g.stored.Store(int64(version))
+	g.peers.open(&g.o, !o.Complete && version < Current)
+	return g, nil
+}
+
+// Stored returns the format of the directory.
+func (g *Gate) Stored() int { return int(g.stored.Load()) }
+
+// Allows reports whether records of a format may be written. It does not block. If it returns false, call Require.
+func (g *Gate) Allows(version int) bool { return g.Stored() >= version }
+
+// Require is called by a master before it writes records of a format. It returns nil when all members understand the format and the
+// directory is marked with it, and from then on without blocking. Until then it asks the members, at most once a second, and the error
+// names those to upgrade.
+func (g *Gate) Require(version int) error {
+	if g.Allows(version) {
+		return nil
+	}
+	g.asking.Lock()
+	defer g.asking.Unlock()
+	if g.Allows(version) {
+		return nil
+	}
+	if r := &g.refusal; r.version == version && g.o.Now().Sub(r.at) < askPause {
+		return r.err
+	}
+	err := g.raiseIfUnderstood(version)
+	g.refusal = refusal{version, g.o.Now(), err}
+	return err
+}
+
+func (g *Gate) raiseIfUnderstood(version int) error {
+	members, err := g.o.Members()
+	if err != nil {
+		return fmt.Errorf("data format %d is needed, but %w: %w", version, ErrNotAll, err)
+	}
+	var steps []string
+	for _, m := range members {
+		switch {
+		case m.Format == 0:
+			steps = append(steps, fmt.Sprintf("start %s or remove it from the group (its format is unknown)", m.Addr))
+		case m.Format < version:
+			steps = append(steps, fmt.Sprintf("upgrade %s (format %d)", m.Addr, m.Format))
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(steps) == 0 { // otherwise the same brokers would be named twice
+		steps = g.peers.older(version)
+	}
+	if len(steps) > 0 {
+		slices.Sort(steps)
+		return fmt.Errorf("data format %d is needed, but %w: %s", version, ErrNotAll, strings.Join(slices.Compact(steps), "; "))
+	}
+	return g.raiseLocked(version)
+}
+
+// Raise is called by a replica before it stores records of a format that its master has written. It returns when the directory is
+// marked.
+func (g *Gate) Raise(version int) error {
+	if g.Allows(version) {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.raiseLocked(version)
+}
+
+func (g *Gate) raiseLocked(version int) error {
+	if g.Allows(version) {
+		return nil
+	}
+	if version > Current {
+		return fmt.Errorf("the group uses data format %d, and this binary understands formats up to %d: upgrade this server", version, Current)
+	}
+	if err := write(g.o.FS, g.o.Root, version); err != nil {
+		return err
+	}
+	g.stored.Store(int64(version))
+	g.o.Logger.Info("the format of the data directory has risen; older brokers cannot join this group any more", "format", version)
+	return nil
+}
+
+// Admit is called by a master before it sends its log to the peer at addr, which understands a format. It returns an error if the
+// directory has a higher one. Otherwise the format does not rise above that of the peer before disconnected is called.
+func (g *Gate) Admit(addr string, version int) (disconnected func(), err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err := CheckMember(version, g.Stored()); err != nil {
+		return nil, err
+	}
+	return g.connectLocked(addr, version), nil
+}
+
+// Follow is called by a replica when it begins to copy the master at addr, which understands a format. The replica may become the
+// master later, and the master its peer.
+func (g *Gate) Follow(addr string, version int) (disconnected func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.connectLocked(addr, version)
+}
+
+func (g *Gate) connectLocked(addr string, version int) (disconnected func()) {
+	p := &Member{Addr: addr, Format: version}
+	g.peers.add(p)
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.peers.remove(p)
+	}
+}
+
+// CheckMember returns an error if a broker that understands a format must not join a group with a stored format.
+func CheckMember(version, stored int) error {
+	if version < stored {
+		return fmt.Errorf("the group uses data format %d, and the joining broker understands formats up to %d: upgrade it to the version of Goddard that the master has", stored, version)
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package dataformat
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strconv"
+
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+)
+
+// Formats.
+const (
+	// Base is the format of a directory without a version file, and of a broker that reports none: a RocketMQ broker, or a Goddard that is
+	// older than this package.
+	Base = 2
+	// Pop adds the state records of POP consumers. Their kinds begin with "pop".
+	Pop = 3
+	// Metadata adds the entries of package metadata to the raft log of the controllers.
+	Metadata = 3
+	// Tier adds the catalog of tiered topics, and its state records of the kind "tier".
+	Tier = 3
+	// Current is the highest format that this binary understands.
+	Current = Pop
+)
+
+// Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
+func Reported(field int) int { return max(field, Base) }
+
+// OfState returns the format that a state record needs. The content of the record begins with its kind.
+func OfState(content []byte) int {
+	if bytes.HasPrefix(content, []byte("pop")) {
+		return Pop
+	}
+	if bytes.HasPrefix(content, []byte("tier\n")) {
+		return Tier
+	}
+	return Base
+}
+
+// ErrNewer is returned for a directory whose format is higher than Current.
+var ErrNewer = errors.New("a newer version of Goddard has written it")
+
+func versionPath(root string) string { return filepath.Join(root, "formatVersion") }
+
+// Read returns the format of the store in the directory root, which need not exist. It changes nothing. The error wraps ErrNewer if this
+// binary must not use the directory.
+func Read(fsys vfs.FS, root string) (int, error) {
+	version := Base
+	_, err := statefile.Peek(fsys, versionPath(root), func(b []byte) (err error) {
+		// Later formats may add lines.
+		first, _, _ := bytes.Cut(b, []byte{'\n'})
+		if version, err = strconv.Atoi(string(bytes.TrimSpace(first))); err != nil || version < 1 {
+			return fmt.Errorf("it contains %.40q instead of a number: copy it from another broker of the group, or write %d into it if no newer Goddard has used the directory", first, Current)
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return Base, nil
+	case err != nil:
+		return 0, fmt.Errorf("read the format of the data directory: %w", err)
+	case version > Current:
+		return 0, fmt.Errorf("the data directory %s has format %d, and this binary understands formats up to %d: %w. Use that version or a later one",
+			root, version, Current, ErrNewer)
+	}
+	return Reported(version), nil
+}
+
+// write stores the format of a directory and returns when it is on disk.
+func write(fsys vfs.FS, root string, version int) error {
+	if err := statefile.Write(fsys, versionPath(root), fmt.Appendf(nil, "%d\n", version)); err != nil {
+		return fmt.Errorf("raise the format of the data directory to %d: %w", version, err)
+	}
+	return nil
+}
+
+// Mark stores the format of a directory that no broker has used yet.
+func Mark(fsys vfs.FS, root string, version int) error {
+	if version <= Base {
+		return nil
+	}
+	return write(fsys, root, version)
+}

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package route
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Config holds the settings of a Cache.
+type Config struct {
+	Refresh time.Duration // interval at which all cached routes are requested again
+	Logger  *slog.Logger
+	// Changed is called for each route that is new or has changed, by the goroutine that requested
+	// it. It must not block. Optional.
+	Changed func(*Route)
+	// MaxTopics limits the number of cached routes. 0 means no limit.
+	MaxTopics int
+}
+
+// DefaultConfig returns a refresh interval of 30 s and a logger that discards everything.
+func DefaultConfig() Config {
+	return Config{Refresh: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
+}
+
+// Cache stores the routes of the topics in use. Its methods may be called concurrently.
+type Cache struct {
+	cfg     Config
+	servers *NameServers
+
+	// mu guards the fields below.
+	mu       sync.Mutex
+	routes   map[string]cached
+	requests map[string]chan struct{} // running requests by topic; closed when done
+	brokers  map[string]cachedBroker  // of all routes, by name
+}
+
+type cached struct {
+	*Route
+	received time.Time
+}
+
+type cachedBroker struct {
+	Broker
+	routes int // number of routes that contain the broker
+}
+
+// NewCache returns an empty cache.
+func NewCache(cfg Config, servers *NameServers) *Cache {
+	return &Cache{
+		cfg: cfg, servers: servers,
+		routes: map[string]cached{}, requests: map[string]chan struct{}{}, brokers: map[string]cachedBroker{},
+	}
+}
+
+// Get returns the route of a topic. If it is not cached, Get requests it and blocks; concurrent
+// calls for the same topic share one request. If the topic does not exist, the error is a
+// *protocol.Error with code TopicNotExist.
+func (c *Cache) Get(ctx context.Context, topic string) (*Route, error) {
+	return c.get(ctx, topic, 0, func() (*Route, error) { return c.fetch(ctx, topic) })
+}
+
+// GetRecent returns a route that is not older than maxAge, and requests it if necessary. If no name
+// server responds it returns the cached route, whatever its age. If the topic no longer exists it
+// removes the route from the cache.
+func (c *Cache) GetRecent(ctx context.Context, topic string, maxAge time.Duration) (*Route, error) {
+	r, err := c.get(ctx, topic, maxAge, func() (*Route, error) { return c.fetch(ctx, topic) })
+	if err == nil {
+		return r, nil
+	}
+	if protocol.CodeOf(err) == protocol.TopicNotExist {
+		c.Forget(topic)
+		return nil, err
+	}
+	if old, ok := c.Cached(topic); ok {
+		return old, nil
+	}
+	return nil, err
+}
+
+func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
+	data, err := Fetch(ctx, c.servers, topic)
+	if err != nil {
+		return nil, err
+	}
+	return New(topic, data), nil
+}
+
+// GetOrTemplate returns the route of a topic for sending. If the topic does not exist, it returns
+// the route of the template topic with at most queues queues per broker, so that the first message
+// creates the topic there. It blocks like Get.
+//
+// A cached route older than maxAge is requested again; 0 accepts any age. After an error, also if the
+// topic no longer exists, the cached route stays in use: its only broker may be restarting.
+func (c *Cache) GetOrTemplate(ctx context.Context, topic, template string, queues int32, maxAge time.Duration) (*Route, error) {
+	return c.get(ctx, topic, maxAge, func() (*Route, error) {
+		r, err := c.fetchOrTemplate(ctx, topic, template, queues)
+		if old, ok := c.Cached(topic); ok && err != nil {
+			return old, nil
+		}
+		return r, err
+	})
+}
+
+func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, queues int32) (*Route, error) {
+	r, err := c.fetch(ctx, topic)
+	if protocol.CodeOf(err) != protocol.TopicNotExist || template == "" {
+		return r, err
+	}
+	data, templateErr := Fetch(ctx, c.servers, template)
+	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
+		return nil, err // brokers do not create topics automatically
+	}
+	if templateErr != nil {
+		return nil, templateErr
+	}
+	// A broker that registered between the two requests may have the topic, with another number of queues.
+	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
+		return r, err
+	}
+	return asTemplate(topic, data, queues), nil
+}
+
+// get returns the cached route unless it is older than maxAge (0: any age). Otherwise one caller
+// requests it and the others wait.
+func (c *Cache) get(ctx context.Context, topic string, maxAge time.Duration, request func() (*Route, error)) (*Route, error) {
+	for {
+		c.mu.Lock()
+		if r := c.routes[topic]; r.Route != nil && (maxAge == 0 || time.Since(r.received) < maxAge) {
+			c.mu.Unlock()
+			return r.Route, nil
+		}
+		other := c.requests[topic]
+		if other == nil {
+			done := make(chan struct{})
+			c.requests[topic] = done
+			c.mu.Unlock()
+			return c.request(topic, done, request)
+		}
+		c.mu.Unlock()
+		select {
+		case <-other: // check the cache again; if the other request failed, send one
+		case <-ctx.Done():
+			return nil, fmt.Errorf("wait for route of topic %s: %w", topic, ctx.Err())
+		}
+	}
+}
+
+func (c *Cache) request(topic string, done chan struct{}, request func() (*Route, error)) (*Route, error) {
+	defer func() {
+		c.mu.Lock()
+		delete(c.requests, topic)
+		c.mu.Unlock()
+		close(done)
+	}()
+	r, err := request()
+	if err != nil {
+		return nil, err
+	}
+	return c.store(r), nil
+}
+
+// store adds a route to the cache and calls Changed, unless the cached route is equal.
+func (c *Cache) store(r *Route) *Route {
+	c.mu.Lock()
+	if old := c.routes[r.Topic]; old.Equal(r) {
+		c.routes[r.Topic] = cached{old.Route, time.Now()}
+		c.mu.Unlock()
+		return old.Route
+	}
+	c.setLocked(r.Topic, r)
+	for topic := range c.routes {
+		if c.cfg.MaxTopics == 0 || len(c.routes) <= c.cfg.MaxTopics {
+			break
+		}
+		if topic != r.Topic {
+			c.setLocked(topic, nil)
+		}
+	}
+	c.mu.Unlock()
+	if r.Omitted > 0 {
+		c.cfg.Logger.Warn("topic has too many queues, some are not used: reduce the number of queues", "topic", r.Topic, "omitted", r.Omitted, "limit", protocol.MaxQueues)
+	}
+	if c.cfg.Changed != nil {
+		c.cfg.Changed(r)
+	}
+	return r
+}
+
+// Cached returns the route of a topic if it is in the cache. It does not block.
+func (c *Cache) Cached(topic string) (*Route, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.routes[topic].Route
+	return r, r != nil
+}
+
+// Forget removes the route of a topic from the cache.
+func (c *Cache) Forget(topic string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.setLocked(topic, nil)
+}
+
+// Refresh requests the route of a topic and caches it. After an error, also if the topic no longer
+// exists, the cached route stays in use.
+func (c *Cache) Refresh(ctx context.Context, topic string) (*Route, error) {
+	r, err := c.fetch(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	return c.store(r), nil
+}
+
+// Topics returns the topics in the cache, sorted.
+func (c *Cache) Topics() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.routes))
+}
+
+// Run refreshes all cached routes at the configured interval until ctx ends. It returns nil.
+func (c *Cache) Run(ctx context.Context) error {
+	tick := time.NewTicker(c.cfg.Refresh)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			c.refreshAll(ctx)
+		}
+	}
+}
+
+func (c *Cache) refreshAll(ctx context.Context) {
+	for _, topic := range c.Topics() {
+		_, err := c.Refresh(ctx, topic)
+		switch {
+		case err == nil || ctx.Err() != nil:
+		case errors.Is(err, ErrNoNameServer):
+			c.cfg.Logger.Warn("cannot refresh routes, cached routes stay in use", "topic", topic, "err", err)
+			return // requests for the other topics would fail, too
+		default:
+			c.cfg.Logger.Debug("cannot refresh route, cached route stays in use", "topic", topic, "err", err)
+		}
+	}
+}
+
+// Broker returns the broker group with the given name, if a cached route contains it.
+func (c *Cache) Broker(name string) (Broker, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b, ok := c.brokers[name]
+	return b.Broker, ok
+}
+
+// Brokers returns the broker groups of all cached routes, sorted by name.
+func (c *Cache) Brokers() []Broker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var all []Broker
+	for _, name := range slices.Sorted(maps.Keys(c.brokers)) {
+		all = append(all, c.brokers[name].Broker)
+	}
+	return all
+}
+
+// setLocked replaces the route of a topic; nil removes it. If routes have different addresses of
+// the same broker, those of the latest route are used. Brokers that no route contains are removed.
+func (c *Cache) setLocked(topic string, r *Route) {
+	old := c.routes[topic].Route
+	delete(c.routes, topic)
+	if r != nil {
+		c.routes[topic] = cached{r, time.Now()}
+		for _, b := range r.Brokers {
+			c.brokers[b.Name] = cachedBroker{b, c.brokers[b.Name].routes + 1}
+		}
+	}
+	if old == nil {
+		return
+	}
+	for _, b := range old.Brokers {
+		k := c.brokers[b.Name]
+		if k.routes--; k.routes == 0 {
+			delete(c.brokers, b.Name)
+		} else {
+			c.brokers[b.Name] = k
+		}
+	}
+}
+
+// Fetch requests the route of a topic from the name servers and returns it as received. It does not
+// use a cache.
+func Fetch(ctx context.Context, servers *NameServers, topic string) (*protocol.TopicRouteData, error) {
+	resp, err := servers.Call(ctx, &remoting.Command{
+		Code:   protocol.GetRouteInfoByTopic,
+		Header: header.Of(&protocol.RouteRequest{Topic: topic, AcceptStandardJSONOnly: true}),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("request route of topic %s: %w", topic, err)
+	}
+	if resp.Code != protocol.Success {
+		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	data := new(protocol.TopicRouteData)
+	if err := javajson.Unmarshal(resp.Body, data); err != nil {
+		return nil, fmt.Errorf("decode route of topic %s: %w", topic, err)
+	}
+	return data, nil
+}

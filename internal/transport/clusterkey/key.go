@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusterkey
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"math/big"
+	"os"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
+)
+
+// Config is the configuration of a Key.
+type Config struct {
+	File string // with the shared key; "": no key
+	// Optional accepts and uses connections to servers without the key, so that a running cluster can get one.
+	Optional bool
+	// TLS is used for all connections without the key. nil: they are plain.
+	TLS    *tlsconfig.Endpoint
+	Logger *slog.Logger // nil: nothing is logged
+}
+
+// Key secures the connections of a server: with the shared key of its cluster if it has one, otherwise as Config.TLS does. A nil *Key is
+// valid: servers then connect to each other without TLS, and nothing is refused.
+type Key struct {
+	keyPair // empty without a shared key
+	tls     *tlsconfig.Endpoint
+	// undecoded is derived from the bytes of a file that has a byte order mark or is in UTF-16, as earlier releases do. Connections
+	// with their servers use it. It is nil for other files.
+	undecoded *keyPair
+	optional  bool
+	log       *slog.Logger
+
+	failed  faultlog.Fault // connections to other servers
+	refused faultlog.Fault // connections with another key
+	missing faultlog.Fault // requests without a key
+}
+
+// keyPair is what is derived from a shared key.
+type keyPair struct {
+	cert   tls.Certificate
+	public ed25519.PublicKey
+}
+
+// minSize is the minimum length of a shared key. Who connects to a server can try keys offline, so it must be random.
+const minSize = 32
+
+const advice = "create a key with 'openssl rand -hex 32', and use the same file on all servers of the cluster"
+
+// Open reads the shared key. It returns nil if the configuration has neither a file nor TLS.
+func Open(cfg Config) (*Key, error) {
+	switch {
+	case cfg.File == "" && cfg.TLS == nil:
+		return nil, nil
+	case cfg.File == "":
+		return &Key{tls: cfg.TLS}, nil
+	}
+	text, err := os.ReadFile(cfg.File)
+	if err != nil {
+		return nil, fmt.Errorf("--cluster-key-file: %w; %s", err, advice)
+	}
+	k, err := newKey(text)
+	if err != nil {
+		return nil, fmt.Errorf("--cluster-key-file=%s: %w", cfg.File, err)
+	}
+	k.optional, k.tls, k.log = cfg.Optional, cfg.TLS, cfg.Logger
+	if k.log == nil {
+		k.log = slog.New(slog.DiscardHandler)
+	}
+	if info, err := os.Stat(cfg.File); err == nil && info.Mode().Perm()&0o004 != 0 {
+		k.log.Warn("all users of this machine can read the cluster key: change the mode of its file to 0600", "file", cfg.File)
+	}
+	return k, nil
+}
+
+// newKey returns the key of a file.
+func newKey(file []byte) (*Key, error) {
+	raw, err := derive(file)
+	if err != nil {
+		return nil, err
+	}
+	// Random bytes can begin like UTF-16, and earlier releases counted bytes for minSize. Such files keep their key.
+	if text, err := textfile.Decode(file); err == nil && !bytes.Equal(text, file) {
+		if decoded, err := derive(text); err == nil {
+			return &Key{keyPair: *decoded, undecoded: raw}, nil
+		}
+	}
+	return &Key{keyPair: *raw}, nil
+}
+
+func derive(text []byte) (*keyPair, error) {
+	shared := bytes.TrimSpace(text)
+	if len(shared) < minSize {
+		return nil, fmt.Errorf("the key has %d characters, want at least %d; %s", len(shared), minSize, advice)
+	}
+	seed, err := hkdf.Key(sha256.New, shared, nil, "goddard cluster key", ed25519.SeedSize)
+	if err != nil {
+		return nil, err
+	}
+	private := ed25519.NewKeyFromSeed(seed)
+	k := &keyPair{public: private.Public().(ed25519.PublicKey)}
+	// Only the public key of a certificate is checked. So clocks and names do not matter.
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, k.public, private)
+	if err != nil {
+		return nil, err
+	}
+	k.cert = tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
+	return k, nil
+}
+
+// Shared reports whether there is a shared key. k may be nil.
+func (k *Key) Shared() bool { return k != nil && k.public != nil }
+
+// TLS returns the TLS of connections without the key, or nil. k may be nil.
+func (k *Key) TLS() *tlsconfig.Endpoint {
+	if k == nil {
+		return nil
+	}
+	return k.tls
+}
+
+// In reports whether the peer of a TLS connection has the key. The handshake has proved that it has the private key of its certificate.
+// k may be nil.
+func (k *Key) In(certs []*x509.Certificate) bool {
+	return k.Shared() && (k.keyPair.isIn(certs) || k.undecoded.isIn(certs))
+}
+
+func (p *keyPair) isIn(certs []*x509.Certificate) bool {
+	return p != nil && len(certs) > 0 && p.public.Equal(certs[0].PublicKey)
+}

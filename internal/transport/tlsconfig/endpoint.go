@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package tlsconfig
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+)
+
+// Config is the configuration of an Endpoint.
+type Config struct {
+	Settings Settings
+	// GRPCCert and GRPCKey are the files of another certificate for gRPC clients.
+	GRPCCert, GRPCKey string
+	// LogOnly makes ports log the connections that they would refuse. Connections to other servers are then plain, and no fault in
+	// Settings is an error.
+	LogOnly bool
+	// Refused, if set, is called for each connection that lacks TLS or an accepted certificate. It must not block.
+	Refused func(addr string, reason error, logOnly bool)
+	// Interval is the shortest time between two checks for changed files. 0 means 1 s.
+	Interval time.Duration
+	Logger   *slog.Logger // nil: nothing is logged
+}
+
+// Unenforced returns a sentence if LogOnly turns off settings that ask for protection.
+func (c *Config) Unenforced() []string {
+	list := c.Settings.protections()
+	if !c.LogOnly || len(list) == 0 {
+		return nil
+	}
+	return []string{strings.Join(list, ", ") + ": not enforced because of --allow-unsupported. Connections without TLS or without a certificate " +
+		"are accepted and logged, and those to other servers are plain"}
+}
+
+// Endpoint is the TLS of a server process. It is safe for concurrent use. A nil *Endpoint is valid, and has no TLS.
+type Endpoint struct {
+	cfg Config
+	policy
+	warnings []string
+
+	serverPair, clientPair, grpcPair *watched[tls.Certificate] // nil: not configured
+	clientRoots, serverRoots         *watched[x509.CertPool]   // that sign the certificates of clients, of other servers
+	generated                        func() (*tls.Certificate, error)
+
+	wouldRefuse faultlog.Fault
+}
+
+// Open reads the files that the settings name. A file that cannot be used is an error if a setting asks for protection, and otherwise
+// a warning.
+func Open(cfg Config) (*Endpoint, error) {
+	cfg.Interval = cmp.Or(cfg.Interval, time.Second)
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	e, s := &Endpoint{cfg: cfg, generated: sync.OnceValues(generate)}, &cfg.Settings
+	var err error
+	if e.grpcPair, err = e.watchPair(file{"--grpc-cert-file", cfg.GRPCCert}, file{"--grpc-key-file", cfg.GRPCKey}, ""); err != nil {
+		return nil, err
+	}
+	e.policy, err = s.policy()
+	e.warnings = s.doubts(e.policy)
+	if cfg.LogOnly {
+		e.dials, e.userFrom = false, noUser
+	}
+	if err = errors.Join(err, e.openFiles()); err != nil {
+		if len(s.protections()) > 0 && !cfg.LogOnly {
+			return nil, err
+		}
+		for line := range strings.Lines(err.Error()) {
+			e.warnings = append(e.warnings, "ignored for TLS: "+strings.TrimSpace(line))
+		}
+	}
+	e.warnings = append(e.warnings, e.expiryWarnings()...)
+	return e, nil
+}
+
+func (e *Endpoint) openFiles() error {
+	var faults [4]error
+	s := &e.cfg.Settings
+	e.serverPair, faults[0] = e.watchPair(file{"tls.server.certPath", s.ServerCert}, file{"tls.server.keyPath", s.ServerKey}, s.ServerPass)
+	if e.authClient {
+		e.clientRoots, faults[1] = e.watchRoots(file{"tls.server.trustCertPath", s.ServerTrust})
+	}
+	if e.dials {
+		e.clientPair, faults[2] = e.watchPair(file{"tls.client.certPath", s.ClientCert}, file{"tls.client.keyPath", s.ClientKey}, s.ClientPass)
+	}
+	if e.dials && e.authServer {
+		e.serverRoots, faults[3] = e.watchRoots(file{"tls.client.trustCertPath", s.ClientTrust})
+	}
+	return errors.Join(faults[:]...)
+}
+
+// watchPair returns nil without files. The result is also usable with an error: it has a value as soon as the files are valid.
+func (e *Endpoint) watchPair(cert, key file, password string) (*watched[tls.Certificate], error) {
+	switch {
+	case cert.path == "" && key.path == "":
+		return nil, nil
+	case cert.path == "" || key.path == "":
+		return nil, fmt.Errorf("%s and %s are needed together", cert.setting, key.setting)
+	}
+	w := &watched[tls.Certificate]{files: []file{cert, key}, interval: e.cfg.Interval, log: e.cfg.Logger, accept: keepValid, doubt: expiryWarning,
+		parse: func(texts [][]byte) (*tls.Certificate, error) { return parsePair(texts[0], texts[1], password) }}
+	_, err := w.load()
+	return w, err
+}
+
+// watchRoots is like watchPair.
+func (e *Endpoint) watchRoots(f file) (*watched[x509.CertPool], error) {
+	if f.path == "" {
+		return nil, nil
+	}
+	w := &watched[x509.CertPool]{files: []file{f}, interval: e.cfg.Interval, log: e.cfg.Logger,
+		parse: func(texts [][]byte) (*x509.CertPool, error) { return parseAuthorities(texts[0]) }}
+	_, err := w.load()
+	return w, err
+}
+
+// Warnings returns a sentence for each problem that Open has found, and that is no error.
+func (e *Endpoint) Warnings() []string { return e.warnings }
+
+// Mode returns which connections the ports accept.
+func (e *Endpoint) Mode() Mode {
+	switch {
+	case e == nil:
+		return Disabled
+	case e.mode == Enforcing && e.cfg.LogOnly:
+		return Permissive
+	}
+	return e.mode
+}
+
+// String describes what the ports accept.
+func (e *Endpoint) String() string {
+	text := map[Mode]string{Permissive: "optional", Enforcing: "required", Disabled: "disabled"}[e.Mode()]
+	if e.Mode() == Disabled {
+		return text
+	}
+	if e.clientAuth == requiredCertificate && !e.cfg.LogOnly {
+		text += ", with client certificates"
+	}
+	if e.serverPair.get() == nil {
+		return text + "; the certificate is self-signed"
+	}
+	return text + "; certificate " + e.cfg.Settings.ServerCert
+}
+
+// certificate returns the certificate of the ports.
+func (e *Endpoint) certificate() (*tls.Certificate, error) {
+	if pair := e.serverPair.get(); pair != nil {
+		return pair, nil
+	}
+	return e.generated()
+}
+
+// isOwn reports whether a peer has presented the certificate of this server. The handshake proves that the peer has its key, too. So the
+// peer is this process, or a server with the same files, and the names and uses in the certificate do not matter.
+func (e *Endpoint) isOwn(certs []*x509.Certificate) bool {
+	own, err := e.certificate()
+	return err == nil && len(certs) > 0 && bytes.Equal(certs[0].Raw, own.Certificate[0])
+}
+
+// verify checks the chain of a peer. Without roots, those of the system are used. Without a name, none is checked.
+func verify(certs []*x509.Certificate, roots *x509.CertPool, name string, usage x509.ExtKeyUsage) error {
+	options := x509.VerifyOptions{Roots: roots, DNSName: name, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
+	for _, cert := range certs[1:] {
+		options.Intermediates.AddCert(cert)
+	}
+	_, err := certs[0].Verify(options)
+	return err
+}
