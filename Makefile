@@ -19,7 +19,7 @@ help: ## list the targets
 build: ## build bin/goddard, a static binary like that of the packages
 	CGO_ENABLED=0 $(GO) build -o bin/goddard ./cmd/goddard
 
-packages: ## build binaries, Debian packages, the container image and SBOMs into dist, see docs/install.md
+packages: ## build binaries, Debian packages, the container image and SBOMs into dist, see docs/start/install.md
 	cd tools/package && $(GO) run . -root ../.. -out ../../dist $(if $(VERSION),-version $(VERSION))
 
 test: ## run all tests of the module, including the end-to-end tests

@@ -3,7 +3,7 @@
 
 package client
 
-// Names of earlier releases. They keep working, and docs/upgrade.md lists their replacements.
+// Names of earlier releases. They keep working, and docs/operate/upgrade.md lists their replacements.
 
 import (
 	"errors"

@@ -19,13 +19,13 @@ var sendingRow = regexp.MustCompile(`(?m)^\| (a?sync) \| (\d+ x \d+) \| 1 KiB \|
 func TestSendingChart(t *testing.T) {
 	t.Parallel()
 	const path = "../docs/images/sending.svg"
-	page, err := os.ReadFile("../docs/performance.md")
+	page, err := os.ReadFile("../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := sendingRow.FindAllStringSubmatch(string(page), -1)
 	if len(rows) == 0 {
-		t.Fatal("docs/performance.md has no rows for the chart")
+		t.Fatal("docs/reference/performance.md has no rows for the chart")
 	}
 	want := sendingChart(t, rows)
 	if *update {

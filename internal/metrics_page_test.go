@@ -112,7 +112,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	return all.metrics
 }
 
-const metricsPage = "../docs/metrics.md"
+const metricsPage = "../docs/reference/metrics.md"
 
 // To update the page after a change: go test ./internal -run TestMetricsPage -update
 func TestMetricsPage(t *testing.T) {

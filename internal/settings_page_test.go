@@ -34,5 +34,5 @@ func TestSettingsPage(t *testing.T) {
 		}
 		page.WriteString("\n")
 	}
-	checkPage(t, "../docs/configuration.md", strings.TrimSuffix(page.String(), "\n"))
+	checkPage(t, "../docs/reference/configuration.md", strings.TrimSuffix(page.String(), "\n"))
 }

@@ -36,7 +36,7 @@ var goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
 // The Go code in the documentation uses package client as it is.
 func TestGoCodeInDocumentation(t *testing.T) {
 	t.Parallel()
-	pages, _ := filepath.Glob("../docs/*.md")
+	pages, _ := filepath.Glob("../docs/*/*.md")
 	exports := exportFiles(t)
 	found := 0
 	for _, page := range append(pages, "../README.md") {

@@ -4,7 +4,7 @@
 package broker
 
 // Metrics with names that begin with rocketmq_ have the names, labels and meanings of RocketMQ 5 (BrokerMetricsManager).
-// docs/metrics.md lists all metrics. Most are read from the state of the broker when they are scraped, so that messages cost
+// docs/reference/metrics.md lists all metrics. Most are read from the state of the broker when they are scraped, so that messages cost
 // nothing more.
 
 import (

@@ -187,7 +187,7 @@ func (c *conversion) check() {
 
 // write writes the settings to a new file, or to out if path is "".
 func (c *conversion) write(out io.Writer, path string) error {
-	text := "# Converted from a configuration of RocketMQ. See docs/configuration.md.\n" + config.FormatProperties(c.given)
+	text := "# Converted from a configuration of RocketMQ. See docs/reference/configuration.md.\n" + config.FormatProperties(c.given)
 	if path == "" {
 		_, err := io.WriteString(out, text)
 		return err

@@ -47,7 +47,7 @@ func newConfigDescribe() *cobra.Command {
 		Short: "Explain settings: effect, default, allowed values, and whether a restart is needed",
 		Long: `Explain the settings whose key or description contains one of the words. No server is needed.
 
-docs/configuration.md lists all settings.`,
+docs/reference/configuration.md lists all settings.`,
 		Example: "  goddard config describe fileReservedTime\n  goddard config describe disk retention",
 		Args:    cobra.MinimumNArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {

@@ -50,7 +50,7 @@ func TestConvertConfig(t *testing.T) {
 		"aclEnable=true\nwarmMapedFileEnable=true\nfileReservdTime=3\nbrokerRole=SYNC_MASTER\nlistenPort=10921 \nenableDLegerCommitLog=true\n")
 	acl := writeFile(t, filepath.Join(dir, "plain_acl.yml"), "accounts:\n- accessKey: RocketMQ\n  secretKey: 12345678\n  admin: true\n- accessKey: \"reader\"\n")
 	got := printed(t, "config", "convert", conf, acl)
-	const want = "# Converted from a configuration of RocketMQ. See docs/configuration.md.\n" +
+	const want = "# Converted from a configuration of RocketMQ. See docs/reference/configuration.md.\n" +
 		"brokerName=broker-b\nfileReservedTime=48\naclEnable=true\nbrokerRole=SYNC_MASTER\nlistenPort=10921\nstorePathRootDir=/home/mq/store\n"
 	if got.code != exitOK || got.out != want {
 		t.Errorf("exit %d, output\n%s\nwant\n%s", got.code, got.out, want)

@@ -25,7 +25,7 @@ func newDump() *cobra.Command {
 			"stopped; otherwise the newest data can be missing or incomplete.\n\n" +
 			"Damaged parts are shown with file and reason, and the exit code is then 1. An incomplete record at the end\n" +
 			"of the log, which a crash can leave, does not count as damage.\n" +
-			"Use 'goddard verify' to compare the files with each other. The formats are described in docs/formats.",
+			"Use 'goddard verify' to compare the files with each other. The formats are described in docs/internals/formats.",
 	}
 	cmd.AddCommand(newDumpCommitLog(), newDumpConsumeQueue(), newDumpIndex(), newDumpCheckpoint(), newDumpConfig(),
 		newDumpTimerLog(), newDumpTimerWheel(), newDumpTimerCheckpoint())

@@ -78,7 +78,7 @@ func Diagnose(ctx context.Context, cfg Config) []Finding {
 // checkFormat adds a finding only if the server would refuse the data directory.
 func (d *diagnosis) checkFormat() {
 	if _, err := dataformat.Read(vfs.OS, d.cfg.Broker.Store.Root); err != nil && !errors.Is(err, syscall.ENOTDIR) {
-		d.add("data format", Failure, "see docs/upgrade.md", "%v", err)
+		d.add("data format", Failure, "see docs/operate/upgrade.md", "%v", err)
 	}
 }
 

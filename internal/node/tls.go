@@ -57,7 +57,7 @@ func (d *diagnosis) checkTLS() {
 	const check = "TLS"
 	endpoint, _, err := openTLS(d.cfg)
 	if endpoint == nil {
-		d.add(check, Failure, "see docs/tls.md", "%v", err)
+		d.add(check, Failure, "see docs/operate/tls.md", "%v", err)
 		return
 	}
 	for _, warning := range endpoint.Warnings() {

@@ -102,7 +102,7 @@ func (f *faults) damage(i int, old bool) bool {
 }
 
 // mark returns the number of a mark in a checkpoint, and the physical offset below which the consume queues on disk are complete: see
-// docs/formats/checkpoint.md.
+// docs/internals/formats/checkpoint.md.
 func mark(b []byte) (number, dispatched int64) {
 	return int64(binary.BigEndian.Uint64(b[8:])), int64(binary.BigEndian.Uint64(b[24:]))
 }

@@ -4,10 +4,10 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/install.md has the steps to change the number.
+# Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/start/install.md has the steps to change the number.
 replicas: 3
 
-# Servers that store each broker group, see docs/placement.md. 0: all. It applies when the cluster is created: an upgrade changes nothing.
+# Servers that store each broker group, see docs/operate/placement.md. 0: all. It applies when the cluster is created: an upgrade changes nothing.
 groupReplicas: 3
 # The field of a pod that names its rack, such as metadata.labels['topology.kubernetes.io/zone'] if your pods have this label. "": none.
 rackField: spec.nodeName
@@ -19,11 +19,11 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
 
-# Settings, with the keys of docs/configuration.md.
+# Settings, with the keys of docs/reference/configuration.md.
 config:
   fileReservedTime: "72"
 
-# The key that keeps other machines out of the cluster, from a Secret that you create. See docs/tls.md.
+# The key that keeps other machines out of the cluster, from a Secret that you create. See docs/operate/tls.md.
 clusterKey:
   secretName: "" # default: no key
   secretKey: key # its entry in the Secret

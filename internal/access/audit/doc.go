@@ -6,5 +6,5 @@
 // The log has two series of files with one JSON object per line. audit.log has the changes and everything from the console. refusals.log
 // has the refusals at the other ports. Anybody can cause those, so they must not displace the changes.
 //
-// RocketMQ: the logger RocketmqAuthAudit. See docs/audit.md.
+// RocketMQ: the logger RocketmqAuthAudit. See docs/operate/audit.md.
 package audit

@@ -8,5 +8,5 @@
 //   - subject: the user or the topic that a quota is for
 //   - default quota: has the name "*", and applies to each user or topic that has no quota of its own
 //
-// RocketMQ has no quotas. See docs/quotas.md.
+// RocketMQ has no quotas. See docs/operate/quotas.md.
 package quota

@@ -10,7 +10,7 @@ import (
 	"math"
 )
 
-// operation is the first byte of an encoded change. See docs/formats/pop.md.
+// operation is the first byte of an encoded change. See docs/internals/formats/pop.md.
 type operation byte
 
 const (

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package pop hands out messages to consumers that own no queue (POP consumption). See docs/pop.md.
+// Package pop hands out messages to consumers that own no queue (POP consumption). See docs/develop/pop.md.
 //
 // A pop takes the messages at the cursor of a group in a queue, and gives each a lease. The message is in flight, and invisible
 // to the group, until a consumer acknowledges it or the lease ends. Then a copy goes to the retry topic, or after the last

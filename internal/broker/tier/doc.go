@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package tier keeps the messages of tiered topics in an archive, so that the log needs them only for a short time. See
-// docs/tiered-storage.md and docs/formats/archive.md.
+// docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
 //
 //	object   the records of one topic from a range of the log, in blocks by queue, with an index of their keys
 //	catalog  lists the objects of a broker group. It is a replicated table (package state), so replicas need no access to the archive to

@@ -10,6 +10,6 @@
 // Queues and index are derived from the commit log, so Rebuild can create them again. A finding is a fault with its position
 // and remedy. A note is a finding that the next start of a broker repairs, or that needs no action.
 //
-// The formats are described in docs/formats. The decoders are those of package store. The corresponding commands of
+// The formats are described in docs/internals/formats. The decoders are those of package store. The corresponding commands of
 // RocketMQ's mqadmin are DumpCompactionLogCommand and QueryConsumeQueueCommand.
 package inspect

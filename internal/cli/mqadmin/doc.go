@@ -4,5 +4,5 @@
 // Package mqadmin runs commands of RocketMQ's mqadmin without a JVM: scripts keep their command names, options and columns.
 //
 // Each command is a row of a table with its options and a function, which calls package admin and prints the result.
-// docs/mqadmin.md lists the commands and the differences. Unlike RocketMQ's tool, a command that fails has an error.
+// docs/reference/mqadmin.md lists the commands and the differences. Unlike RocketMQ's tool, a command that fails has an error.
 package mqadmin

@@ -260,10 +260,10 @@ func TestOtherCommands(t *testing.T) {
 	}
 }
 
-// docs/mqadmin.md marks the commands of this package with a tick, and no others.
+// docs/reference/mqadmin.md marks the commands of this package with a tick, and no others.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/mqadmin.md")
+	text, err := os.ReadFile("../../../docs/reference/mqadmin.md")
 	if err != nil {
 		t.Fatal(err)
 	}

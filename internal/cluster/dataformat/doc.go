@@ -9,5 +9,5 @@
 //   - member: another broker of the replica group. A member that reports no format understands Base
 //   - peer: a member with a replication connection to this broker
 //
-// RocketMQ has no counterpart, and ignores the files of this package. See docs/formats/version.md.
+// RocketMQ has no counterpart, and ignores the files of this package. See docs/internals/formats/version.md.
 package dataformat

@@ -12,5 +12,5 @@
 //   - source: id of the table of which a Store is a copy
 //   - import: a Store whose source is not the table of its cluster adds the entries that this table lacks
 //
-// RocketMQ has no counterpart: each of its brokers has its own tables. See docs/metadata.md.
+// RocketMQ has no counterpart: each of its brokers has its own tables. See docs/operate/metadata.md.
 package metadata

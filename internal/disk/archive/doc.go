@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package archive stores backups and the old messages of tiered topics in a directory or in an S3 bucket. See docs/formats/archive.md.
+// Package archive stores backups and the old messages of tiered topics in a directory or in an S3 bucket. See docs/internals/formats/archive.md.
 //
 //	bucket  stores named byte strings: a directory tree, or the keys below a prefix in S3
 //	object  a header and blocks. It is written once, and its name ends with a hash of its content
