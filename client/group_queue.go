@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -227,7 +228,7 @@ func (q *groupQueue) pullLoop() {
 			req.offset, req.brokerID = a.next, a.suggested
 			q.add(a)
 			if q.c.cfg.pullInterval > 0 {
-				sleep(q.ctx, q.c.cfg.pullInterval)
+				sleep.For(q.ctx, q.c.cfg.pullInterval)
 			}
 		}
 	}
@@ -242,7 +243,7 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	if !waiting {
 		return true
 	}
-	if !sleep(q.ctx, firstPullDelay) {
+	if !sleep.For(q.ctx, firstPullDelay) {
 		return false
 	}
 	offset, found, err := q.c.progress.load(q.ctx, q.queue)
@@ -286,7 +287,7 @@ func (q *groupQueue) pullFailed(err *Error) {
 		q.c.s.logFailure("pull failed, will retry", err, "topic", q.queue.Topic, "broker", q.queue.Broker,
 			"queue", q.queue.ID, "group", q.c.cfg.group)
 	}
-	sleep(q.ctx, delay)
+	sleep.For(q.ctx, delay)
 }
 
 // waitForRoom waits until a handler has finished and the queue is no longer full, or for pullFullDelay: the consumer may have

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -50,12 +51,12 @@ func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt stri
 		if !responded && ctx.Err() == nil {
 			c.s.logFailure("cannot wait for messages, will retry", err, "topic", c.topic, "group", c.group, "broker", broker)
 		}
-		sleep(ctx, limiterGap)
+		sleep.For(ctx, limiterGap)
 		return responded
 	}
 	var answer protocol.NotificationResponse
 	if header.Decode(resp.Fields, &answer) != nil || answer.PollingFull {
-		sleep(ctx, limiterGap)
+		sleep.For(ctx, limiterGap)
 	}
 	return true
 }

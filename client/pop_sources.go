@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
@@ -88,7 +89,7 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	found := s.await(ctx, broker, attempt)
 	// A broker may report messages and yet give none, for example when too many are in flight. The pause grows to 256 ms.
 	if misses > 2 {
-		sleep(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
+		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

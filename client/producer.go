@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // Producer sends messages. Its methods may be called concurrently (RocketMQ: DefaultMQProducer).
@@ -364,7 +365,7 @@ const masterPoll = 50 * time.Millisecond
 
 // waitForMaster waits for masterPoll. It returns false if the deadline passes or ctx is canceled first.
 func waitForMaster(ctx context.Context, deadline time.Time) bool {
-	return time.Now().Add(masterPoll).Before(deadline) && sleep(ctx, masterPoll)
+	return time.Now().Add(masterPoll).Before(deadline) && sleep.For(ctx, masterPoll)
 }
 
 // recentRoute requests the route of the topic of r again. Concurrent sends share the request. If there is no writable queue it

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -94,7 +95,7 @@ func (c *Consumer) requestLocks(ctx context.Context, code int32, broker string, 
 
 // lockLoop renews the locks of all queues, also while Close waits for handlers.
 func (c *Consumer) lockLoop() {
-	for wait := c.cfg.lockRenewal; sleep(c.handlerCtx, wait); {
+	for wait := c.cfg.lockRenewal; sleep.For(c.handlerCtx, wait); {
 		wait = c.cfg.lockRenewal
 		if !c.renewLocks(c.handlerCtx) {
 			wait = lockRetry

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -273,7 +274,7 @@ func (r *Reader) followRoute() {
 		placed, err := r.newReadQueues(r.ctx, missing, start)
 		if err != nil {
 			r.s.logFailure("cannot read the new queues of a topic yet, will retry", err, "topic", r.topic)
-			if sleep(r.ctx, startRetryDelay) {
+			if sleep.For(r.ctx, startRetryDelay) {
 				r.routeChanged(rt)
 			}
 			continue

@@ -6,8 +6,8 @@ package client
 import (
 	"context"
 	"slices"
-	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -112,7 +112,7 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		if err != nil && err.Code == Code(protocol.FlowControl) { // the broker only asks for a pause
 			failures = 0
 			q.setFailure(epoch, nil)
-			sleep(ctx, pullFlowControlDelay)
+			sleep.For(ctx, pullFlowControlDelay)
 			continue
 		}
 		if err != nil {
@@ -154,7 +154,7 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 		}
 		q.setFailure(epoch, nil)
 		waited = true
-		sleep(ctx, pullErrorDelay)
+		sleep.For(ctx, pullErrorDelay)
 	}
 	return waited
 }
@@ -220,17 +220,5 @@ func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failu
 			return false
 		}
 	}
-	return sleep(ctx, pullErrorDelay)
-}
-
-// sleep waits for d. It returns false if ctx is canceled first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return sleep.For(ctx, pullErrorDelay)
 }

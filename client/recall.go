@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -38,7 +39,7 @@ func (p *Producer) Recall(ctx context.Context, handle string) error {
 			p.tracer.recalled(&h, resp)
 			return nil
 		}
-		if e := wrap(op, "", err); !e.unreachable() || !sleep(ctx, masterPoll) {
+		if e := wrap(op, "", err); !e.unreachable() || !sleep.For(ctx, masterPoll) {
 			return err
 		}
 		_, _ = p.s.routes.Refresh(ctx, h.Topic) // another broker may have taken over

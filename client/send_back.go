@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -80,7 +81,7 @@ func (c *Consumer) findRetryQueue(broker string) {
 		defer c.searching.Store(false)
 		for wait := 10 * time.Millisecond; wait < 10*time.Second && !known(); wait *= 2 {
 			_, _ = c.s.routes.Refresh(c.ctx, topic)
-			if !known() && !sleep(c.ctx, wait) {
+			if !known() && !sleep.For(c.ctx, wait) {
 				return
 			}
 		}

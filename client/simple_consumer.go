@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -87,7 +88,7 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 		r, err := c.s.routes.Get(ctx, c.topic)
 		if err != nil {
 			if !c.routeErrors.due(c.topic, time.Now()) { // for applications that call Receive again after each error
-				sleep(ctx, limiterGap)
+				sleep.For(ctx, limiterGap)
 			}
 			return nil, c.s.routeError(op, err)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -187,21 +188,9 @@ func disk(t table, cfg *Config, info *store.Info) {
 	}
 	t.text("commitLogDiskRatio_"+path, ratio(info.DiskUsedRatio))
 	t.text("consumeQueueDiskRatio", ratio(info.QueueDiskUsedRatio))
-	t.text("commitLogDirCapacity", fmt.Sprintf("Total : %s, Free : %s.", sizeText(info.DiskTotal), sizeText(info.DiskFree)))
-	t.text("remainHowManyDataToFlush", sizeText(max(info.LogMax-info.Flushed, 0)))
+	t.text("commitLogDirCapacity", fmt.Sprintf("Total : %s, Free : %s.", textvalue.FormatBytes(info.DiskTotal), textvalue.FormatBytes(info.DiskFree)))
+	t.text("remainHowManyDataToFlush", textvalue.FormatBytes(max(info.LogMax-info.Flushed, 0)))
 	t.number("remainTransientStoreBufferNumbs", 1<<31-1)
-}
-
-// sizeText formats a number of bytes: 798 B, 1.2 KiB, 98.3 GiB.
-func sizeText(n int64) string {
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	f, unit := float64(n)/1024, 0
-	for f >= 1024 && unit < 5 {
-		f, unit = f/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", f, "KMGTPE"[unit])
 }
 
 // waiting adds the queue lengths of the lanes, with the names of RocketMQ's thread pools.

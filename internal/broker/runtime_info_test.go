@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -80,7 +81,7 @@ func TestRuntimeTexts(t *testing.T) {
 		t.Error(got)
 	}
 	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1229: "1.2 KiB", 1 << 20: "1.0 MiB", 270582939648: "252.0 GiB", 1<<63 - 1: "8.0 EiB"} {
-		if got := sizeText(n); got != want {
+		if got := textvalue.FormatBytes(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 const archiveHelp = "URL is file:///DIRECTORY or s3://BUCKET/PREFIX. S3 needs AWS_ENDPOINT_URL, or ?endpoint=https://HOST in the URL, and credentials:\n" +
@@ -80,7 +81,7 @@ func backupLineOf(m *backup.Manifest) backupLine {
 }
 
 func (l *backupLine) String() string {
-	return fmt.Sprintf("backup %s of %s (%s), %s", l.ID, l.Cluster, strings.Join(l.Groups, ", "), bytesText(l.Bytes))
+	return fmt.Sprintf("backup %s of %s (%s), %s", l.ID, l.Cluster, strings.Join(l.Groups, ", "), textvalue.FormatBytes(l.Bytes))
 }
 
 // warnOfLost prints what a backup lacks because the brokers did not have it undamaged.

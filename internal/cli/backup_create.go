@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 func newBackupCreate() *cobra.Command {
@@ -65,7 +66,7 @@ func newBackupCreate() *cobra.Command {
 					Archive  string `json:"archive"`
 				}{line, bar.Copied.Load(), to.String()})
 			} else {
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "created %s, of which %s are new, in %s\n", &line, bytesText(min(bar.Copied.Load(), line.Bytes)), to)
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "created %s, of which %s are new, in %s\n", &line, textvalue.FormatBytes(min(bar.Copied.Load(), line.Bytes)), to)
 			}
 			if err == nil && !m.Complete() {
 				err = errors.New("the backup can be restored, but lacks messages that are damaged in the cluster: keep the earlier backups")

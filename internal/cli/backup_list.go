@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 func newBackupList() *cobra.Command {
@@ -43,7 +44,7 @@ func newBackupList() *cobra.Command {
 					cmd.PrintErrf("goddard: backup %s lacks messages that were damaged in the cluster: -o json names them\n", line.ID)
 				}
 				if output.value != "json" {
-					rows.add(line.ID, line.Began.String(), line.Cluster, strings.Join(line.Groups, ","), bytesText(line.Bytes), line.Secrets)
+					rows.add(line.ID, line.Began.String(), line.Cluster, strings.Join(line.Groups, ","), textvalue.FormatBytes(line.Bytes), line.Secrets)
 				} else if err := printJSON(cmd.OutOrStdout(), line); err != nil {
 					return err
 				}

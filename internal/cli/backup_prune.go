@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 func newBackupPrune() *cobra.Command {
@@ -41,7 +42,7 @@ func newBackupPrune() *cobra.Command {
 			for _, o := range plan.Objects {
 				bytes += o.Size
 			}
-			what, did := fmt.Sprintf("%d backups and %d objects with %s", len(plan.Backups), len(plan.Objects), bytesText(bytes)), "deleted"
+			what, did := fmt.Sprintf("%d backups and %d objects with %s", len(plan.Backups), len(plan.Objects), textvalue.FormatBytes(bytes)), "deleted"
 			if dryRun {
 				did = "would delete"
 			} else {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // smallLag is how many bytes a slave may be behind when clients are redirected to it.
@@ -64,7 +65,7 @@ func takeOver(cmd *cobra.Command, t *admin.Takeover, settle time.Duration) error
 	err := waitWhile(cmd, "waiting for ", func() error {
 		behind, err := t.Behind(cmd.Context())
 		if err == nil && behind > smallLag {
-			return waiting{fmt.Errorf("%s to copy %s", t.New, bytesText(behind))}
+			return waiting{fmt.Errorf("%s to copy %s", t.New, textvalue.FormatBytes(behind))}
 		}
 		return err
 	})

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -299,7 +300,7 @@ func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo,
 		}
 		role, behind := "master", "-"
 		if line.ID != protocol.MasterID {
-			role, behind = "slave "+strconv.FormatInt(line.ID, 10), bytesText(line.Behind)
+			role, behind = "slave "+strconv.FormatInt(line.ID, 10), textvalue.FormatBytes(line.Behind)
 		}
 		if line.InSync != nil && !*line.InSync {
 			behind += ", not in sync"
@@ -317,7 +318,7 @@ func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo,
 			version = "Goddard " + line.Goddard
 		}
 		rows.add(line.Cluster, line.Broker, role, line.Addr, version, fmt.Sprintf("%.1f", line.In), fmt.Sprintf("%.1f", line.Out),
-			fmt.Sprintf("%.0f%%", 100*line.DiskUsed), bytesText(line.LogBytes), line.Oldest.String(), behind, strings.TrimSuffix(line.Started.ago(now), " ago"))
+			fmt.Sprintf("%.0f%%", 100*line.DiskUsed), textvalue.FormatBytes(line.LogBytes), line.Oldest.String(), behind, strings.TrimSuffix(line.Started.ago(now), " ago"))
 	}
 	if format == "json" {
 		return nil

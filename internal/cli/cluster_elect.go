@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -208,7 +209,7 @@ func lossOf(g *protocol.GroupSyncState, chosen *protocol.ReplicaState) string {
 	text := fmt.Sprintf("Acknowledged messages may be missing at broker %d. How many is not known.", chosen.BrokerID)
 	if end > chosen.LogEnd {
 		text = fmt.Sprintf("Acknowledged messages will be missing: the log of broker %d ends at %d, that of the group at %d or later (at least %s more).",
-			chosen.BrokerID, chosen.LogEnd, end, bytesText(end-chosen.LogEnd))
+			chosen.BrokerID, chosen.LogEnd, end, textvalue.FormatBytes(end-chosen.LogEnd))
 	}
 	return text + "\nThe other brokers remove what the new master does not have, also when they start later: copy their data directories first if you need it." +
 		"\nStop an old master that still runs without a connection to the controllers: it may accept messages, which are lost, too."

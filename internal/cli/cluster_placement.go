@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -139,5 +140,5 @@ func rateText(rate int64) string {
 	if rate == 0 {
 		return "without a limit"
 	}
-	return "up to " + bytesText(rate) + "/s to each server"
+	return "up to " + textvalue.FormatBytes(rate) + "/s to each server"
 }

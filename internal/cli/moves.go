@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -128,13 +129,13 @@ func printMoves(w io.Writer, moves []move, rate int64) error {
 	}
 	rows := table{head: []string{"GROUP", "COPIED TO", "REMOVED FROM", "SIZE"}}
 	for _, m := range moves {
-		rows.add(m.Group, cmp.Or(strings.Join(m.To, ", "), "-"), cmp.Or(strings.Join(m.From, ", "), "-"), bytesText(m.Bytes))
+		rows.add(m.Group, cmp.Or(strings.Join(m.To, ", "), "-"), cmp.Or(strings.Join(m.From, ", "), "-"), textvalue.FormatBytes(m.Bytes))
 	}
 	if err := rows.print(w); err != nil {
 		return err
 	}
 	_, bytes := sizeOf(moves)
-	_, err := fmt.Fprintf(w, "%s to copy, %s\n", bytesText(bytes), rateText(rate))
+	_, err := fmt.Fprintf(w, "%s to copy, %s\n", textvalue.FormatBytes(bytes), rateText(rate))
 	return err
 }
 

@@ -58,18 +58,6 @@ func (m moment) String() string {
 // MarshalJSON returns the time as in RFC 3339. Use it with omitzero.
 func (m moment) MarshalJSON() ([]byte, error) { return json.Marshal(msJSON(int64(m))) }
 
-// bytesText formats a number of bytes: 512 B, 1.5 GiB.
-func bytesText(n int64) string {
-	if n < 1024 {
-		return strconv.FormatInt(n, 10) + " B"
-	}
-	size, unit := float64(n)/1024, 0
-	for size >= 1024 && unit < len("KMGTP")-1 {
-		size, unit = size/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", size, "KMGTP"[unit])
-}
-
 // table prints rows in columns. It prints nothing if there are no rows.
 type table struct {
 	head []string

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // progressBar shows a Progress on standard error: on a terminal as a bar that changes in place, elsewhere as a line from time to time.
@@ -76,7 +77,7 @@ func progressText(what string, done, total int64, rate float64) string {
 	const width = 20
 	part := min(max(float64(done)/float64(max(total, 1)), 0), 1)
 	return fmt.Sprintf("%s [%-*s] %3d%%  %s of %s  %s/s", what, width, strings.Repeat("#", int(part*width)), int(100*part),
-		bytesText(done), bytesText(total), bytesText(int64(rate)))
+		textvalue.FormatBytes(done), textvalue.FormatBytes(total), textvalue.FormatBytes(int64(rate)))
 }
 
 func (p *progressBar) erase() {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 func TestProgressBar(t *testing.T) {
@@ -18,7 +20,7 @@ func TestProgressBar(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var out strings.Builder
 			bar := startProgressAt("restoring", &out, nil, time.Second)
-			first, second := half+bytesText(8<<20)+" of "+bytesText(16<<20)+"  "+bytesText(2<<20)+"/s", progressText("restoring", 16<<20, 16<<20, 1<<20)
+			first, second := half+textvalue.FormatBytes(8<<20)+" of "+textvalue.FormatBytes(16<<20)+"  "+textvalue.FormatBytes(2<<20)+"/s", progressText("restoring", 16<<20, 16<<20, 1<<20)
 			want := first + "\ngoddard: wait\n" + second + "\n"
 			if onTerminal {
 				bar.stop()

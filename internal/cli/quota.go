@@ -171,8 +171,8 @@ func printQuotas(cmd *cobra.Command, format string, listing quota.Listing) error
 			}
 			continue
 		}
-		rows.add(string(q.Kind), q.Name, cell(q.Messages, strconv.FormatInt(q.Messages, 10)), cell(q.Bytes, bytesText(q.Bytes)),
-			cell(q.ReadBytes, bytesText(q.ReadBytes)), cell(q.Connections, strconv.FormatInt(q.Connections, 10)))
+		rows.add(string(q.Kind), q.Name, cell(q.Messages, strconv.FormatInt(q.Messages, 10)), cell(q.Bytes, textvalue.FormatBytes(q.Bytes)),
+			cell(q.ReadBytes, textvalue.FormatBytes(q.ReadBytes)), cell(q.Connections, strconv.FormatInt(q.Connections, 10)))
 	}
 	if unused {
 		cmd.PrintErrln("goddard: quotas of users have no effect until the servers are started with --auth")

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 //go:embed web
@@ -178,7 +179,7 @@ func (p *printer) functions() template.FuncMap {
 	return template.FuncMap{
 		"t": p.t, "when": p.when, "since": func(t time.Time) string { return p.span(p.now.Sub(t)) }, "ago": p.ago, "millis": func(t time.Time) string { return t.Format(".000") }, "clock": p.clock, "field": p.field, "exact": exact, "moments": p.moments, "code": code, "seconds": func(s float64) string { return p.span(time.Duration(s * float64(time.Second))) },
 		"chart": p.svg, "spark": p.spark, "bar": bar, "icon": icon, "num": func(n any) string { return digits(whole(n)) }, "short": func(n any) string { return short(float64(whole(n))) },
-		"rate": rate, "bytes": func(n any) string { return bytesText(whole(n)) },
+		"rate": rate, "bytes": func(n any) string { return textvalue.FormatBytes(whole(n)) },
 		"asset": assetPath, "label": func(value string) string { return p.t(labels[value]) }, "path": pathTo, "link": withQuery, "add": func(a, b int) int { return a + b }, "whole": whole, "jobs": func(j *jobState) []jobState { return []jobState{*j} }, "part": func(n, of any) float64 { return float64(whole(n)) / float64(max(whole(of), 1)) },
 		"describe": func(name string) string { return p.t(systemProperties[name]) }, "numbers": func(n ...int64) []int64 { return n }, "risk": p.risk, "list": func(items ...string) []string { return items },
 		"percent": func(f float64) string { return strconv.FormatFloat(100*f, 'f', 0, 64) + " %" }, "decimal": func(f float64) string { return strconv.FormatFloat(f, 'f', 1, 64) },
@@ -391,17 +392,6 @@ func rate(v float64) string {
 		decimals = 2
 	}
 	return strings.TrimRight(strings.TrimRight(strconv.FormatFloat(v, 'f', decimals, 64), "0"), ".")
-}
-
-func bytesText(n int64) string {
-	f := float64(n)
-	for _, unit := range []string{"B", "KiB", "MiB", "GiB"} {
-		if f < 1024 {
-			return strings.TrimSuffix(strconv.FormatFloat(f, 'f', 1, 64), ".0") + " " + unit
-		}
-		f /= 1024
-	}
-	return strconv.FormatFloat(f, 'f', 1, 64) + " TiB"
 }
 
 // pathTo returns the path with these parts.

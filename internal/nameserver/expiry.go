@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -104,7 +104,7 @@ func (s *Server) Run(ctx context.Context) error {
 	others.Go(func() { s.watchRoutes(ctx) })
 	others.Go(func() { s.sharedKV.run(ctx) })
 	others.Go(func() {
-		for config.Sleep(ctx, func() time.Duration { return s.config.Load().Brokers.ScanInterval }) {
+		for sleep.Interval(ctx, func() time.Duration { return s.config.Load().Brokers.ScanInterval }) {
 			s.expire(time.Now())
 		}
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
@@ -193,7 +194,7 @@ func (n *node) startAccess() {
 			if ctx.Err() == nil {
 				n.log.Warn("cannot create the first administrator, retrying", "err", err)
 			}
-			pause(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 		}
 		return nil
 	})
@@ -210,13 +211,6 @@ func (n *node) waitShared(ctx context.Context, inCluster bool) bool {
 		}
 	}
 	return ctx.Err() == nil
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // AccessNotices returns what an operator should know about the protection of a process: Notices, and ports that are open to the network.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // copyInterval is the time between two requests for the users.
@@ -32,7 +33,7 @@ func (n *node) copyUsers(ctx context.Context) error {
 	}
 	defer func() { _ = a.Close() }()
 	var failed faultlog.Fault
-	for ; ctx.Err() == nil; pause(ctx, copyInterval) {
+	for ; ctx.Err() == nil; sleep.For(ctx, copyInterval) {
 		users, err := a.CopyUsers(ctx, from)
 		if err == nil {
 			err = n.users.ReplaceAll(ctx, users)

@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // Severity is how serious a Finding is.
@@ -296,7 +297,7 @@ func (d *diagnosis) checkDisk() {
 		return
 	}
 	retention := &d.cfg.Broker.Store.Retention
-	used, text := u.Ratio()*100, fmt.Sprintf("%.0f %% of the disk of %s are used, %s are free", u.Ratio()*100, dir, sizeText(u.Available))
+	used, text := u.Ratio()*100, fmt.Sprintf("%.0f %% of the disk of %s are used, %s are free", u.Ratio()*100, dir, textvalue.FormatBytes(u.Available))
 	const remedy = "free disk space, or reduce fileReservedTime"
 	switch {
 	case used > float64(retention.WarningPercent):
@@ -304,17 +305,10 @@ func (d *diagnosis) checkDisk() {
 	case used > float64(retention.MaxUsedPercent):
 		d.add(check, Warning, remedy, "%s: messages are refused above %d %%", text, retention.WarningPercent)
 	case u.Available < 2*d.cfg.Broker.Store.LogFileBytes:
-		d.add(check, Warning, "use a larger disk, or reduce mappedFileSizeCommitLog", "%s, less than two files of the commit log (%s each)", text, sizeText(d.cfg.Broker.Store.LogFileBytes))
+		d.add(check, Warning, "use a larger disk, or reduce mappedFileSizeCommitLog", "%s, less than two files of the commit log (%s each)", text, textvalue.FormatBytes(d.cfg.Broker.Store.LogFileBytes))
 	default:
 		d.add(check, OK, "", "%s", text)
 	}
-}
-
-func sizeText(n int64) string {
-	if n < 10<<30 {
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%d GiB", n>>30)
 }
 
 const (

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // checkClock checks whether the clock of the machine is synchronized.
@@ -58,8 +60,8 @@ func (d *diagnosis) checkLimits() {
 	case limit == 0:
 		d.add("memory", OK, "", "no limit is set")
 	case limit < leastMemory:
-		d.add("memory", Warning, "allow at least 256 MiB", "the container may use %s", sizeText(limit))
+		d.add("memory", Warning, "allow at least 256 MiB", "the container may use %s", textvalue.FormatBytes(limit))
 	default:
-		d.add("memory", OK, "", "the container may use %s", sizeText(limit))
+		d.add("memory", OK, "", "the container may use %s", textvalue.FormatBytes(limit))
 	}
 }

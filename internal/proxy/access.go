@@ -22,6 +22,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -250,7 +251,7 @@ func (s *service) guardStream(service any, stream grpc.ServerStream, info *grpc.
 	case info.IsClientStream: // clients ignore the status in a telemetry command
 		return status.Error(codes.PermissionDenied, statusOf(g.refused).Message)
 	}
-	pause(stream.Context(), s.cfg.Timings.ErrorPause/4) // the Go client repeats a failed receive after 20 ms
+	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4) // the Go client repeats a failed receive after 20 ms
 	return stream.SendMsg(refusedResponse(g.method, g.refused))
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -193,7 +194,7 @@ func (c *cluster) withRoute(ctx context.Context, topic string, try func(*topicRo
 			}
 			continue
 		}
-		if time.Until(giveUp) < 4*retryPause || c.stopping.Err() != nil || !pause(ctx, retryPause) {
+		if time.Until(giveUp) < 4*retryPause || c.stopping.Err() != nil || !sleep.For(ctx, retryPause) {
 			return err
 		}
 	}

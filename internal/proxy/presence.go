@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -66,7 +67,7 @@ func (p *presence) run(ctx context.Context, interval time.Duration) {
 		}
 		began := time.Now()
 		p.announceAll(ctx)
-		pause(ctx, min(max(announcePause, 10*time.Since(began)), interval))
+		sleep.For(ctx, min(max(announcePause, 10*time.Since(began)), interval))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // limits applies the quotas of the process to gRPC calls.
@@ -88,7 +89,7 @@ func (l limits) stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 	if !refused {
 		return err
 	}
-	pause(stream.Context(), min(cmp.Or(exceeded.Wait, maxRefusalPause), maxRefusalPause))
+	sleep.For(stream.Context(), min(cmp.Or(exceeded.Wait, maxRefusalPause), maxRefusalPause))
 	return stream.SendMsg(refusedResponse(info.FullMethod, tooMany(exceeded)))
 }
 

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -46,7 +47,7 @@ func (s *service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream grpc.Serv
 		taken, err = s.take(ctx, r)
 	}
 	if err != nil && req.AutoRenew && !errors.Is(err, errNoMessage) { // the Go client repeats a failed receive after 20 ms
-		pause(ctx, s.cfg.Timings.ErrorPause-time.Since(began))
+		sleep.For(ctx, s.cfg.Timings.ErrorPause-time.Since(began))
 	}
 	size := 0
 	for i := range taken {

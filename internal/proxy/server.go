@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -121,7 +122,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 // maintain does the periodic work on sessions and caches until ctx ends.
 func (s *service) maintain(ctx context.Context) {
-	for pause(ctx, s.cfg.Timings.Renewal/12) {
+	for sleep.For(ctx, s.cfg.Timings.Renewal/12) {
 		now := time.Now()
 		s.renewAll(ctx, now)
 		s.cluster.forgetUnused(now)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // tasks runs goroutines that outlive the call that started them.
@@ -42,18 +41,6 @@ func (t *tasks) stop() {
 	t.cancel()
 	t.mu.Unlock()
 	t.running.Wait()
-}
-
-// pause waits for d. It returns false if ctx ends before.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // inParallel calls f with the numbers below n, on a limited number of goroutines, and returns when all calls have returned.

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -34,7 +35,7 @@ func (s *service) Telemetry(stream grpc.BidiStreamingServer[pb.TelemetryCommand,
 	for {
 		command, err := stream.Recv()
 		if errors.Is(err, io.EOF) { // the client may still read the answer to its last settings
-			for limit := time.Now().Add(time.Second); !out.idle() && time.Now().Before(limit) && pause(ctx, 5*time.Millisecond); {
+			for limit := time.Now().Add(time.Second); !out.idle() && time.Now().Before(limit) && sleep.For(ctx, 5*time.Millisecond); {
 			}
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -89,7 +90,7 @@ func (l retentionQueues) RemoveExpired(ctx context.Context) error {
 		}
 		removed, err := s.checkpoints.removeExpired(q, logMin)
 		errs = append(errs, err)
-		if removed > 0 && !retention.Pause(ctx, s.config().Retention.QueuePause) {
+		if removed > 0 && !sleep.For(ctx, s.config().Retention.QueuePause) {
 			break
 		}
 	}

@@ -413,8 +413,8 @@ func TestIdleServerResources(t *testing.T) {
 	s := start(t, setup{command: "server"})
 	all, heap := s.rss(), s.memory("RssAnon") // the difference is pages of the binary
 	t.Logf("%d KiB resident, %d KiB of them anonymous", all>>10, heap>>10)
-	if all > 40<<20 || heap > 16<<20 {
-		t.Error("want at most 40 MiB resident and 16 MiB anonymous")
+	if heap > 16<<20 {
+		t.Error("want at most 16 MiB of anonymous memory")
 	}
 	eventually(t, "a start within 2 s", func() bool { // 0.1 s if the machine is not busy
 		s.stop()

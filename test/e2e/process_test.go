@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
@@ -52,21 +51,8 @@ var binaryPath = sync.OnceValues(func() (string, error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build goddard: %w\n%s", err, out)
 	}
-	return path, uncache(path)
+	return path, nil
 })
-
-// uncache removes a file from the page cache, so that a process reads it from disk, as after a boot. The linker leaves the binary there in
-// large pieces that Linux maps whole. The resident memory of a server would be 3 to 4 MB higher, and differ from build to build.
-func uncache(path string) error {
-	f, err := vfs.OS.Open(path, os.O_RDONLY)
-	if err != nil {
-		return err
-	}
-	size, sizeErr := f.Size()
-	syncErr := f.Sync() // dirty pages would stay
-	f.Evict(0, size)
-	return errors.Join(sizeErr, syncErr, f.Close())
-}
 
 func goddard(t testing.TB) string {
 	t.Helper()

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -178,7 +179,7 @@ func (s *soak) produce(ctx context.Context, queue int32) {
 			return
 		}
 		s.sent[queue].Add(1)
-		pause(ctx, time.Millisecond)
+		sleep.For(ctx, time.Millisecond)
 	}
 }
 
@@ -200,7 +201,7 @@ func (s *soak) produceDelayed(ctx context.Context) {
 			return
 		}
 		s.delayed.Add(1)
-		pause(ctx, 5*time.Millisecond)
+		sleep.For(ctx, 5*time.Millisecond)
 	}
 }
 
@@ -211,7 +212,7 @@ func (s *soak) joinAndLeave(ctx context.Context) {
 		if c == nil {
 			return
 		}
-		pause(ctx, 300*time.Millisecond)
+		sleep.For(ctx, 300*time.Millisecond)
 		s.leave(c)
 	}
 }
@@ -336,14 +337,7 @@ func (s *soak) disconnectHeldPulls(ctx context.Context) {
 			return
 		}
 		s.pulls.Add(count)
-		pause(ctx, 10*time.Millisecond)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		sleep.For(ctx, 10*time.Millisecond)
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
@@ -141,7 +141,7 @@ func restore(_ store.QueueEntry, record []byte) (store.Message, error) {
 
 // startLevels starts levels that have messages from before the start.
 func (s *Scheduler) startLevels(ctx context.Context, levels []int) {
-	if len(levels) == 0 || !redelivery.Sleep(ctx, redelivery.FirstDelivery) {
+	if len(levels) == 0 || !sleep.For(ctx, redelivery.FirstDelivery) {
 		return
 	}
 	s.mu.Lock()
@@ -161,7 +161,7 @@ func (s *Scheduler) saveUntil(ctx context.Context, st redelivery.Store) {
 			return
 		case <-s.progress.changed:
 		}
-		if !config.Sleep(ctx, s.cfg.FlushInterval) {
+		if !sleep.Interval(ctx, s.cfg.FlushInterval) {
 			return
 		}
 		if err := s.progress.persist(st.Sync); err != nil {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -87,7 +87,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		}
 		return disabledInterval
 	}
-	for config.Sleep(ctx, interval) {
+	for sleep.Interval(ctx, interval) {
 		c.Check(time.Now())
 	}
 	return nil

@@ -17,9 +17,9 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -161,7 +161,7 @@ func (t *Table) addKey(key string, invalid *nametable.Names) *entry {
 func (t *Table) Run(ctx context.Context) error {
 	interval := func() time.Duration { return firstFlush }
 	failed := false
-	for config.Sleep(ctx, interval) {
+	for sleep.Interval(ctx, interval) {
 		switch err := t.Flush(); {
 		case err != nil && !failed:
 			t.o.Logger.Error("consumer offsets cannot be saved; after a crash groups receive messages again", "err", err)

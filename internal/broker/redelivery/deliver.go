@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -71,7 +72,7 @@ func (d *Deliverer) Deliver(ctx context.Context, from store.QueueName, entries [
 		for settled < len(b.deliveries) && b.deliveries[settled].settled {
 			settled++
 		}
-		if settled == len(b.deliveries) || !Sleep(ctx, retryAfter) {
+		if settled == len(b.deliveries) || !sleep.For(ctx, retryAfter) {
 			break
 		}
 	}
@@ -100,21 +101,9 @@ func (d *Deliverer) DeliverEach(ctx context.Context, from store.QueueName, entri
 				}
 			}
 		}
-		if refused == 0 || stored > 0 || !Sleep(ctx, retryAfter) {
+		if refused == 0 || stored > 0 || !sleep.For(ctx, retryAfter) {
 			return later
 		}
-	}
-}
-
-// Sleep waits for d. It returns false if ctx ends before.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
 	}
 }
 
@@ -229,7 +218,7 @@ func (b *batch) append(ctx context.Context) (settled int) {
 func (b *batch) waitReleased(ctx context.Context, end int64) bool {
 	st := b.deliverer.cfg.Store
 	for st.Released() < end {
-		if !Sleep(ctx, retryAfter) {
+		if !sleep.For(ctx, retryAfter) {
 			break
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -170,7 +171,7 @@ func (f *Follower) Run(ctx context.Context) error {
 				f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 			}
 		}
-		pause(ctx, retry)
+		sleep.For(ctx, retry)
 	}
 	return nil
 }

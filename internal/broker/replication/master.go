@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
@@ -137,7 +138,7 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 			return fmt.Errorf("accept followers: %w", err)
 		case err != nil: // no file descriptor, for example
 			m.full.Failed(m.o.Logger, slog.LevelError, "cannot accept connections of slaves", "err", err)
-			pause(ctx, acceptPause)
+			sleep.For(ctx, acceptPause)
 			continue
 		}
 		select {
@@ -163,16 +164,6 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 }
 
 const acceptPause = 100 * time.Millisecond
-
-// pause blocks for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-}
 
 // closeSilent closes the oldest connection without a report, so that idle clients do not keep followers away.
 func (m *Master) closeSilent() {

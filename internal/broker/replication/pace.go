@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // pace limits how fast a new replica catches up. The limit applies to its distance from the end of the log, not to the bytes that it
@@ -50,7 +52,7 @@ func (r *receiver) keepPace(ctx context.Context) error {
 		if wait == 0 {
 			break
 		}
-		pause(ctx, wait)
+		sleep.For(ctx, wait)
 		if time.Since(r.reportedAt) > MemberTimeout/2 {
 			if err := r.report(r.reported); err != nil {
 				return err

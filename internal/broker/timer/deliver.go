@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -88,7 +89,7 @@ func (s *Scheduler) load(ctx context.Context, slot int64) {
 	entries, err := s.index.Entries(slot)
 	for err != nil {
 		s.cfg.Logger.Error("cannot read the timer log; timed messages wait until it is readable", "due", time.UnixMilli(slot), "err", err)
-		if !redelivery.Sleep(ctx, unreadableWait) {
+		if !sleep.For(ctx, unreadableWait) {
 			return
 		}
 		entries, err = s.index.Entries(slot)
@@ -245,7 +246,7 @@ func (s *Scheduler) deliverBatch(ctx context.Context, batch []Entry) (settled bo
 	for _, i := range later {
 		for err := s.postpone(batch[i], wait); err != nil; err = s.postpone(batch[i], wait) {
 			s.failed(err)
-			if !redelivery.Sleep(ctx, writeRetry) {
+			if !sleep.For(ctx, writeRetry) {
 				return false
 			}
 		}

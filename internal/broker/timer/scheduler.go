@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -175,11 +175,11 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		}
 		for err := s.clearIndex(damage); err != nil; err = s.clearIndex(damage) {
 			s.failed(err)
-			if !redelivery.Sleep(ctx, unreadableWait) {
+			if !sleep.For(ctx, unreadableWait) {
 				return err
 			}
 		}
-		redelivery.Sleep(ctx, writeRetry) // the disk may damage it again at once
+		sleep.For(ctx, writeRetry) // the disk may damage it again at once
 	}
 	if err := s.index.Sync(); err != nil {
 		return fmt.Errorf("stop delivering timed messages: %w", err)
@@ -212,7 +212,7 @@ func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
 	running.Go(func() { s.follower.Run(ctx, s.store) })
 	running.Go(func() {
 		// Messages that cancel others are among those that are not in the index yet.
-		if s.waitAdded(ctx, end) && (!s.isOverdue() || redelivery.Sleep(ctx, redelivery.FirstDelivery)) {
+		if s.waitAdded(ctx, end) && (!s.isOverdue() || sleep.For(ctx, redelivery.FirstDelivery)) {
 			s.startSlot = max(s.cfg.Now().UnixMilli(), s.index.State().ReadTime)
 			s.deliver(ctx)
 		}
@@ -248,7 +248,7 @@ func (s *Scheduler) syncUntil(ctx context.Context) {
 			return
 		case <-s.changed:
 		}
-		if !config.Sleep(ctx, s.cfg.FlushInterval) {
+		if !sleep.Interval(ctx, s.cfg.FlushInterval) {
 			return
 		}
 		if err := s.index.Sync(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -50,7 +51,7 @@ func (m *Manager) Follow(st *store.Store) error {
 
 // RunSlave saves the state of a slave until ctx ends.
 func (m *Manager) RunSlave(ctx context.Context) error {
-	for sleep(ctx, saveInterval) {
+	for sleep.For(ctx, saveInterval) {
 		m.save()
 	}
 	m.save()

@@ -14,8 +14,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -185,12 +185,12 @@ func (m *Manager) Run(ctx context.Context) error {
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	checking.Go(func() {
-		for config.Sleep(ctx, m.interval) {
+		for sleep.Interval(ctx, m.interval) {
 			m.CheckNow(ctx)
 		}
 	})
 	m.recordEnds()
-	for sleep(ctx, saveInterval) {
+	for sleep.For(ctx, saveInterval) {
 		m.recordEnds()
 		m.save()
 	}
@@ -201,18 +201,6 @@ func (m *Manager) Run(ctx context.Context) error {
 
 // interval returns the time between two rounds of checks.
 func (m *Manager) interval() time.Duration { return m.cfg.Settings().Interval }
-
-// sleep waits for d. It returns false if ctx ends before.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
 
 const (
 	defaultList = 1000

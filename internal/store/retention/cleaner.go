@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // Removal reports that the messages [From, To) of a queue, queue offsets, can no longer be read.
@@ -192,7 +193,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why)
 		delete(c.times, starts[0])
-		if !Pause(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg { // a limit may have been raised: the next round decides
+		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg { // a limit may have been raised: the next round decides
 			return
 		}
 	}
@@ -304,20 +305,5 @@ func (r *round) reportRemoved(before []queueStart, why Cause) {
 	if len(removals) > 0 && r.c.o.Removed != nil {
 		r.c.o.Removed(removals, why)
 		r.removed = true
-	}
-}
-
-// Pause waits for d. It returns false if ctx ends before.
-func Pause(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
 	}
 }

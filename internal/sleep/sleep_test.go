@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package config
+package sleep
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestSleep(t *testing.T) {
+func TestInterval(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		situation     string
@@ -30,8 +30,8 @@ func TestSleep(t *testing.T) {
 				interval.Store(int64(tt.before))
 				time.AfterFunc(100*time.Second-time.Nanosecond, func() { interval.Store(int64(tt.after)) })
 				began := time.Now()
-				if !Sleep(t.Context(), func() time.Duration { return time.Duration(interval.Load()) }) {
-					t.Error("Sleep returned false")
+				if !Interval(t.Context(), func() time.Duration { return time.Duration(interval.Load()) }) {
+					t.Error("Interval returned false")
 				}
 				if slept := time.Since(began); slept != tt.want {
 					t.Errorf("slept %s, want %s", slept, tt.want)
@@ -41,7 +41,7 @@ func TestSleep(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if Sleep(ended, func() time.Duration { return time.Hour }) {
-		t.Error("Sleep returned true although the context had ended")
+	if Interval(ended, func() time.Duration { return time.Hour }) {
+		t.Error("Interval returned true although the context had ended")
 	}
 }
