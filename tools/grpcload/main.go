@@ -15,6 +15,8 @@ package main
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha1"
 	"errors"
 	"flag"
 	"fmt"
@@ -23,6 +25,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +51,7 @@ var (
 	batch     = flag.Int("max", 32, "messages per receive")
 	invisible = flag.Duration("invisible", time.Hour, "invisible time of received messages")
 	pids      = flag.String("pid", "", "pids of the server, comma separated, for their CPU and memory")
+	key       = flag.String("key", "", "USER:SECRET with which calls are signed")
 )
 
 const (
@@ -91,6 +95,18 @@ type client struct {
 
 func (c *client) nextQueue() *pb.MessageQueue { return c.queues[c.turn.Add(1)%uint32(len(c.queues))] }
 
+// signed returns a context with the signature of -key, which covers only a time.
+func signed() context.Context {
+	user, secret, ok := strings.Cut(*key, ":")
+	if !ok {
+		return context.Background()
+	}
+	now, mac := time.Now().UTC().Format("20060102T150405Z"), hmac.New(sha1.New, []byte(secret))
+	mac.Write([]byte(now))
+	return metadata.AppendToOutgoingContext(context.Background(), "x-mq-date-time", now,
+		"authorization", fmt.Sprintf("MQv2-HMAC-SHA1 Credential=%s, SignedHeaders=x-mq-date-time, Signature=%X", user, mac.Sum(nil)))
+}
+
 func connect(settings *pb.Settings) []*client {
 	at, err := netip.ParseAddrPort(*addr)
 	must("-addr", err)
@@ -103,7 +119,7 @@ func connect(settings *pb.Settings) []*client {
 		conn, err := grpc.NewClient("passthrough:///"+*addr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 		must("connect", err)
 		c := &client{MessagingServiceClient: pb.NewMessagingServiceClient(conn)}
-		c.ctx = metadata.AppendToOutgoingContext(context.Background(), "x-mq-client-id", fmt.Sprintf("grpcload@%d@%d", os.Getpid(), i),
+		c.ctx = metadata.AppendToOutgoingContext(signed(), "x-mq-client-id", fmt.Sprintf("grpcload@%d@%d", os.Getpid(), i),
 			"x-mq-language", "GO", "x-mq-protocol", "v2", "x-mq-client-version", "5.1.4")
 		route, err := c.QueryRoute(c.ctx, &pb.QueryRouteRequest{Topic: &pb.Resource{Name: *topic}, Endpoints: settings.AccessPoint})
 		must("route", failure(route, err))

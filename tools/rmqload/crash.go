@@ -150,7 +150,7 @@ func startup() {
 	p := startBroker()
 	fmt.Printf("first_answer_ms=%d\n", time.Since(t).Milliseconds())
 	time.Sleep(time.Duration(*secs * float64(time.Second)))
-	*pid = p.Process.Pid
+	*pid = strconv.Itoa(p.Process.Pid)
 	usage(0, t, 0)
 	p.Process.Signal(syscall.SIGTERM)
 	t = time.Now()

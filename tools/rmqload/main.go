@@ -12,6 +12,10 @@
 //	rmqload crash  -cmd "exec ..." -addr BROKER -rounds N [-sig TERM] [-tear -store DIR]  kill, restart, verify what was acknowledged
 //	rmqload startup -cmd "exec ..." -addr BROKER -secs S  time to the first answer, idle memory, time to stop
 //	rmqload idle   -addr BROKER -conns C -secs S          hold C idle connections
+//	rmqload flow   -ns HOST:PORT -topic T -queues N -conns C -depth D -size B -secs S [-n N] [-key USER:SECRET] [-pid P,P]
+//	                                                      send to all masters and consume at the same time
+//	rmqload fill   -addr BROKER -topic T -n N [-lite] [-from I] -to J [-pid P]   messages I to J-1 into each of N queues
+//	rmqload drain  -addr BROKER -topic T -n N [-lite] [-from I] -to J [-pid P]   consume them; fails if one is missing
 package main
 
 import (
@@ -45,7 +49,7 @@ var (
 	secs    = flag.Float64("secs", 10, "seconds")
 	bin     = flag.Bool("binary", false, "ROCKETMQ binary header instead of JSON")
 	batch   = flag.Int("batch", 1, "messages per request (batch send when > 1)")
-	pid     = flag.Int("pid", 0, "broker pid, for its CPU and memory")
+	pid     = flag.String("pid", "", "broker pid, for its CPU and memory; flow: several, comma separated")
 	props   = flag.Int("props", 1, "user properties per message")
 	maxMsgs = flag.Int("max", 32, "messages per pull")
 	spread  = flag.Bool("spread", false, "each message to another queue (default: each connection keeps to one)")
@@ -56,7 +60,7 @@ const opaqueBase = 100_000_000 // nine digits: patched in place in JSON
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: rmqload send|pull|topic|route|idle [flags]")
+		fmt.Fprintln(os.Stderr, "usage: rmqload send|pull|flow|fill|drain|topic|route|crash|startup|idle [flags]")
 		os.Exit(2)
 	}
 	mode := os.Args[1]
@@ -76,6 +80,12 @@ func main() {
 		idle()
 	case "startup":
 		startup()
+	case "flow":
+		flow()
+	case "fill":
+		fill()
+	case "drain":
+		drain()
 	default:
 		fmt.Fprintln(os.Stderr, "unknown mode", mode)
 		os.Exit(2)
@@ -86,7 +96,8 @@ func main() {
 func frame(code int, ext [][2]string, body []byte) ([]byte, int) {
 	var header []byte
 	var pos int
-	if *bin {
+	short := *bin && code < 1<<15 // a binary header has no room for the codes of POP
+	if short {
 		h := make([]byte, 0, 512)
 		h = binary.BigEndian.AppendUint16(h, uint16(code))
 		h = append(h, 0) // JAVA
@@ -117,7 +128,7 @@ func frame(code int, ext [][2]string, body []byte) ([]byte, int) {
 	out := make([]byte, 0, 8+len(header)+len(body))
 	out = binary.BigEndian.AppendUint32(out, uint32(4+len(header)+len(body)))
 	w := uint32(len(header))
-	if *bin {
+	if short {
 		w |= 1 << 24
 	}
 	out = binary.BigEndian.AppendUint32(out, w)
@@ -127,7 +138,7 @@ func frame(code int, ext [][2]string, body []byte) ([]byte, int) {
 }
 
 func patch(f []byte, pos int, opaque int) {
-	if *bin {
+	if f[4] == 1 { // a binary header
 		binary.BigEndian.PutUint32(f[pos:], uint32(opaque))
 		return
 	}
@@ -318,27 +329,30 @@ func hex8(b []byte, v uint32) {
 // queueMark is the queue id as seven digits, so that it can be found and patched in a frame.
 func queueMark(q int) string { return fmt.Sprintf("%07d", q) }
 
-// cpu returns the seconds of CPU time that the server has used, from Linux's clock of that process.
-func cpu() float64 {
-	if *pid == 0 {
-		return 0
+// cpu returns the seconds of CPU time that the servers have used, from Linux's clocks of these processes.
+func cpu() (seconds float64) {
+	for _, text := range strings.Fields(strings.ReplaceAll(*pid, ",", " ")) {
+		id, err := strconv.Atoi(text)
+		if err != nil {
+			fatal("-pid:", err)
+		}
+		var t syscall.Timespec
+		clock := ^id<<3 | 2 // as clock_getcpuclockid computes it
+		if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(&t)), 0); errno != 0 {
+			fatal("CPU time of process", id, ":", errno)
+		}
+		seconds += float64(t.Nano()) / 1e9
 	}
-	var t syscall.Timespec
-	clock := ^*pid<<3 | 2 // as clock_getcpuclockid computes it
-	if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(&t)), 0); errno != 0 {
-		fmt.Fprintln(os.Stderr, "CPU time of process", *pid, ":", errno)
-		os.Exit(1)
-	}
-	return float64(t.Nano()) / 1e9
+	return seconds
 }
 
 func usage(n int64, t0 time.Time, c0 float64) {
 	el := time.Since(t0).Seconds()
-	if *pid == 0 {
+	if *pid == "" {
 		return
 	}
 	used := cpu() - c0
-	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", *pid))
+	b, _ := os.ReadFile("/proc/" + *pid + "/status")
 	mem := map[string]string{}
 	for _, l := range strings.Split(string(b), "\n") {
 		if k, v, ok := strings.Cut(l, ":"); ok {
@@ -469,7 +483,7 @@ func send() {
 	fmt.Printf("send conns=%d depth=%d size=%d batch=%d secs=%.1f msgs_per_s=%.0f mb_per_s=%.1f bad=%d p50_ms=%.3f p99_ms=%.3f p999_ms=%.3f max_ms=%.3f\n",
 		*conns, *depth, *size, *batch, el, msgs/el, msgs*float64(*size)/el/1e6, bad.Load(), q(.5), q(.99), q(.999), q(1))
 	codes.Range(func(k, v any) bool { fmt.Println("  code", k, v.(*atomic.Int64).Load()); return true })
-	if *pid > 0 {
+	if *pid != "" {
 		fmt.Printf("server_cpu_us_per_msg=%.2f ", used/msgs*1e6)
 	}
 	usage(0, t0, c0)
