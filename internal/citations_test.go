@@ -16,6 +16,7 @@ import (
 )
 
 // Every relative link in a Markdown file leads to a file and a heading that exist, and so does every path of the repository in backticks.
+// The same holds for the pages that other files name: messages, comments, alert rules and the console.
 func TestCitationsInDocumentation(t *testing.T) {
 	t.Parallel()
 	tree := readTree(t, os.DirFS(".."))
@@ -24,6 +25,23 @@ func TestCitationsInDocumentation(t *testing.T) {
 	}
 	for _, fault := range tree.brokenCitations() {
 		t.Error(fault)
+	}
+	for page := range tree.pages {
+		if inManual, _ := path.Match("docs/*/*.md", page); inManual && !strings.Contains(tree.pages["README.md"], "("+page+")") {
+			t.Errorf("the table in README.md lacks %s", page)
+		}
+	}
+}
+
+func TestBrokenMentionsAreFound(t *testing.T) {
+	t.Parallel()
+	faults := readTree(t, fstest.MapFS{
+		"docs/page.md":      {Data: []byte("# Title\n")},
+		"deploy/alerts.yml": {Data: []byte("See docs/page.md#title, docs/page.md#gone and docs/gone.md.")},
+	}).brokenCitations()
+	want := []string{"deploy/alerts.yml names docs/gone.md, which does not exist", "deploy/alerts.yml names docs/page.md#gone, which does not exist"}
+	if !slices.Equal(faults, want) {
+		t.Errorf("faults %q, want %q", faults, want)
 	}
 }
 
@@ -54,10 +72,13 @@ func TestBrokenCitationsAreFound(t *testing.T) {
 }
 
 var (
-	codeBlock = regexp.MustCompile("(?s)```.*?```")
-	link      = regexp.MustCompile(`\]\(([^):\s]+)\)`) // without a colon, so no URLs
-	heading   = regexp.MustCompile(`(?m)^#+ +(.*)$`)
-	notAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
+	codeBlock     = regexp.MustCompile("(?s)```.*?```")
+	link          = regexp.MustCompile(`\]\(([^):\s]+)\)`) // without a colon, so no URLs
+	heading       = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	notAnchor     = regexp.MustCompile(`[^\pL\pN_ -]`)
+	mentionedPage = regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
+	// notShown matches the files whose text no user sees: tests, their data, and build results.
+	notShown = regexp.MustCompile(`_test\.go$|/testdata/|\.(jar|png|test)$|^goddard$`)
 	// citedPath matches a path that begins at the root of the repository, or the end of the path of a source file or page. Other paths may be
 	// those of a data directory.
 	citedPath = regexp.MustCompile("`((?:\\.ci|client|cmd|deploy|docs|examples|internal|test|tools)(?:/[\\w.-]*\\w)+|\\w[\\w./-]*\\.(?:go|md))/?`")
@@ -65,13 +86,14 @@ var (
 
 // sourceTree has the paths of all files and directories, and the text of the Markdown files without their code blocks.
 type sourceTree struct {
-	paths []string
-	pages map[string]string
+	paths    []string
+	pages    map[string]string
+	mentions map[string][]string // by file that is no Markdown: the pages that it names
 }
 
 func readTree(t *testing.T, root fs.FS) sourceTree {
 	t.Helper()
-	tree := sourceTree{pages: map[string]string{}}
+	tree := sourceTree{pages: map[string]string{}, mentions: map[string][]string{}}
 	notSource := []string{".git", "bin", "dist", "goddard-data", "node_modules", "target", "venv", ".venv"}
 	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -81,11 +103,16 @@ func readTree(t *testing.T, root fs.FS) sourceTree {
 			return fs.SkipDir
 		}
 		tree.paths = append(tree.paths, name)
-		if path.Ext(name) != ".md" {
+		isPage := path.Ext(name) == ".md"
+		if !entry.Type().IsRegular() || !isPage && notShown.MatchString(name) {
 			return nil
 		}
 		text, err := fs.ReadFile(root, name)
-		tree.pages[name] = codeBlock.ReplaceAllString(string(text), "")
+		if isPage {
+			tree.pages[name] = codeBlock.ReplaceAllString(string(text), "")
+		} else {
+			tree.mentions[name] = mentionedPage.FindAllString(string(text), -1)
+		}
 		return err
 	})
 	if err != nil {
@@ -104,6 +131,13 @@ func (s sourceTree) brokenCitations() (faults []string) {
 		for _, m := range citedPath.FindAllStringSubmatch(text, -1) {
 			if !slices.ContainsFunc(s.paths, func(p string) bool { return strings.HasSuffix("/"+p, "/"+m[1]) }) {
 				faults = append(faults, fmt.Sprintf("%s cites %s, which does not exist", page, m[1]))
+			}
+		}
+	}
+	for file, targets := range s.mentions {
+		for _, target := range targets {
+			if !s.hasTarget("README.md", target) {
+				faults = append(faults, fmt.Sprintf("%s names %s, which does not exist", file, target))
 			}
 		}
 	}

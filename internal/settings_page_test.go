@@ -18,6 +18,7 @@ import (
 func TestSettingsPage(t *testing.T) {
 	t.Parallel()
 	cfg := node.Defaults(true, true)
+	terse := strings.NewReplacer("a whole number of ", "", "a whole number, ", "", "a whole number from ", "", "true or false", "boolean")
 	var page strings.Builder
 	for _, role := range []struct {
 		name   string
@@ -30,7 +31,7 @@ func TestSettingsPage(t *testing.T) {
 			if e.Effect == "" {
 				t.Errorf("%s: write in internal/config/effects.txt what it does", e.Key)
 			}
-			fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", e.Key, e.Default, e.Values, e.Change, e.Effect)
+			fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", e.Key, e.Default, terse.Replace(e.Values), e.Change, e.Effect)
 		}
 		page.WriteString("\n")
 	}

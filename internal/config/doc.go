@@ -26,4 +26,11 @@
 //   - fixed: requests cannot change the value, see Live.Fixed
 //
 // A struct field without a tag is searched for settings. Other fields without a tag are not settings.
+//
+// # Decisions
+//
+//   - Settings that requests changed are saved in their own file and override the file given by -c (changes.go). Reason: the operator's
+//     file keeps its comments, and defaults are not fixed.
+//   - There are two snapshots of the settings, running and configured (live.go). Reason: a changed listenPort or storePathRootDir must not
+//     have a partial effect before the restart.
 package config

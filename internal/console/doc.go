@@ -13,4 +13,16 @@
 //
 // The console is a role: it communicates with the cluster over the network, and works with RocketMQ's brokers, too.
 // (RocketMQ: rocketmq-dashboard)
+//
+// # Decisions
+//
+//   - Own code draws the charts as SVG (chart.go). Reason: libraries write colours and styles into the picture: these neither follow the
+//     theme nor pass the content security policy.
+//   - Statistics are in a file of rings with fixed sizes (history.go). Reason: two weeks of history need neither a database nor cleaning.
+//   - Visible pages request their new content every 10 seconds; only the live view of a topic uses server-sent events (web/app.js). Reason:
+//     browsers allow six connections per server, which a few open tabs would use up.
+//   - Requests of other sites are recognized by Sec-Fetch-Site and Origin (server.go). Reason: forms need no tokens, and pages no sessions
+//     on the server for them.
+//   - Programs consume over HTTP through an ordinary consumer (receive.go). Reason: retries, dead letters and the sharing of queues are the
+//     same as for other members.
 package console

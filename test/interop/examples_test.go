@@ -49,6 +49,8 @@ func TestExamples(t *testing.T) {
 			{"mvn", "-q", "-B", "dependency:copy-dependencies"},
 			{"javac", "-Xlint:all,-path", "-Werror", "-proc:none", "-cp", "lib/*", "-d", built, "Hello.java"},
 		}, []string{"java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + built, "-cp", built + ":lib/*", "Hello"}},
+		{"Spring", "../../examples/spring-boot", [][]string{{"mvn", "-q", "-B", "compile", "dependency:copy-dependencies"}},
+			[]string{"java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + built, "-cp", "target/classes:target/dependency/*", "hello.Application"}},
 		{"Go", "grpchello", [][]string{{"go", "build", "-o", built, "."}}, []string{filepath.Join(built, "grpchello")}},
 	} {
 		t.Run(e.language, func(t *testing.T) {
@@ -83,12 +85,12 @@ func (e *example) run(t *testing.T, withKeys bool) {
 		goddard("mqadmin createUser -c DefaultCluster -u shop -p secret-of-shop")
 		goddard("acl grant shop --produce orders --consume orders --group " + group)
 	}
-	out := runInExample(t, e.dir, env, append(slices.Clip(e.command), grpc)...)
+	out := runInExample(t, e.dir, append(env, "NAMESRV_ADDR="+nameServer), append(slices.Clip(e.command), grpc)...)
 	ids := regexp.MustCompile(`(?m)^sent (\w+)\nreceived (\w+) hello from ` + e.language + `$`).FindStringSubmatch(out)
 	if ids == nil || ids[1] != ids[2] {
 		t.Errorf("the example has not received its message:\n%s", out)
 	}
-	if state := goddard("group describe " + group); !strings.Contains(state, " 0 messages behind, 0 in flight") {
+	if state := goddard("group describe " + group); !regexp.MustCompile(`(?m) 0 messages behind(, 0 in flight|$)`).MatchString(state) {
 		t.Errorf("the message is not acknowledged:\n%s", state)
 	}
 	if withKeys { // clients ignore the refusal of a heartbeat or a sign-off

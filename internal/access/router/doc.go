@@ -10,4 +10,12 @@
 // A lane limits how many requests of one kind run at once, how many wait, and how long. It is what RocketMQ does with a
 // thread pool, its queue and BrokerFastFailure. A handler without a lane runs inline: on the goroutine that read the request.
 // It must not block.
+//
+// # Decisions
+//
+//   - If an inline handler would block, it returns router.ErrWouldBlock and the request runs on a lane (router.go). Reason: the common case
+//     costs nothing extra.
+//   - A lane's goroutines exist only while there is work; number, waiting requests, their bytes and their waiting time are limited
+//     (lane.go). Reason: as RocketMQ's thread pools, without idle threads; bytes, because 10,000 requests may have 4 MiB each.
+//   - If a handler panics, only its request fails (router.go, Router.call). Reason: one bad request must not stop the others.
 package router

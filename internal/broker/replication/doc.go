@@ -16,4 +16,17 @@
 // are the same up to the end of its own, and the log checks the records. A Master closes connections whose reports cannot be true.
 //
 // RocketMQ: DefaultHAService, DefaultHAConnection, DefaultHAClient, GroupTransferService.
+//
+// # Decisions
+//
+//   - The master waits for the in-sync set that it knows, for the one that it has requested, and for brokers that are about to join
+//     (Replica.Needed). Reason: the controller may have accepted the request already.
+//   - A broker joins when it has everything that did not wait for it (Replica.Tick). Reason: the confirm offset moves constantly, so it
+//     could not be reached under load.
+//   - Epochs have no record of their own; of two epochs that begin at the same offset, the file has the newer one (EpochFile.Begin).
+//     Reason: the older one has no records.
+//   - The rate of a move limits how fast the gap to the master shrinks (pace.go). Reason: a limit on bytes would never catch up with a
+//     group that receives more.
+//   - A master counts as isolated when nobody answers its request to remove a follower (Replica.Isolated). Reason: heartbeats are also
+//     answered by controllers without a leader.
 package replication

@@ -15,4 +15,14 @@
 // the commit log can be removed.
 //
 // RocketMQ: TimerMessageStore, TimerLog, TimerWheel, TimerCheckpoint.
+//
+// # Progress
+//
+// The progress is the last delivered message in the order of slot, due time and position in the index. Scheduler.Cancel stores a message
+// that cancels another one, in the same slot; these are read first when a slot is loaded. If the clock is set back, messages can be due
+// before the progress: they wait in a queue of their own. A message that cannot be read or stored is added to a later slot. For such
+// messages, and those that arrive late, the due time does not say whether they are delivered: Index.late keeps the progress for slaves, and
+// retention, in front of them.
+//
+// Timed messages are due by Deps.Clock, which people can change. Use Scheduler.Now.
 package timer

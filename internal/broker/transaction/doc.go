@@ -9,4 +9,12 @@
 // transactions of earlier half messages are ended.
 //
 // RocketMQ: TransactionalMessageServiceImpl, TransactionalMessageBridge.
+//
+// # Ending a transaction
+//
+// transaction.Manager keeps the half messages of pending transactions in memory; it learns of them when they become readable, before the
+// producer is answered. A commit appends the final message and an op message, which says that the transaction has ended, with one
+// Store.AppendTogether. A rollback appends only the op message. If a crash separates the two, the final message is the last record of the
+// log, and Manager.Load writes the op message. Old transactions are checked in rounds (Manager.CheckNow): a producer of the group is asked
+// for the outcome.
 package transaction

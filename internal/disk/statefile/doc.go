@@ -10,4 +10,11 @@
 // to the journal, and a goroutine writes the file from time to time.
 //
 // RocketMQ: MixAll.string2File and ConfigManager, which write the same files.
+//
+// # Decisions
+//
+//   - If a file is damaged, its backup is used; without a backup the broker does not start (file.go). Reason: with an empty table, all
+//     groups would silently start from the beginning.
+//   - A file without its table is damaged (statefile.Load and its callers). Reason: every server writes the table, so {} does not mean "no
+//     groups".
 package statefile

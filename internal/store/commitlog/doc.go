@@ -44,4 +44,21 @@
 // A full disk is a temporary failure, and so is every failure before the first byte is written (no file descriptor, memory
 // or permission for the next file). The group is undone as if it had never been appended. The log accepts records again
 // when Retry succeeds.
+//
+// # Waiters
+//
+// Log.notifyWaiters first calls all Appended, which queue the responses, and then all Flush, which write them. So each connection needs one
+// write.
+//
+// # Decisions
+//
+//   - Disk space is reserved and files are created in advance (reserve.go). Reason: the write that a client waits for neither allocates
+//     space nor finds the disk full.
+//   - With sync flush, 256 KiB of zeros are written behind small groups of messages, unless they follow large ones (reserve.go). Reason:
+//     syncing blocks that were only reserved takes twice as long.
+//   - While messages wait for slaves, one goroutine writes the log, with pauses between groups until most of the senders that waited are
+//     back (Log.writeLoop, linger). Reason: each group costs a write at the master, and a frame, a write and a report for each slave.
+//   - A slave removes its log from the page cache, except for the end (Log.evictCopies). Reason: usually nobody reads it, and masters on
+//     the same machine need the memory.
+//   - Everything after the end of the log is overwritten with zeros (Log.Truncate). Reason: a later scan must not find old records there.
 package commitlog

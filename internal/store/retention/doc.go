@@ -13,4 +13,13 @@
 // clock does not remove all messages.
 //
 // RocketMQ: DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
+//
+// # Decisions
+//
+//   - The start of a topic with its own retention time is one physical offset, not an offset per queue (topics.go). Reason: it is found
+//     once for all topics with the same time, and costs nothing per queue.
+//   - The age of a log file is the store time of the first record of the next file, not the file's modification time (log_times.go).
+//     Reason: copying a directory must neither keep nor remove messages.
+//   - On a full disk, messages are removed early only if that brings the usage below the limit (Cleaner.cleaningHelps). Reason: if other
+//     files fill the disk, removing messages would not help.
 package retention

@@ -15,6 +15,15 @@
 // something, and can be applied again.
 //
 // A master writes records from the moment a slave asks for the tables. So a broker without slaves writes none.
+//
+// # Decisions
+//
+//   - A master writes them from the first request of a slave for its tables on; a slave that connects copies complete tables first
+//     (broker/state/copy.go). Reason: a broker without slaves writes nothing, and a slave need not know what it has missed.
+//   - A record contains the complete new state of something, and is applied again if in doubt (Applier). Reason: positions in the log
+//     suffice; no versions have to agree between brokers.
+//   - The deletion of a topic removes queues only when it is committed (State.removeQueues). Reason: a deletion can be taken back by an
+//     election, removed queues cannot.
 package statelog
 
 import "bytes"
