@@ -48,6 +48,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
@@ -63,8 +64,9 @@ type Deps struct {
 	// Recovering is called at intervals while New recovers the log, with the current offset and the end of the log. It must not
 	// block.
 	Recovering func(offset, end int64)
-	Clock      store.Clock // for store times and retention; nil: the machine's clock
-	FS         vfs.FS      // of the data directory; nil: vfs.OS
+	Clock      store.Clock   // for store times and retention; nil: the machine's clock
+	FS         vfs.FS        // of the data directory; nil: vfs.OS
+	Boot       *environ.Boot // for leases, and to notice a power loss; nil: of the real machine
 	// Slaves is the port to which the slaves of a master connect. Run serves and closes it. nil: there can be no slaves.
 	Slaves net.Listener
 	// Server is the id of the server, see protocol.RegisterReplicaRequest. Groups is the number of broker
@@ -253,7 +255,7 @@ func (b *Broker) createRegistrar(context.Context, *Deps) error {
 // createRole creates the role, and adds what it needs to the dependencies of the store.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
-		Logger: b.log, FS: d.FS, Files: b.cfg.Load().Store, Format: b.format, Timings: d.timings(), Server: d.Server, Groups: d.Groups, Copying: d.Copying,
+		Logger: b.log, FS: d.FS, Boot: d.Boot, Files: b.cfg.Load().Store, Format: b.format, Timings: d.timings(), Server: d.Server, Groups: d.Groups, Copying: d.Copying,
 		Config: func() *role.Config { return &b.cfg.Load().Replication },
 		Broker: func() registration.Broker { return b.cfg.Load().Identity.registered() },
 		Identity: func() (running, configured role.Identity) {
@@ -320,7 +322,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
+	b.settings = &settingsHandler{fs: d.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes()
 	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}

@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/converge"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -29,6 +30,7 @@ import (
 
 // settingsHandler serves 25 and 26, on the admin lane.
 type settingsHandler struct {
+	fs   vfs.FS
 	cfg  *config.Live[Config]
 	gate router.Gate
 	log  *slog.Logger
@@ -169,7 +171,7 @@ func (h *settingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 		return nil, fmt.Errorf("apply the new settings: %w", err)
 	}
 	if path := h.cfg.Load().Identity.ChangesPath; path != "" {
-		if err := config.SaveChanges(path, u.changed); err != nil {
+		if err := config.SaveChanges(h.fs, path, u.changed); err != nil {
 			return nil, fmt.Errorf("the new settings are in effect until the next restart, because they cannot be saved: %w", err)
 		}
 	}

@@ -36,7 +36,7 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	b.sharing = &sharing{group: cfg.Identity.Name, store: d.Metadata, running: b.background.Context, settings: converge.NewSettings(converge.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return checkSetting(b.cfg, key) != nil },
+		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return checkSetting(b.cfg, key) != nil },
 	})}
 	err := b.sharing.settings.Follow(func(changes []config.KV) []string {
 		return setEach(changes, func(kv config.KV) error {

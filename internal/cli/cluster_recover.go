@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -46,7 +47,7 @@ func newClusterRecover() *cobra.Command {
 			if err := others.use(namedCluster{}); err != nil {
 				return err
 			}
-			addr, brokers, err := node.RecoverCluster(cmd.Context(), dir, others.tls)
+			addr, brokers, err := node.RecoverCluster(cmd.Context(), environ.Env{}, dir, others.tls)
 			if err != nil {
 				return err
 			}

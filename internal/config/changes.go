@@ -25,8 +25,8 @@ const changesHeader = "# Settings changed by requests while the server was runni
 //
 // RocketMQ rewrites the whole configuration file instead: comments are lost, and the defaults of that version become
 // explicit settings.
-func SaveChanges(path string, changes []KV) error {
-	layer, err := readChanges(path, statefile.Load) // restores a damaged file from its backup first, which SaveChanges replaces
+func SaveChanges(fsys vfs.FS, path string, changes []KV) error {
+	layer, err := readChanges(fsys, path, statefile.Load) // restores a damaged file from its backup first, which SaveChanges replaces
 	if err != nil {
 		return err
 	}
@@ -42,11 +42,10 @@ func SaveChanges(path string, changes []KV) error {
 		all = append(all, KV{key, value})
 	}
 	slices.SortFunc(all, func(a, b KV) int { return cmp.Compare(a.Key, b.Key) })
-	if err := vfs.CreateDir(vfs.OS, filepath.Dir(path)); err != nil {
+	if err := vfs.CreateDir(fsys, filepath.Dir(path)); err != nil {
 		return fmt.Errorf("save changed settings: %w", err)
 	}
-	fsys := vfs.OS
-	if slices.ContainsFunc(all, func(kv KV) bool { return Shown(kv.Key, kv.Value) != kv.Value }) {
+	if fsys == vfs.OS && slices.ContainsFunc(all, func(kv KV) bool { return Shown(kv.Key, kv.Value) != kv.Value }) {
 		fsys = vfs.PrivateFiles
 		_ = os.Chmod(path, 0o600) // the file becomes the backup
 	}
@@ -58,12 +57,14 @@ func SaveChanges(path string, changes []KV) error {
 
 // LoadChanges reads the settings that Keep wrote; none if there is no file. It changes nothing on disk, because another
 // process may own the file.
-func LoadChanges(path string) (Layer, error) { return readChanges(path, statefile.Peek) }
+func LoadChanges(fsys vfs.FS, path string) (Layer, error) {
+	return readChanges(fsys, path, statefile.Peek)
+}
 
-func readChanges(path string, read func(fsys vfs.FS, path string, decode func([]byte) error) (from string, err error)) (Layer, error) {
+func readChanges(fsys vfs.FS, path string, read func(fsys vfs.FS, path string, decode func([]byte) error) (from string, err error)) (Layer, error) {
 	layer := Layer{Source: FromRequest}
 	var properties []Property
-	from, err := read(vfs.OS, path, func(text []byte) (err error) {
+	from, err := read(fsys, path, func(text []byte) (err error) {
 		if text, err = textfile.Decode(text); err == nil { // the header invites people to edit the file
 			properties, err = ParseProperties(text)
 		}

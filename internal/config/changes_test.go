@@ -11,23 +11,25 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 func TestKeep(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "broker.properties")
-	if layer, err := LoadChanges(path); err != nil || len(layer.Settings) != 0 {
+	if layer, err := LoadChanges(vfs.OS, path); err != nil || len(layer.Settings) != 0 {
 		t.Fatalf("no file: %v, %v", layer, err)
 	}
 	for _, changes := range [][]KV{
 		{{"listenPort", "1"}, {"brokerName", "中"}},
 		{{"listenPort", "2"}, {"deleteWhen", "04;16"}},
 	} {
-		if err := SaveChanges(path, changes); err != nil {
+		if err := SaveChanges(vfs.OS, path, changes); err != nil {
 			t.Fatal(err)
 		}
 	}
-	layer, err := LoadChanges(path)
+	layer, err := LoadChanges(vfs.OS, path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,14 +46,14 @@ func TestKeptFallsBack(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "broker.properties")
 	for _, port := range []string{"1", "2"} {
-		if err := SaveChanges(path, []KV{{"listenPort", port}}); err != nil {
+		if err := SaveChanges(vfs.OS, path, []KV{{"listenPort", port}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := os.WriteFile(path, make([]byte, 40), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	layer, err := LoadChanges(path)
+	layer, err := LoadChanges(vfs.OS, path)
 	if err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "1" || !strings.Contains(layer.Settings[0].Where, ".bak") {
 		t.Errorf("got %+v, %v", layer, err)
 	}
@@ -59,13 +61,13 @@ func TestKeptFallsBack(t *testing.T) {
 		t.Errorf("reading moved the file, which may be another process's: %v", err)
 	}
 	// The good generation outlives the next change.
-	if err := SaveChanges(path, []KV{{"brokerName", "b"}}); err != nil {
+	if err := SaveChanges(vfs.OS, path, []KV{{"brokerName", "b"}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if layer, err := LoadChanges(path); err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "1" {
+	if layer, err := LoadChanges(vfs.OS, path); err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "1" {
 		t.Errorf("generation before: %+v, %v", layer, err)
 	}
 }
@@ -76,7 +78,7 @@ func TestKeepWhereNobodyMayWrite(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := SaveChanges(filepath.Join(file, "broker.properties"), []KV{{"a", "1"}}); err == nil {
+	if err := SaveChanges(vfs.OS, filepath.Join(file, "broker.properties"), []KV{{"a", "1"}}); err == nil {
 		t.Error("no error")
 	}
 }
@@ -85,10 +87,10 @@ func TestKeepWhereNobodyMayWrite(t *testing.T) {
 func TestErrorsNameKeptSettings(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "broker.properties")
-	if err := SaveChanges(path, []KV{{"defaultTopicQueueNums", "7"}}); err != nil {
+	if err := SaveChanges(vfs.OS, path, []KV{{"defaultTopicQueueNums", "7"}}); err != nil {
 		t.Fatal(err)
 	}
-	layer, err := LoadChanges(path)
+	layer, err := LoadChanges(vfs.OS, path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 // kvConfig contains the key-value settings by namespace and key, and saves them on disk. The file has the format of RocketMQ's
 // kvConfig.json: {"configTable":{namespace:{key:value}}}. A file without configTable is damaged, since every server writes it.
 type kvConfig struct {
+	fs   vfs.FS
 	path string     // "": in memory only
 	mu   sync.Mutex // held by writers, also while they write the file; readers do not lock it
 	now  atomic.Pointer[kvSnapshot]
@@ -61,14 +62,14 @@ type kvFile struct {
 
 // openKV reads the settings from the file at path, or from its backup if the file is damaged or missing. If neither exists, there
 // are no settings yet.
-func openKV(path string, log *slog.Logger) (*kvConfig, error) {
-	k := &kvConfig{path: path}
+func openKV(fsys vfs.FS, path string, log *slog.Logger) (*kvConfig, error) {
+	k := &kvConfig{fs: fsys, path: path}
 	k.now.Store(&kvSnapshot{tables: kvTables{}})
 	if path == "" {
 		return k, nil
 	}
 	var f kvFile
-	from, err := statefile.Load(vfs.OS, path, func(b []byte) error {
+	from, err := statefile.Load(k.fs, path, func(b []byte) error {
 		f = kvFile{}
 		if err := javajson.Unmarshal(b, &f); err != nil {
 			return err
@@ -172,10 +173,10 @@ func (k *kvConfig) change(edit func(t kvTables)) error {
 		return protocol.Errorf(protocol.SystemError, "the key-value settings would have %d bytes, at most %d are allowed: remove some (mqadmin deleteKvConfig)", next.bytes, maxKVBytes)
 	}
 	if k.path != "" {
-		if err := vfs.CreateDir(vfs.OS, filepath.Dir(k.path)); err != nil {
+		if err := vfs.CreateDir(k.fs, filepath.Dir(k.path)); err != nil {
 			return fmt.Errorf("keep key-value settings: %w", err)
 		}
-		if err := statefile.Write(vfs.OS, k.path, file); err != nil {
+		if err := statefile.Write(k.fs, k.path, file); err != nil {
 			return fmt.Errorf("keep key-value settings: %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -126,7 +127,7 @@ func TestKVFile(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "kvConfig.json")
 			row.prepare(path)
 			var log strings.Builder
-			k, err := openKV(path, slog.New(slog.NewTextHandler(&log, nil)))
+			k, err := openKV(vfs.OS, path, slog.New(slog.NewTextHandler(&log, nil)))
 			if (err != nil) != row.fails {
 				t.Fatalf("error %v", err)
 			}
@@ -146,7 +147,7 @@ func TestKVFile(t *testing.T) {
 			if err := k.put("N", "new", new("1")); err != nil {
 				t.Fatal(err)
 			}
-			again, err := openKV(path, slog.New(slog.DiscardHandler))
+			again, err := openKV(vfs.OS, path, slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -181,7 +182,7 @@ func TestKVWriteErrorChangesNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	write(filepath.Join(dir, "file"), "")
-	k, err := openKV(filepath.Join(dir, "kv", "kvConfig.json"), slog.New(slog.DiscardHandler))
+	k, err := openKV(vfs.OS, filepath.Join(dir, "kv", "kvConfig.json"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +198,7 @@ func TestKVWriteErrorChangesNothing(t *testing.T) {
 func TestConcurrentKVWriters(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "kvConfig.json")
-	k, err := openKV(path, slog.New(slog.DiscardHandler))
+	k, err := openKV(vfs.OS, path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

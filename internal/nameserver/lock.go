@@ -23,7 +23,7 @@ type dirLocks []io.Closer
 
 // lockDirs locks the directories of the key-value settings and of the changed settings. It returns an error if another name
 // server uses one of them. If a directory cannot be created or written to, it only logs a warning, since routes need no files.
-func lockDirs(files *FileConfig, log *slog.Logger) (locks dirLocks, err error) {
+func lockDirs(fsys vfs.FS, files *FileConfig, log *slog.Logger) (locks dirLocks, err error) {
 	var dirs []string
 	for _, path := range []string{files.KV, files.Settings} {
 		if dir := filepath.Dir(path); path != "" && !slices.Contains(dirs, dir) {
@@ -31,10 +31,10 @@ func lockDirs(files *FileConfig, log *slog.Logger) (locks dirLocks, err error) {
 		}
 	}
 	for _, dir := range dirs {
-		err := vfs.CreateDir(vfs.OS, dir)
+		err := vfs.CreateDir(fsys, dir)
 		var lock io.Closer
 		if err == nil {
-			lock, err = vfs.OS.Lock(filepath.Join(dir, lockName))
+			lock, err = fsys.Lock(filepath.Join(dir, lockName))
 		}
 		switch {
 		case errors.Is(err, vfs.ErrLocked):

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
@@ -26,6 +27,7 @@ import (
 type Deps struct {
 	Logger   *slog.Logger          // nil: no logs
 	Metrics  prometheus.Registerer // nil: metrics are not exported
+	FS       vfs.FS                // nil: vfs.OS
 	Key      *clusterkey.Key       // of the cluster; nil: none
 	Memory   *remoting.MemoryLimit // of all servers of the process; nil: this one has its own
 	Metadata *metadata.Store       // of the server; nil: the key-value settings are not shared
@@ -48,6 +50,7 @@ type Server struct {
 	masterCheck     *masterCheck
 	changes         chan *minIDChange
 	started         time.Time
+	fs              vfs.FS
 	locks           dirLocks
 
 	server *remoting.Server
@@ -68,7 +71,8 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	locks, err := lockDirs(&cfg.Files, log)
+	d.FS = cmp.Or(d.FS, vfs.OS)
+	locks, err := lockDirs(d.FS, &cfg.Files, log)
 	defer func() {
 		if err != nil {
 			locks.release()
@@ -77,7 +81,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	kv, err := openKV(cfg.Files.KV, log)
+	kv, err := openKV(d.FS, cfg.Files.KV, log)
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +95,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 		conns:           &connections{byID: map[uint64]*remoting.Conn{}},
 		changes:         make(chan *minIDChange, pushCapacity),
 		started:         time.Now(),
+		fs:              d.FS,
 		locks:           locks,
 	}
 	s.masterCheck = newMasterCheck(s.table, s.started)

@@ -10,12 +10,14 @@ import (
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // settingsHandler handles the requests to change and read the settings: 318 and 319.
 type settingsHandler struct {
+	fs     vfs.FS
 	config *config.Live[Config]
 	log    *slog.Logger
 	mu     sync.Mutex // held during a change, including writing the file
@@ -104,7 +106,7 @@ func (h *settingsHandler) saveLocked(changes []config.KV) error {
 	if path == "" {
 		return nil
 	}
-	if err := config.SaveChanges(path, changes); err != nil {
+	if err := config.SaveChanges(h.fs, path, changes); err != nil {
 		h.log.Error("cannot save changed settings: they are lost at the next restart", "err", err)
 		return err
 	}

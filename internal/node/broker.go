@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
@@ -91,7 +92,7 @@ func (n *node) startBrokers(ctx context.Context) error {
 }
 
 // startBroker opens the store and serves. After a crash, opening reads the end of the commit log.
-func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config, p brokerPorts, own []config.KV) error {
+func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config, p brokerPorts, own []config.KV) (err error) {
 	if p.fast == nil {
 		n.log.Warn("the fast port is in use by another process; clients older than 4.5 cannot send messages",
 			"addr", hostPort(cfg.Identity.Bind, cfg.Identity.Port-fastBelow))
@@ -108,9 +109,18 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 			groups = cmp.Or(groups, defaultGroups)
 		}
 	}
+	var tiered *archive.Archive
+	if url := cfg.Tier.URL; url != "" {
+		if tiered, err = n.cfg.Env.Archive(url); err != nil {
+			return fmt.Errorf("start the %s: tieredStoreURL: %w", name, err)
+		}
+	}
 	var opened atomic.Bool
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
 		Logger:  n.log,
+		FS:      n.cfg.Env.FS(),
+		Boot:    n.cfg.Env.Boot,
+		Archive: tiered,
 		Slaves:  p.slaves,
 		Server:  strconv.FormatInt(n.ownID, 36),
 		Groups:  groups,
@@ -164,11 +174,11 @@ func (n *node) startFurther(ctx context.Context, g controller.AssignedGroup) err
 	cfg.Replication.Controller = true
 	cfg.Names.Addrs, cfg.Replication.Controllers = n.serversOf(info)
 	cfg.Replication.ControllerCluster = info.ID
-	p, err := openBrokerPorts(ctx, cfg)
+	p, err := openBrokerPorts(ctx, n.cfg.Env, cfg)
 	if err != nil {
 		n.log.Warn("the broker of a further group uses other ports, because one of its own is in use", "group", g.Name, "err", err)
 		cfg.Identity.Port, cfg.Identity.HAPort = 0, 0
-		if p, err = openBrokerPorts(ctx, cfg); err != nil {
+		if p, err = openBrokerPorts(ctx, n.cfg.Env, cfg); err != nil {
 			return err
 		}
 	}

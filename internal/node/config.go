@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -18,6 +19,8 @@ import (
 
 // Config is the configuration of a process. A role that is nil does not run in it.
 type Config struct {
+	Env environ.Env // zero: the real machine
+
 	NameServer *nameserver.Config
 	Broker     *broker.Config
 	Cluster    *ClusterConfig // nil: the process has no controller
@@ -129,7 +132,7 @@ func (c *Config) Kept() ([]config.Layer, error) {
 		if path == "" {
 			return nil
 		}
-		layer, err := config.LoadChanges(path)
+		layer, err := config.LoadChanges(c.Env.FS(), path)
 		layer.Only = only
 		layers = append(layers, layer)
 		return err

@@ -49,7 +49,7 @@ const defaultGroups = 3
 func (n *node) newController() (*controller.Controller, error) {
 	n.joinOnlyItself()
 	c := n.cfg.Cluster
-	cfg := controller.Config{Dir: c.Dir, Join: c.Join, Key: n.key, Gate: n.gate(), Memory: n.memory, Logger: n.log, Changed: n.clusterChanged, Group: defaultGroup, Cluster: broker.DefaultConfig().Identity.Cluster}
+	cfg := controller.Config{FS: n.cfg.Env.PrivateFS(), Dir: c.Dir, Join: c.Join, Key: n.key, Gate: n.gate(), Memory: n.memory, Logger: n.log, Changed: n.clusterChanged, Group: defaultGroup, Cluster: broker.DefaultConfig().Identity.Cluster}
 	host, port := "", int32(0)
 	if s := n.cfg.NameServer; c.Listen == "" {
 		cfg.NameServer = true
@@ -63,11 +63,11 @@ func (n *node) newController() (*controller.Controller, error) {
 	}
 	cfg.Addr = hostPort(host, port)
 	if b := n.cfg.Broker; b != nil {
-		cfg.Cluster, cfg.HasData, cfg.Groups = b.Identity.Cluster, hasLog(logDirs(b, "")), cmp.Or(c.Groups, defaultGroups)
+		cfg.Cluster, cfg.HasData, cfg.Groups = b.Identity.Cluster, hasLog(cfg.FS, logDirs(b, "")), cmp.Or(c.Groups, defaultGroups)
 		if c.Named || cfg.HasData {
-			cfg.Group = firstGroupOf(b, c.Named)
+			cfg.Group = firstGroupOf(cfg.FS, b, c.Named)
 		}
-		if cfg.Stored = furtherGroupsWithLog(b); cfg.HasData {
+		if cfg.Stored = furtherGroupsWithLog(cfg.FS, b); cfg.HasData {
 			cfg.Stored = append(cfg.Stored, cfg.Group)
 		}
 		cfg.Replicas, cfg.PlacedGroups, cfg.Report = c.Replicas, c.Groups, n.serverReport(protocol.AnyGroup)

@@ -238,7 +238,7 @@ func (d *diagnosis) furtherPortsInUse(ctx context.Context) (taken []int32) {
 	}
 	for i := 1; i < cmp.Or(d.cfg.Cluster.Groups, groups); i++ {
 		port := own.Port + int32(i*portStep)
-		if l, err := listen(ctx, RoleBroker, hostPort(own.Bind, port)); err == nil {
+		if l, err := listen(ctx, d.cfg.Env, RoleBroker, hostPort(own.Bind, port)); err == nil {
 			_ = l.Close()
 		} else {
 			taken = append(taken, port)

@@ -15,7 +15,7 @@ func (n *node) startExporter(ctx context.Context) {
 	if n.cfg.Exporter == "" || n.ports.http != nil && n.cfg.Exporter == n.ports.http.Addr().String() {
 		return
 	}
-	l, err := listen(ctx, "exporter of metrics", n.cfg.Exporter)
+	l, err := listen(ctx, n.cfg.Env, "exporter of metrics", n.cfg.Exporter)
 	if err != nil {
 		n.log.Warn("metricsExporterType=PROM has no effect: choose another metricsPromExporterPort, or use /metrics of --http-listen", "err", err)
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -35,10 +36,10 @@ type RecoveredBroker struct {
 
 // RecoverCluster makes the controller with this directory the only one of its cluster, see controller.Recover. It returns the controller's
 // address, and the brokers. secure is for asking the other servers whether they run, and may be nil.
-func RecoverCluster(ctx context.Context, dir string, secure *tls.Config) (addr string, brokers []RecoveredBroker, err error) {
-	client := remoting.NewClient(nil, tlsconfig.Dialer(secure), remoting.DefaultConfig())
+func RecoverCluster(ctx context.Context, env environ.Env, dir string, secure *tls.Config) (addr string, brokers []RecoveredBroker, err error) {
+	client := remoting.NewClient(nil, tlsconfig.DialerOver(env.Dial, secure), remoting.DefaultConfig())
 	defer func() { _ = client.Close() }()
-	state, err := controller.Recover(vfs.Private, dir, func(addr, self string) bool { return controller.RunsWith(ctx, client, addr, self) })
+	state, err := controller.Recover(env.PrivateFS(), dir, func(addr, self string) bool { return controller.RunsWith(ctx, client, addr, self) })
 	if err != nil {
 		return "", nil, err
 	}
@@ -130,7 +131,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	}
 	b := n.cfg.Broker
 	c, err := controller.New(controller.Config{
-		Dir: n.cfg.ControllerDir, Addr: addr, NameServer: true, NewID: uint64(n.ownID), Cluster: b.Identity.Cluster, Group: b.Identity.Name, Groups: 1, HasData: true,
+		FS: n.cfg.Env.PrivateFS(), Dir: n.cfg.ControllerDir, Addr: addr, NameServer: true, NewID: uint64(n.ownID), Cluster: b.Identity.Cluster, Group: b.Identity.Name, Groups: 1, HasData: true,
 		Replicas: int(q.Replicas), PlacedGroups: 1, Report: n.serverReport(b.Identity.Name),
 		Key: n.key, Gate: n.gate(), Changed: n.clusterChanged, Logger: n.log, Metrics: n.registry,
 	})

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/environ"
 )
 
 // ListenError is returned if a port cannot be opened.
@@ -75,7 +76,7 @@ type brokerPorts struct {
 
 // openPorts opens all ports or none. The error is a ListenErrors.
 func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
-	p := &ports{}
+	p, env := &ports{}, cfg.Env
 	var faults ListenErrors
 	opened := func(err error) bool {
 		if fault, ok := errors.AsType[*ListenError](err); ok {
@@ -85,27 +86,27 @@ func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
 	}
 	var err error
 	if c := cfg.NameServer; c != nil {
-		if p.nameServer, err = listen(ctx, RoleNameServer, hostPort(c.Listen.Bind, c.Listen.Port)); opened(err) {
+		if p.nameServer, err = listen(ctx, env, RoleNameServer, hostPort(c.Listen.Bind, c.Listen.Port)); opened(err) {
 			c.Listen.Bind, c.Listen.Port = bound(c.Listen.Bind, p.nameServer), portOf(p.nameServer)
 		}
 	}
 	if c := cfg.Cluster; c != nil && c.Listen != "" {
-		p.controller, err = listen(ctx, RoleController, c.Listen)
+		p.controller, err = listen(ctx, env, RoleController, c.Listen)
 		opened(err)
 	}
 	if c := cfg.Broker; c != nil {
-		p.broker, err = openBrokerPorts(ctx, c)
+		p.broker, err = openBrokerPorts(ctx, env, c)
 		opened(err)
 	}
 	if cfg.HTTP != "" {
-		p.http, err = listen(ctx, RoleHTTP, cfg.HTTP)
+		p.http, err = listen(ctx, env, RoleHTTP, cfg.HTTP)
 		if !cfg.HTTPOptional || !errors.Is(err, syscall.EADDRINUSE) {
 			opened(err)
 		}
 	}
 	if c := cfg.Proxy; c != nil { // the last one: another part may be configured to use the optional port
 		host, _, _ := net.SplitHostPort(c.Listen)
-		if p.grpc, err = listen(ctx, RoleProxy, c.Listen); err != nil && c.Optional {
+		if p.grpc, err = listen(ctx, env, RoleProxy, c.Listen); err != nil && c.Optional {
 			p.grpcFault = err
 		} else if opened(err) {
 			c.Listen = hostPort(bound(host, p.grpc), portOf(p.grpc))
@@ -119,13 +120,13 @@ func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
 }
 
 // openBrokerPorts opens the ports of a broker and stores them in its settings. If there is an error, it opens none.
-func openBrokerPorts(ctx context.Context, cfg *broker.Config) (p brokerPorts, err error) {
+func openBrokerPorts(ctx context.Context, env environ.Env, cfg *broker.Config) (p brokerPorts, err error) {
 	c := &cfg.Identity
-	if p.main, p.fast, err = listenTwice(ctx, c.Bind, c.Port); err != nil {
+	if p.main, p.fast, err = listenTwice(ctx, env, c.Bind, c.Port); err != nil {
 		return brokerPorts{}, err
 	}
 	c.Bind = bound(c.Bind, p.main)
-	if err := p.listenForSlaves(ctx, cfg); err != nil {
+	if err := p.listenForSlaves(ctx, env, cfg); err != nil {
 		p.close()
 		return brokerPorts{}, err
 	}
@@ -138,7 +139,7 @@ const fastBelow = 2
 
 // listenTwice opens the broker's main port and the fast port below it. The fast listener is nil if its port is in use:
 // only clients older than 4.5 need it. With main port 0, it chooses a port for which both are free.
-func listenTwice(ctx context.Context, host string, port int32) (main, fast net.Listener, err error) {
+func listenTwice(ctx context.Context, env environ.Env, host string, port int32) (main, fast net.Listener, err error) {
 	tries := 1
 	if port == 0 {
 		tries = 20
@@ -147,10 +148,10 @@ func listenTwice(ctx context.Context, host string, port int32) (main, fast net.L
 		if main != nil {
 			_ = main.Close() // had no free port below it
 		}
-		if main, err = listen(ctx, RoleBroker, hostPort(host, port)); err != nil {
+		if main, err = listen(ctx, env, RoleBroker, hostPort(host, port)); err != nil {
 			return nil, nil, err
 		}
-		fast, err = listen(ctx, RoleBroker, hostPort(host, portOf(main)-fastBelow))
+		fast, err = listen(ctx, env, RoleBroker, hostPort(host, portOf(main)-fastBelow))
 		if err == nil {
 			return main, fast, nil
 		}
@@ -160,21 +161,21 @@ func listenTwice(ctx context.Context, host string, port int32) (main, fast net.L
 
 // listenForSlaves opens the port to which slaves connect. Without haListenPort it is the one after the main port or, if that is in
 // use, any free one: slaves get it from the name server. A slave needs it when it becomes the master.
-func (p *brokerPorts) listenForSlaves(ctx context.Context, cfg *broker.Config) (err error) {
+func (p *brokerPorts) listenForSlaves(ctx context.Context, env environ.Env, cfg *broker.Config) (err error) {
 	c := &cfg.Identity
 	host := cmp.Or(c.HABind, c.Bind)
-	if p.slaves, err = listen(ctx, RoleBroker, hostPort(host, cmp.Or(c.HAPort, portOf(p.main)+1))); err == nil || c.HAPort != 0 {
+	if p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, cmp.Or(c.HAPort, portOf(p.main)+1))); err == nil || c.HAPort != 0 {
 		return err
 	}
 	if c.Port != 0 { // otherwise nobody expects a certain port
 		p.slavesFault = err
 	}
-	p.slaves, err = listen(ctx, RoleBroker, hostPort(host, 0))
+	p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, 0))
 	return err
 }
 
-func listen(ctx context.Context, role, addr string) (net.Listener, error) {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+func listen(ctx context.Context, env environ.Env, role, addr string) (net.Listener, error) {
+	l, err := env.Listen(ctx, addr)
 	if err != nil {
 		return nil, &ListenError{Role: role, Addr: addr, Err: err}
 	}

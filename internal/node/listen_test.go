@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
@@ -74,7 +75,7 @@ func TestFastPortInUse(t *testing.T) {
 		defer l.Close()
 	}
 	_ = main.Close()
-	main, fast, err := listenTwice(t.Context(), "127.0.0.1", portOf(main))
+	main, fast, err := listenTwice(t.Context(), environ.Env{}, "127.0.0.1", portOf(main))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestReachable(t *testing.T) {
 
 func TestListenErrorWithoutNumber(t *testing.T) {
 	t.Parallel()
-	_, err := listen(t.Context(), RoleHTTP, "nowhere.invalid:0")
+	_, err := listen(t.Context(), environ.Env{}, RoleHTTP, "nowhere.invalid:0")
 	if err == nil || !strings.HasPrefix(err.Error(), "the HTTP server cannot listen on nowhere.invalid:0: ") {
 		t.Errorf("got %v", err)
 	}
@@ -115,7 +116,7 @@ func TestPortForSlavesInUse(t *testing.T) {
 	}
 	cfg := Defaults(false, true)
 	cfg.Broker.Identity.Bind, cfg.Broker.Identity.Port = "127.0.0.1", portOf(main)
-	p, err := openBrokerPorts(t.Context(), cfg.Broker)
+	p, err := openBrokerPorts(t.Context(), environ.Env{}, cfg.Broker)
 	if err != nil {
 		t.Fatal(err)
 	}

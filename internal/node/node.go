@@ -141,7 +141,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return fmt.Errorf("this process may open %d files, and needs at least %d: %s", limit, minFiles, raiseFileLimit)
 	}
 	if cfg.Broker != nil { // before the name server and the controller use their files
-		if _, err := dataformat.Read(vfs.OS, cfg.Broker.Store.Root); errors.Is(err, dataformat.ErrNewer) {
+		if _, err := dataformat.Read(cfg.Env.FS(), cfg.Broker.Store.Root); errors.Is(err, dataformat.ErrNewer) {
 			return err
 		}
 	}
@@ -316,7 +316,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}

@@ -10,9 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,15 +38,15 @@ const removalPoll = 500 * time.Millisecond
 
 // storedBrokers returns the instances of the brokers whose stores are on disk, see replication.Saved. The keys are the names of further
 // groups, and "" for the first store.
-func storedBrokers(b *broker.Config) map[string][]string {
+func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
-		if instances := replication.StoredInstances(vfs.OS, root); len(instances) > 0 {
+		if instances := replication.StoredInstances(fsys, root); len(instances) > 0 {
 			stores[group] = instances
 		}
 	}
 	add("", b.Store.Root)
-	entries, _ := os.ReadDir(filepath.Dir(b.Store.Root)) // a new server has none
+	entries, _ := fsys.ReadDir(filepath.Dir(b.Store.Root)) // a new server has none
 	for _, e := range entries {
 		if group, found := strings.CutPrefix(e.Name(), filepath.Base(b.Store.Root)+"-"); found && group != "" {
 			add(group, b.Store.Root+"-"+group)
@@ -60,7 +58,7 @@ func storedBrokers(b *broker.Config) map[string][]string {
 // serverReport returns what the controller tells the others about this server. group is the name of its first group, if that is known.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
-	for _, instances := range storedBrokers(n.cfg.Broker) {
+	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
 		admitted = append(admitted, instances[0])
 	}
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
@@ -125,7 +123,7 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		if len(a.Released) == 0 {
 			return nil
 		}
-		for group, instances := range storedBrokers(n.cfg.Broker) {
+		for group, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
 			if slices.ContainsFunc(instances, func(instance string) bool { return slices.Contains(a.Released, instance) }) {
 				groups = append(groups, cmp.Or(group, first))
 			}
@@ -150,14 +148,18 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		loaded, err := n.cfg.LoadFurther(n.ownSettings(number, group))
 		if err == nil {
-			err = brokerrole.Discard(vfs.OS, &loaded.Broker.Store)
+			err = brokerrole.Discard(n.cfg.Env.FS(), &loaded.Broker.Store)
 		}
 		if err != nil {
 			undeleted[group] = err
 			continue
 		}
 		root := loaded.Broker.Store.Root
-		kept, _ := fs.Glob(os.DirFS(root), "*") // fails only for a bad pattern
+		var kept []string
+		entries, _ := n.cfg.Env.FS().ReadDir(root) // usually the directory is gone
+		for _, e := range entries {
+			kept = append(kept, e.Name())
+		}
 		n.log.Info("a group has moved to other servers, and its store here is deleted", "group", group, "store", root, "kept", kept)
 	}
 	return undeleted

@@ -20,7 +20,7 @@ func GroupsWith(first string) []string {
 // restored cluster does so.
 func (n *node) joinOnlyItself() {
 	c, s := n.cfg.Cluster, n.cfg.NameServer
-	if len(c.Join) > 0 || InCluster(c.Dir) || s == nil || n.cfg.Broker == nil {
+	if len(c.Join) > 0 || controller.IsMember(n.cfg.Env.FS(), c.Dir) || s == nil || n.cfg.Broker == nil {
 		return
 	}
 	host := cmp.Or(c.Advertise, s.Listen.Bind)

@@ -4,7 +4,6 @@
 package node
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,8 +15,8 @@ import (
 
 // firstGroupOf returns the group to which the messages of the first broker belong. The name of a store that has been in a cluster need not be
 // in the settings: the cluster has chosen it.
-func firstGroupOf(b *broker.Config, named bool) string {
-	if stored := replication.StoredName(vfs.OS, b.Store.Root); stored != "" && !named {
+func firstGroupOf(fsys vfs.FS, b *broker.Config, named bool) string {
+	if stored := replication.StoredName(fsys, b.Store.Root); stored != "" && !named {
 		return stored
 	}
 	return b.Identity.Name
@@ -36,18 +35,18 @@ func logDirs(b *broker.Config, suffix string) []string {
 }
 
 // hasLog reports whether one of the directories of a message log has files.
-func hasLog(dirs []string) bool {
+func hasLog(fsys vfs.FS, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		files, err := os.ReadDir(dir)
+		files, err := fsys.ReadDir(dir)
 		return err == nil && len(files) > 0
 	})
 }
 
 // furtherGroupsWithLog returns the further groups of which the data directory has a message log.
-func furtherGroupsWithLog(b *broker.Config) (groups []string) {
-	entries, _ := os.ReadDir(filepath.Dir(b.Store.Root)) // a new server has none
+func furtherGroupsWithLog(fsys vfs.FS, b *broker.Config) (groups []string) {
+	entries, _ := fsys.ReadDir(filepath.Dir(b.Store.Root)) // a new server has none
 	for _, e := range entries {
-		if group, found := strings.CutPrefix(e.Name(), filepath.Base(b.Store.Root)+"-"); found && hasLog(logDirs(b, "-"+group)) {
+		if group, found := strings.CutPrefix(e.Name(), filepath.Base(b.Store.Root)+"-"); found && hasLog(fsys, logDirs(b, "-"+group)) {
 			groups = append(groups, group)
 		}
 	}

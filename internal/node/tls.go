@@ -28,7 +28,7 @@ func openTLS(cfg *Config) (*tlsconfig.Endpoint, *clusterkey.Key, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	shared.TLS = endpoint
+	shared.TLS, shared.Dialer = endpoint, cfg.Env.Network
 	key, err := clusterkey.Open(shared)
 	return endpoint, key, err
 }
@@ -47,9 +47,13 @@ func (n *node) startTLS() (err error) {
 // dialAsClient connects the console or the proxy to a server, without the rights that the cluster key gives.
 func (n *node) dialAsClient(ctx context.Context, addr string) (net.Conn, error) {
 	if config := n.cfg.Remote.TLS; config != nil {
-		return tlsconfig.Dialer(config)(ctx, addr)
+		return tlsconfig.DialerOver(n.cfg.Env.Dial, config)(ctx, addr)
 	}
-	return n.tls.Dial(ctx, addr)
+	conn, err := n.cfg.Env.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return n.tls.Secure(ctx, conn, addr)
 }
 
 // checkTLS adds findings about the certificates.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -47,6 +48,7 @@ type SettingsDeps struct {
 	Store          *metadata.Store
 	Cluster, Group string // names of the broker
 	Controlled     bool   // see Deps
+	FS             vfs.FS
 	ChangesPath    string // see config.SaveChanges; "": changes are not saved
 	// Pinned are the settings in flags and environment. They override the file of changes at a start, so a shared value is only saved.
 	Pinned []string
@@ -78,7 +80,7 @@ func (s *Settings) readLocked() (kept map[string]string, err error) {
 		if s.d.ChangesPath == "" {
 			return values, nil
 		}
-		layer, err := config.LoadChanges(path)
+		layer, err := config.LoadChanges(s.d.FS, path)
 		for _, set := range layer.Settings {
 			values[set.Key] = set.Value
 		}
@@ -149,10 +151,10 @@ func (s *Settings) Follow(set func([]config.KV) (refused []string)) error {
 	refused := set(slices.DeleteFunc(slices.Clone(changes), func(kv config.KV) bool { return slices.Contains(s.d.Pinned, kv.Key) }))
 	if s.d.ChangesPath != "" {
 		changes = slices.DeleteFunc(changes, func(kv config.KV) bool { return slices.Contains(refused, kv.Key) })
-		if err := config.SaveChanges(s.d.ChangesPath, changes); err != nil {
+		if err := config.SaveChanges(s.d.FS, s.d.ChangesPath, changes); err != nil {
 			return err
 		}
-		if err := config.SaveChanges(s.seenPath(), seen); err != nil {
+		if err := config.SaveChanges(s.d.FS, s.seenPath(), seen); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -141,13 +140,4 @@ func (i *Identity) Save(change func(s *Saved)) error {
 	}
 	i.Saved = next
 	return nil
-}
-
-// BootID returns a text that changes when the machine starts, or "" if the system has none.
-func BootID() string {
-	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }

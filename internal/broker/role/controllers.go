@@ -159,7 +159,7 @@ func (f *failover) registered(resp *remoting.Command) (admitted bool, err error)
 	}
 	if err := id.Save(func(s *replication.Saved) {
 		s.Instances = f.instance
-		s.Boot, s.Memory = replication.BootID(), f.memory
+		s.Boot, s.Memory = f.d.Boot.ID(), f.memory
 		s.Epoch, s.Suspect = max(s.Epoch, r.Since), ""
 	}); err != nil {
 		return false, err

@@ -107,7 +107,7 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 	if f.lostLog, err = replication.OpenLostParts(d.FS, LostPartsPath(d.Files.Root)); err != nil {
 		f.log.Warn("messages that no broker of the group had undamaged are looked for again", "err", err)
 	}
-	if f.suspect = f.identity.Suspect; f.identity.Memory && f.identity.Boot != replication.BootID() {
+	if f.suspect = f.identity.Suspect; f.identity.Memory && f.identity.Boot != d.Boot.ID() {
 		f.suspect = protocol.SuspectMemory
 	}
 	if f.weak {
@@ -176,7 +176,7 @@ func (f *failover) describe(b *registration.Broker) {
 }
 
 // now returns the time for replication.Replica.
-func (f *failover) now() time.Duration { return sinceBoot() }
+func (f *failover) now() time.Duration { return f.d.Boot.Elapsed() }
 
 func (f *failover) epoch() int32 {
 	f.mu.Lock()

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -30,6 +31,7 @@ type Deps struct {
 	Files   store.Config // as at the start
 	Format  *dataformat.Gate
 	Timings Timings
+	Boot    *environ.Boot // nil: of the real machine
 
 	Config func() *Config             // the current settings
 	Broker func() registration.Broker // names and addresses of the broker, by the current settings

@@ -106,9 +106,17 @@ func (k *Key) dialReplication(ctx context.Context, addr string, keyless *tlsconf
 	return conn, err
 }
 
+// dialPlain opens a TCP connection. k may be nil.
+func (k *Key) dialPlain(ctx context.Context, addr string) (net.Conn, error) {
+	if k != nil && k.dialer != nil {
+		return k.dialer.DialContext(ctx, "tcp", addr)
+	}
+	return resolve.System.Dial(ctx, &dialer, addr)
+}
+
 // dialWithoutKey connects as a client does.
-func dialWithoutKey(ctx context.Context, addr string, endpoint *tlsconfig.Endpoint) (net.Conn, error) {
-	conn, err := resolve.System.Dial(ctx, &dialer, addr)
+func (k *Key) dialWithoutKey(ctx context.Context, addr string, endpoint *tlsconfig.Endpoint) (net.Conn, error) {
+	conn, err := k.dialPlain(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -118,11 +126,11 @@ func dialWithoutKey(ctx context.Context, addr string, endpoint *tlsconfig.Endpoi
 // dial connects with the key. keyless secures a connection without it.
 func (k *Key) dial(ctx context.Context, addr, protocol string, keyless *tlsconfig.Endpoint) (net.Conn, error) {
 	if !k.Shared() {
-		return dialWithoutKey(ctx, addr, keyless)
+		return k.dialWithoutKey(ctx, addr, keyless)
 	}
 	var refused error
 	for range lostConnections {
-		conn, err := resolve.System.Dial(ctx, &dialer, addr)
+		conn, err := k.dialPlain(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +148,7 @@ func (k *Key) dial(ctx context.Context, addr, protocol string, keyless *tlsconfi
 		return nil, refused
 	case k.optional:
 		k.failed.Failed(k.log, slog.LevelInfo, "connecting without the cluster key, because it is optional", "addr", addr, "reason", refused)
-		return dialWithoutKey(ctx, addr, keyless)
+		return k.dialWithoutKey(ctx, addr, keyless)
 	case !isRefusal(refused):
 		return nil, refused
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/transport/resolve"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
@@ -29,13 +30,15 @@ type Config struct {
 	Optional bool
 	// TLS is used for all connections without the key. nil: they are plain.
 	TLS    *tlsconfig.Endpoint
-	Logger *slog.Logger // nil: nothing is logged
+	Dialer resolve.Dialer // nil: that of the real machine
+	Logger *slog.Logger   // nil: nothing is logged
 }
 
 // Key secures the connections of a server: with the shared key of its cluster if it has one, otherwise as Config.TLS does. A nil *Key is
 // valid: servers then connect to each other without TLS, and nothing is refused.
 type Key struct {
-	keyPair // empty without a shared key
+	keyPair                // empty without a shared key
+	dialer  resolve.Dialer // see Config
 	tls     *tlsconfig.Endpoint
 	// undecoded is derived from the bytes of a file that has a byte order mark or is in UTF-16, as earlier releases do. Connections
 	// with their servers use it. It is nil for other files.
@@ -59,13 +62,13 @@ const minSize = 32
 
 const advice = "create a key with 'openssl rand -hex 32', and use the same file on all servers of the cluster"
 
-// Open reads the shared key. It returns nil if the configuration has neither a file nor TLS.
+// Open reads the shared key. It returns nil if the configuration has no file, no TLS and no dialer.
 func Open(cfg Config) (*Key, error) {
 	switch {
-	case cfg.File == "" && cfg.TLS == nil:
+	case cfg.File == "" && cfg.TLS == nil && cfg.Dialer == nil:
 		return nil, nil
 	case cfg.File == "":
-		return &Key{tls: cfg.TLS}, nil
+		return &Key{tls: cfg.TLS, dialer: cfg.Dialer}, nil
 	}
 	text, err := os.ReadFile(cfg.File)
 	if err != nil {
@@ -75,7 +78,7 @@ func Open(cfg Config) (*Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--cluster-key-file=%s: %w", cfg.File, err)
 	}
-	k.optional, k.tls, k.log = cfg.Optional, cfg.TLS, cfg.Logger
+	k.optional, k.tls, k.dialer, k.log = cfg.Optional, cfg.TLS, cfg.Dialer, cfg.Logger
 	if k.log == nil {
 		k.log = slog.New(slog.DiscardHandler)
 	}

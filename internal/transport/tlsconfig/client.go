@@ -45,8 +45,15 @@ func (c Client) Config() (*tls.Config, error) {
 
 // Dialer returns a function that connects with a configuration. With nil, its connections are plain.
 func Dialer(config *tls.Config) func(ctx context.Context, addr string) (net.Conn, error) {
+	return DialerOver(func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}, config)
+}
+
+// DialerOver is like Dialer, and opens its TCP connections with dial.
+func DialerOver(dial func(ctx context.Context, addr string) (net.Conn, error), config *tls.Config) func(ctx context.Context, addr string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		conn, err := dial(ctx, addr)
 		if err != nil || config == nil {
 			return conn, err
 		}

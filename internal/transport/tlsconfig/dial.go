@@ -15,15 +15,6 @@ import (
 // Dials reports whether connections to other servers use TLS.
 func (e *Endpoint) Dials() bool { return e != nil && e.dials }
 
-// Dial connects to a server as a client does, with TLS if Dials reports that.
-func (e *Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return e.Secure(ctx, conn, addr)
-}
-
 // Secure starts TLS on a new connection to addr, if Dials reports that. If there is an error, it closes conn.
 func (e *Endpoint) Secure(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
 	if !e.Dials() {

@@ -233,3 +233,12 @@ func FuzzParsePair(f *testing.F) {
 		}
 	})
 }
+
+// Dial connects to a server as a client does, with TLS if Dials reports that.
+func (e *Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return e.Secure(ctx, conn, addr)
+}

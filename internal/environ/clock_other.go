@@ -3,7 +3,7 @@
 
 //go:build !linux
 
-package role
+package environ
 
 import "time"
 
