@@ -6,6 +6,7 @@ package broker
 import (
 	"io"
 	"net"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -113,7 +114,7 @@ func TestFormatOfAGroupWithControllers(t *testing.T) {
 		fields := x.Request.Fields
 		switch x.Request.Code {
 		case protocol.ControllerRegisterBroker, protocol.BrokerHeartbeat:
-			if got := fields.Text(protocol.FormatKey); got != "3" {
+			if got := fields.Text(protocol.FormatKey); got != strconv.Itoa(dataformat.Current) {
 				t.Errorf("%s reports format %q", protocol.CodeName(x.Request.Code), got)
 			}
 			heartbeats.CompareAndSwap(false, fields.Text(protocol.StoredFormatKey) == "3")

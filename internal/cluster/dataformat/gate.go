@@ -52,8 +52,8 @@ type Gate struct {
 	asking  sync.Mutex // held by Require, before mu
 	refusal refusal
 
-	mu    sync.Mutex // held while the format rises, so that no older peer connects meanwhile
-	peers peers
+	mu    sync.Mutex     // held while the format rises, so that no older peer connects meanwhile
+	peers map[int]*peers // by the format that they may keep the directory from reaching
 }
 
 // refusal is the last error of Require.
@@ -73,9 +73,11 @@ func Open(o Options) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Gate{o: o}
+	g := &Gate{o: o, peers: map[int]*peers{}}
 	g.stored.Store(int64(version))
-	g.peers.open(&g.o, !o.Complete && version < Current)
+	for higher := version + 1; higher <= Current; higher++ {
+		g.peers[higher] = openPeers(&g.o, higher)
+	}
 	return g, nil
 }
 
@@ -121,8 +123,8 @@ func (g *Gate) raiseIfUnderstood(version int) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(steps) == 0 { // otherwise the same brokers would be named twice
-		steps = g.peers.older(version)
+	if p := g.peers[version]; p != nil && len(steps) == 0 { // otherwise the same brokers would be named twice
+		steps = p.older()
 	}
 	if len(steps) > 0 {
 		slices.Sort(steps)
@@ -177,12 +179,16 @@ func (g *Gate) Follow(addr string, version int) (disconnected func()) {
 }
 
 func (g *Gate) connectLocked(addr string, version int) (disconnected func()) {
-	p := &Member{Addr: addr, Format: version}
-	g.peers.add(p)
+	m := &Member{Addr: addr, Format: version}
+	for _, p := range g.peers {
+		p.add(m)
+	}
 	return func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.peers.remove(p)
+		for _, p := range g.peers {
+			p.remove(m)
+		}
 	}
 }
 

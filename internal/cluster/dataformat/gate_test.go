@@ -141,6 +141,32 @@ func TestMasterWaitsForSlavesOfAnOlderBinary(t *testing.T) {
 	g.allowed(g.open())
 }
 
+func TestPeerHoldsBackOnlyFormatsThatItLacks(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.o.HadPeers = true
+	g.admit(g.open(), "10.0.0.2:4000", Pop)()
+	g.allowed(g.open())
+	if err := g.open().Require(V4); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), "10.0.0.2") {
+		t.Errorf("with a peer of format 3 that is away: %v", err)
+	}
+	if err := os.Remove(peersPath(g.o.Root, V4)); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.open().Require(V4); !errors.Is(err, ErrNotAll) {
+		t.Errorf("in a directory that a binary of format 3 has left: %v", err)
+	}
+}
+
+func TestFormatsOfStateRecords(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]int{"topic": Base, "offsets": Base, "pop": Pop, "tier": Tier, "topicOwner": V4} {
+		if got := OfState([]byte(kind + "\n{}")); got != want {
+			t.Errorf("kind %s needs format %d, want %d", kind, got, want)
+		}
+	}
+}
+
 func TestPromotedSlaveRemembersItsOlderMaster(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
@@ -164,14 +190,14 @@ func TestVersionFile(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"3\n": "", "3\r\nmore\n": "", "1": "",
-		"4\n": "has format 4, and this binary understands formats up to 3", "three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
+		"4": "", "5\n": "has format 5, and this binary understands formats up to 4", "three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
 	} {
 		g := newGroup(t)
 		if err := os.WriteFile(versionPath(g.o.Root), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		_, err := Open(g.o)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "4\n") {
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "5\n") {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}

@@ -29,20 +29,31 @@ const (
 	maxHosts = 100
 )
 
-// peers has the connected peers, and the hosts of older ones. The hosts are also in a file, one in each line, so that a master that
-// restarts does not raise the format before its slaves have connected again.
+// peers has the connected peers, and the hosts of those that do not understand a format. The hosts are also in a file, one in each line,
+// so that a master that restarts does not raise the format before its slaves have connected again.
 type peers struct {
 	o         *Options
+	format    int
 	connected []*Member
 	lastSeen  map[string]time.Time // by host; nil: they are not remembered
 	saved     []byte               // content of the file; nil: there is none
 }
 
-func (p *peers) path() string { return filepath.Join(p.o.Root, "olderPeers") }
+// peersPath returns the file with the hosts that do not understand a format. Each format has its own file, because a binary does not
+// record the peers that are as new as itself.
+func peersPath(root string, format int) string {
+	if format == Pop {
+		return filepath.Join(root, "olderPeers")
+	}
+	return filepath.Join(root, fmt.Sprintf("olderPeers.%d", format))
+}
 
-func (p *peers) open(o *Options, remember bool) {
-	if p.o = o; !remember {
-		return
+func (p *peers) path() string { return peersPath(p.o.Root, p.format) }
+
+func openPeers(o *Options, format int) *peers {
+	p := &peers{o: o, format: format}
+	if o.Complete {
+		return p
 	}
 	_, err := statefile.Peek(o.FS, p.path(), func(b []byte) error { p.saved = b; return nil })
 	hosts := strings.Fields(string(p.saved))
@@ -53,6 +64,7 @@ func (p *peers) open(o *Options, remember bool) {
 	for _, host := range hosts[:min(len(hosts), maxHosts)] {
 		p.lastSeen[host] = o.Now()
 	}
+	return p
 }
 
 func (p *peers) add(m *Member) {
@@ -74,7 +86,7 @@ func (p *peers) remove(m *Member) {
 }
 
 func (p *peers) remember(m *Member) {
-	if p.lastSeen == nil || m.Format >= Current {
+	if p.lastSeen == nil || m.Format >= p.format {
 		return
 	}
 	if _, known := p.lastSeen[hostOf(m.Addr)]; known || len(p.lastSeen) < maxHosts {
@@ -95,10 +107,10 @@ func (p *peers) save() {
 	p.saved = content
 }
 
-// older returns what an operator has to do about the peers that may not understand a format.
-func (p *peers) older(version int) (steps []string) {
+// older returns what an operator has to do about the peers that may not understand the format.
+func (p *peers) older() (steps []string) {
 	for _, m := range p.connected {
-		if m.Format < version {
+		if m.Format < p.format {
 			steps = append(steps, fmt.Sprintf("upgrade the broker on %s (format %d)", hostOf(m.Addr), m.Format))
 		}
 	}

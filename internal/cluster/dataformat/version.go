@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -26,23 +27,32 @@ const (
 	Metadata = 3
 	// Tier adds the catalog of tiered topics, and its state records of the kind "tier".
 	Tier = 3
+	// V4 adds all other kinds of state records and raft entries. docs/operate/upgrade.md lists them.
+	V4 = 4
 	// Current is the highest format that this binary understands.
-	Current = Pop
+	Current = V4
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
-// OfState returns the format that a state record needs. The content of the record begins with its kind.
+// OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
+// V4, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
-	if bytes.HasPrefix(content, []byte("pop")) {
+	kind, _, _ := bytes.Cut(content, []byte{'\n'})
+	switch {
+	case slices.Contains(baseKinds, string(kind)):
+		return Base
+	case bytes.HasPrefix(kind, []byte("pop")):
 		return Pop
-	}
-	if bytes.HasPrefix(content, []byte("tier\n")) {
+	case string(kind) == "tier":
 		return Tier
 	}
-	return Base
+	return V4
 }
+
+// baseKinds are the kinds of state records that every release understands or may skip.
+var baseKinds = []string{"topic", "group", "mode", "offsets", "lock", "delay", "timer", "mark", "reload"}
 
 // ErrNewer is returned for a directory whose format is higher than Current.
 var ErrNewer = errors.New("a newer version of Goddard has written it")
