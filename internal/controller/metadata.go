@@ -8,6 +8,7 @@ package controller
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -143,12 +144,19 @@ func (c *Controller) BrokerGroups() map[string]string {
 	return groups
 }
 
+// FormerSources implements metadata.Cluster.
+func (c *Controller) FormerSources() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state.clusterIDs()[1:]
+}
+
 // leaderlessFor is how long ChangeMetadata waits for a leader. An election takes less.
 const leaderlessFor = 2500 * time.Millisecond
 
 // ChangeMetadata implements metadata.Cluster.
 func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change) (int64, error) {
-	e := &ChangeMetadata{ID: rand.Uint64(), Change: *change}
+	e := &ChangeMetadata{ID: cmp.Or(change.Request, rand.Uint64()), Change: *change}
 	body, err := json.Marshal(e)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", metadata.ErrInvalid, err)
@@ -274,7 +282,7 @@ func (c *Controller) proposeMetadata(e *ChangeMetadata, done func(*remoting.Comm
 			delete(c.changes, e.ID)
 		}
 		c.consensus.confirm(func(leads bool) { // then the events of earlier leaders are applied
-			if _, applied := c.state.Metadata.applied(e.ID); applied {
+			if _, applied := c.state.Metadata.applied(e.ID); applied || leads && e.Empty() {
 				respond(Result{})
 			} else if leads {
 				c.propose(Event{Metadata: e}, respond)

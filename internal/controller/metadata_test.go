@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
@@ -180,5 +181,50 @@ func TestRepeatedChangeTakesEffectOnce(t *testing.T) {
 	}
 	if json.Unmarshal(snapshot, &released) == nil {
 		t.Error("a version without metadata would accept the snapshot, and drop the metadata")
+	}
+}
+
+// The server on which the cluster is recovered has missed changes. The operator repeats the command.
+func TestRecoveredClusterTakesNewerMetadata(t *testing.T) {
+	t.Parallel()
+	a, b, c := threeDirs(t)
+	startSharing(t, a, b, c)
+	c.change(t, metadata.Put("user", "ann", 1), metadata.Put("user", "bob", 1), metadata.Put("user", "cid", 1))
+	stale := &sharing{dir: t.TempDir()}
+	stale.start(t, testport.Listen(t), []string{a.addr})
+	eventually(t, "the fourth server has the users", func() bool { return stale.users() == c.users() })
+	stale.stop()
+	a.change(t, metadata.Put("user", "ann", 2), metadata.Delete("user", "bob"), metadata.Put("user", "cid", 2))
+	for _, s := range []*sharing{a, b, c} {
+		s.stop()
+	}
+	for range 2 {
+		if _, err := controller.Recover(vfs.Private, filepath.Join(stale.dir, "controller"), func(_, _ string) bool { return false }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	startSharing(t, stale)
+	stale.change(t, metadata.Put("user", "cid", 3))
+	if err := os.RemoveAll(filepath.Join(a.dir, "controller")); err != nil {
+		t.Fatal(err)
+	}
+	a.start(t, testport.Listen(t), []string{stale.addr})
+	eventually(t, "the newest values hold", func() bool { return stale.users() == "ann=2 cid=3" && a.users() == stale.users() })
+}
+
+func TestRequestThatReachesTwoServersTakesEffectOnce(t *testing.T) {
+	t.Parallel()
+	a, b, c := threeDirs(t)
+	startSharing(t, a, b, c)
+	deleteAt := func(s *sharing) {
+		eventually(t, "the deletion is answered", func() bool {
+			_, err := s.Change(metadata.WithRequest(t.Context(), 7), metadata.Delete("user", "ann"))
+			return err == nil
+		})
+	}
+	deleteAt(a)
+	b.change(t, metadata.Put("user", "ann", 2))
+	if deleteAt(b); b.users() != "ann=2" {
+		t.Errorf("after the late request, the users are %q", b.users())
 	}
 }

@@ -93,6 +93,9 @@ func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
 		}
 		former.Servers = append(former.Servers, n.Addr)
 	}
+	if state.Metadata != nil { // the other servers may have newer copies. If there were none, this may be the second recovery in a row
+		state.Metadata.Table.SetOrigin(former.ID, len(former.Servers) == 0)
+	}
 	state.Nodes, state.ID, state.Former = []Node{self}, crand.Text(), append(state.Former, former)
 	// The others may have elected masters that this controller does not know. The next epoch must not be one of theirs: brokers could not
 	// find out where their logs differ.

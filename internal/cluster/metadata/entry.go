@@ -21,12 +21,13 @@ const (
 	Settings  Kind = "setting" // key: name of a setting of brokers; value: see package broker/converge
 	KeyValues Kind = "kv"      // key: see KeyValueKey; value: a string
 	Resends   Kind = "resend"  // key: BROKER/TOPIC of dead letters; value: which of them were sent again
+	Quotas    Kind = "quota"   // see package access/quota
 )
 
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
 func Public(kind Kind) bool {
 	switch kind {
-	case Topics, Groups, Settings, KeyValues, Resends:
+	case Topics, Groups, Settings, KeyValues, Resends, Quotas:
 		return true
 	}
 	return false
@@ -60,7 +61,7 @@ type Entry struct {
 	Deleted  bool            `json:"deleted,omitempty"`
 	// DeletedAt is the time of the last deletion in Unix milliseconds, also if the entry was created again since. Each deletion raises it.
 	DeletedAt int64 `json:"deletedAt,omitempty"`
-	// Origin is set from an import until the next change.
+	// Origin is set from an import or a recovery until the next change.
 	Origin Origin `json:"origin,omitzero"`
 }
 
@@ -157,4 +158,9 @@ type Change struct {
 	Ops     []Op    `json:"ops,omitempty"`
 	Imports []Entry `json:"imports,omitempty"` // each has an Origin
 	Time    int64   `json:"time,omitempty"`    // Unix milliseconds
+	// Request identifies the request of a tool that has caused the change, see WithRequest; 0: none.
+	Request uint64 `json:"-"`
 }
+
+// Empty reports whether the change only asks for the present revision.
+func (c *Change) Empty() bool { return len(c.Ops)+len(c.Imports) == 0 }

@@ -23,6 +23,8 @@ type Cluster interface {
 	MetadataChanged() <-chan struct{}
 	// BrokerGroups returns the broker groups with a broker on a server with a controller, each with the name of its broker cluster.
 	BrokerGroups() map[string]string
+	// FormerSources returns the sources of the tables that the present table has continued after a recovery.
+	FormerSources() []string
 	// ChangeMetadata has a change decided, and returns the revision of the table after it. With ErrConflict, it returns the revision, too.
 	ChangeMetadata(ctx context.Context, c *Change) (revision int64, err error)
 }

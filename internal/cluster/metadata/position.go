@@ -62,3 +62,14 @@ func (s *Store) BrokerGroups() map[string]string {
 	}
 	return cluster.BrokerGroups()
 }
+
+// Lineage returns the source of the table, followed by those of the tables that it has continued after a recovery. They identify the cluster.
+func (s *Store) Lineage() []string {
+	s.mu.RLock()
+	sources, cluster := []string{s.source}, s.cluster
+	s.mu.RUnlock()
+	if cluster == nil {
+		return sources
+	}
+	return append(sources, cluster.FormerSources()...)
+}

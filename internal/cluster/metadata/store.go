@@ -143,6 +143,9 @@ func (s *Store) Change(ctx context.Context, ops ...Op) (revision int64, err erro
 		defer cancel()
 	}
 	c := &Change{Ops: ops, Time: time.Now().UnixMilli()}
+	if !c.Empty() {
+		c.Request, _ = ctx.Value(requestKey{}).(uint64)
+	}
 	for {
 		if err := s.WaitCurrent(ctx); err != nil {
 			return 0, err
@@ -160,6 +163,14 @@ func (s *Store) Change(ctx context.Context, ops ...Op) (revision int64, err erro
 			return s.propose(ctx, cluster, c)
 		}
 	}
+}
+
+type requestKey struct{}
+
+// WithRequest returns a context for the change that the request of a tool causes. Of the changes with the same id, the controllers make only the
+// first. A tool that gets no response asks another server, and the first server may read the request much later.
+func WithRequest(ctx context.Context, id uint64) context.Context {
+	return context.WithValue(ctx, requestKey{}, id)
 }
 
 // Sync returns when this Store has all changes that were made anywhere before the call.

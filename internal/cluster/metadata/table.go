@@ -92,6 +92,21 @@ func (t *Table) accepts(e *Entry) bool {
 	return old == nil || old.Origin.Source != "" && old.Origin.Source == e.Origin.Source && old.Origin.Revision < e.Origin.Revision
 }
 
+// SetOrigin marks the entries as imported from the table with a source, which this table continues. Then imports of newer copies of that table
+// replace them. With keep, entries that have an origin keep it. If the table has no room for all origins, topics and groups get theirs last.
+func (t *Table) SetOrigin(source string, keep bool) {
+	for _, definitions := range []bool{false, true} {
+		for _, e := range t.entries {
+			if definitions != (e.Kind == Topics || e.Kind == Groups) || keep && e.Origin.Source != "" || definitions && t.size > MaxTable {
+				continue
+			}
+			t.size -= e.size()
+			e.Origin = Origin{source, e.Revision}
+			t.size += e.size()
+		}
+	}
+}
+
 // merge stores entries, which are all that have changed up to a revision.
 func (t *Table) merge(revision int64, changed []Entry) {
 	if t.entries == nil {

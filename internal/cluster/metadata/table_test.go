@@ -74,3 +74,28 @@ func FuzzTable(f *testing.F) {
 		}
 	})
 }
+
+func TestImportReplacesOnlyOlderEntriesOfTheSameTable(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		origin  Origin
+		changed bool // since the first import
+		want    string
+	}{
+		"newer copy":           {Origin{"a", 6}, false, "ann=2"},
+		"same revision":        {Origin{"a", 5}, false, "ann=1"},
+		"older copy":           {Origin{"a", 4}, false, "ann=1"},
+		"another cluster":      {Origin{"b", 6}, false, "ann=1"},
+		"changed in the table": {Origin{"a", 6}, true, "ann=3"},
+	} {
+		var table Table
+		err := table.Apply(&Change{Imports: []Entry{{Kind: users, Key: "ann", Value: []byte("1"), Origin: Origin{"a", 5}}}})
+		if tt.changed {
+			err = errors.Join(err, table.Apply(&Change{Ops: []Op{Put(users, "ann", 3)}}))
+		}
+		err = errors.Join(err, table.Apply(&Change{Imports: []Entry{{Kind: users, Key: "ann", Value: []byte("2"), Origin: tt.origin}}}))
+		if got := text(table.Since(0).Entries); err != nil || got != tt.want {
+			t.Errorf("%s: got %s, %v; want %s", name, got, err, tt.want)
+		}
+	}
+}
