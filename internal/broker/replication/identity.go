@@ -32,6 +32,9 @@ type Saved struct {
 	End int64 `json:"end"`
 	// Old: with End -1, the master had the same messages and has removed them.
 	Old bool `json:"old"`
+	// Log is the id of the log, which all replicas of the group have: the id of the cluster in which it began, and the name of the group. It stays
+	// when the cluster gets another id. "": the broker has neither led nor followed since it was restored or upgraded.
+	Log string `json:"log,omitempty"`
 }
 
 // Identity is what a replica has stored about itself. RocketMQ: BrokerMetadata.

@@ -41,7 +41,8 @@ type failover struct {
 	memory   bool   // this broker confirms what is in memory
 	weak     bool   // allAckInSyncStateSet=false: it does not wait for the whole in-sync set while it has a lease
 
-	noRoom atomic.Bool // the last call of roomFor has failed
+	savedLog atomic.Pointer[string] // identity.Log, for other goroutines
+	noRoom   atomic.Bool            // the last call of roomFor has failed
 
 	unreachable faultlog.Fault // controllers
 	foreign     faultlog.Fault // a controller belongs to another cluster
@@ -86,6 +87,7 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 	if f.identity, err = replication.OpenIdentity(d.FS, d.Files.Root, self.Cluster, self.Name); err != nil {
 		return err
 	}
+	f.savedLog.Store(new(f.identity.Log))
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") { // stored first: after a crash, the next start continues with this
 		if err := f.identity.Save(func(s *replication.Saved) {
 			if s.Suspect = cmp.Or(e.suspect, s.Suspect); e.truncate {
@@ -352,6 +354,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// A suspect broker is elected only by an operator, or if there is no other one. Then it continues without the change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
+	}
+	if err := f.setLogID(cmp.Or(f.identity.Log, f.newLogID())); err != nil {
+		return nil, err
 	}
 	if len(f.epochs.All()) == 0 {
 		end = begin // the whole log is of this epoch

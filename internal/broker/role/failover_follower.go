@@ -134,6 +134,9 @@ func (f *failover) origin(ctx context.Context) (origin replication.Origin, err e
 	if err == nil {
 		err = f.slave.compareSettings(&info)
 	}
+	if err == nil {
+		err = f.compareLog(info.LogID)
+	}
 	if err != nil {
 		return origin, err
 	}

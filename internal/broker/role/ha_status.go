@@ -14,7 +14,7 @@ func (r *Role) HAInfo() *protocol.BrokerHAInfo {
 	tiered, _ := r.d.Tier()
 	return &protocol.BrokerHAInfo{
 		MasterHAAddr: self.HAAddr, MasterAddr: self.Addr, MasterFlushed: end, LogBegin: begin, LogFileSize: r.d.Files.LogFileBytes, BrokerName: self.Name, Formats: r.formats(),
-		Tiered: tiered,
+		Tiered: tiered, LogID: r.logID(),
 	}
 }
 

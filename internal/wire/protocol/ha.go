@@ -21,6 +21,7 @@ type BrokerHAInfo struct {
 	LogFileSize   int64  `header:"masterFileSize,omitempty"`  // of its commit log, bytes. Goddard
 	Tiered        bool   `header:"tiered,omitempty"`          // the group has messages in a tiered store. Goddard
 	BrokerName    string `header:"brokerName,omitempty"`      // in the response. Goddard
+	LogID         string `header:"logId,omitempty"`           // in the response, see replication.Saved. Goddard
 	Formats              // in the response. Goddard
 }
 
