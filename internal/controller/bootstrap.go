@@ -182,8 +182,12 @@ func (c *Controller) create(others []protocol.ControllerJoinResponse) error {
 	if c.cfg.HasData {
 		s.addGroup(c.cfg.Cluster, c.cfg.Group).Origin = nodeName(id)
 	}
-	s.Placement = c.firstPlacement(others)
-	s.addHolders(append(others, protocol.ControllerJoinResponse{NodeID: int64(id), Groups: strings.Join(c.cfg.Stored, ";")}))
+	s.Placement = newPlacement(c.cfg.Replicas, c.cfg.PlacedGroups, others)
+	servers := append(others, protocol.ControllerJoinResponse{NodeID: int64(id), Groups: strings.Join(c.cfg.Stored, ";")})
+	if c.cfg.Restored {
+		s.fitToStores(&c.cfg, servers)
+	}
+	s.addHolders(servers)
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -50,6 +50,8 @@ type Config struct {
 	HasData bool   // this server has a broker with messages, so it has to create the cluster
 	// Stored are the broker groups of which this server has messages, see holders.go.
 	Stored []string
+	// Restored is set if the stores of this server come from a backup. Group is that of its first store. See restored.go.
+	Restored bool
 
 	// Replicas is the number of servers of each group if this server creates the cluster; 0: all, unless another one of Join has a number.
 	// PlacedGroups is the number of groups then; 0: one for each server.
@@ -229,6 +231,7 @@ type Info struct {
 	Cluster     string
 	Groups      []string // broker groups of which each server has a broker, unless it has an own setting
 	GroupCount  int      // number of Groups; 0: no server with a broker has decided it yet
+	OwnGroup    bool     // this server has a restored group that it does not share with the cluster
 }
 
 // WaitJoined blocks until this server belongs to a cluster and has looked for its own address, and returns the description of the cluster.
@@ -248,6 +251,7 @@ func (c *Controller) Info() Info {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	info := Info{ID: c.state.ID, Addr: c.addr, Cluster: c.state.Cluster, Groups: c.state.ServerGroups(), GroupCount: c.state.GroupCount}
+	info.OwnGroup = c.report().Group != c.cfg.Report.Group
 	for _, n := range c.nodesLocked() { // two have the same address if one has moved to that of a lost one
 		if !slices.Contains(info.Controllers, n.Addr) {
 			info.Controllers = append(info.Controllers, n.Addr)
@@ -391,7 +395,7 @@ func (c *Controller) send(m *raftpb.Message) {
 		return
 	}
 	c.links.send(addr, &remoting.Command{
-		Code: protocol.ControllerRaftMessage, Header: header.Of(&protocol.ControllerRaftHeader{ClusterID: c.storage.cluster, Format: dataformat.Current, FromAddr: c.addr, ServerReport: c.cfg.Report}), Body: b,
+		Code: protocol.ControllerRaftMessage, Header: header.Of(&protocol.ControllerRaftHeader{ClusterID: c.storage.cluster, Format: dataformat.Current, FromAddr: c.addr, ServerReport: c.report()}), Body: b,
 	})
 	if m.GetType() == raftpb.MsgSnap {
 		c.consensus.node.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // a lost one is sent again

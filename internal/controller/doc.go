@@ -31,7 +31,7 @@
 //     groups.
 //   - A placed group has a preferred master (placement/masters.go). Reason: a server with too many masters may share no group with one that
 //     has too few.
-//   - --replicas applies to a new cluster only (Controller.firstPlacement). Reason: a changed flag or an upgraded chart must not delete
+//   - --replicas applies to a new cluster only (newPlacement). Reason: a changed flag or an upgraded chart must not delete
 //     copies, and servers with different flags must not contend.
 //   - Two servers have one vote, three have three (controller.voters). Reason: with two votes, both would have to run.
 //   - The controllers with the lowest ids start an election when the leader's port refuses connections (Controller.ended). Reason: waiting

@@ -41,9 +41,9 @@ type serverReport struct {
 	at time.Time
 }
 
-// firstPlacement returns the placement of the cluster that this server creates with others, or nil if none of them has asked for one.
-func (c *Controller) firstPlacement(others []protocol.ControllerJoinResponse) *Placement {
-	p := &Placement{Replicas: c.cfg.Replicas, Rate: DefaultRate, Founding: &Founding{Groups: c.cfg.PlacedGroups}}
+// newPlacement returns the placement of the cluster that this server creates with others, or nil if none of them has asked for one.
+func newPlacement(replicas, groups int, others []protocol.ControllerJoinResponse) *Placement {
+	p := &Placement{Replicas: replicas, Rate: DefaultRate, Founding: &Founding{Groups: groups}}
 	for _, h := range others {
 		p.Replicas, p.Founding.Servers = max(p.Replicas, int(h.Replicas)), append(p.Founding.Servers, nodeName(uint64(h.NodeID)))
 	}
@@ -57,7 +57,8 @@ func (c *Controller) firstPlacement(others []protocol.ControllerJoinResponse) *P
 
 // noteReport stores what a server has said about itself in a raft message.
 func (c *Controller) noteReport(id uint64, r *protocol.ServerReport) {
-	if !slices.ContainsFunc(c.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack || len(r.Group) > maxText || len(r.Stores) > maxRequest {
+	if !slices.ContainsFunc(c.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack || len(r.Group) > maxText || len(r.Stores) > maxRequest ||
+		r.Group == undecidedGroup {
 		return
 	}
 	c.mu.Lock()
@@ -78,7 +79,7 @@ func (c *Controller) reportsLocked(now time.Time) (reports map[string]protocol.S
 		if r, ok := c.placer.reports[n.ID]; ok && now.Sub(r.at) < reportTimeout {
 			reports[nodeName(n.ID)] = r.ServerReport
 		} else if n.ID == c.storage.nodeID {
-			reports[nodeName(n.ID)] = c.cfg.Report
+			reports[nodeName(n.ID)] = c.report()
 		}
 	}
 	return reports, len(reports) == len(c.state.Nodes) || now.Sub(c.placer.leads) >= reportTimeout && now.Sub(c.live.began) >= reportTimeout

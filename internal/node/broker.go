@@ -67,7 +67,7 @@ func (n *node) startBrokers(ctx context.Context) error {
 			return nil
 		}
 		undeleted := n.dropBrokers(a)
-		first = undeleted[cfg.Identity.Name] == nil && slices.Contains(a.Groups, controller.AssignedGroup{Name: cfg.Identity.Name})
+		first = undeleted[cfg.Identity.Name] == nil && n.inFirstStore(cfg.Identity.Name) && slices.Contains(a.Groups, controller.AssignedGroup{Name: cfg.Identity.Name})
 	} else if n.controller != nil && n.cfg.Cluster.Groups > 1 {
 		n.log.Warn("--groups has no effect: brokerName gives this server a group of its own", "group", cfg.Identity.Name)
 	}
@@ -203,7 +203,7 @@ func (n *node) ownSettings(number int, group string) []config.KV {
 		}
 		return "0"
 	}
-	if number == 0 {
+	if n.inFirstStore(group) {
 		return []config.KV{{Key: "brokerName", Value: group}, {Key: "listenPort", Value: port(n.brokerPort)}, {Key: "haListenPort", Value: port(n.slavesPort)}}
 	}
 	root := first.Store.Root + "-" + group

@@ -67,6 +67,9 @@ func (n *node) newController() (*controller.Controller, error) {
 		if c.Named || cfg.HasData {
 			cfg.Group = firstGroupOf(cfg.FS, b, c.Named)
 		}
+		if n.restored = restoredGroup(cfg.FS, b, c.Named); n.restored != "" {
+			cfg.Restored, cfg.HasData, cfg.Group = true, true, n.restored
+		}
 		if cfg.Stored = furtherGroupsWithLog(cfg.FS, b); cfg.HasData {
 			cfg.Stored = append(cfg.Stored, cfg.Group)
 		}
@@ -147,7 +150,11 @@ func (n *node) warnWithoutKey() {
 
 // useCluster fills the settings of the broker that the cluster determines.
 func (n *node) useCluster(b *broker.Config, info controller.Info) {
-	if !n.cfg.Cluster.Named {
+	switch {
+	case info.OwnGroup:
+		b.Identity.Name = n.restored
+		n.log.Warn("the cluster does not have the restored group, so this server runs it alone: servers that join with its brokerName become its replicas", "group", n.restored)
+	case !n.cfg.Cluster.Named:
 		b.Identity.Name = info.Groups[0]
 	}
 	b.Names.Addrs, b.Replication.Controllers = n.serversOf(info)

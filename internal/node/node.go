@@ -116,6 +116,7 @@ type node struct {
 
 	roles                  map[string]role // that serve, by name
 	brokers                []*brokerPart   // that run. That of the first group has the settings in cfg
+	restored               string          // see restoredGroup
 	brokerPort, slavesPort int32           // of the first broker, as configured
 	undeleted              faultlog.Fault  // the store of a group that has left this server
 	removalTimer           *time.Timer     // see wasRemoved

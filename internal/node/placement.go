@@ -118,7 +118,7 @@ func (n *node) followAssignment(ctx context.Context) error {
 
 // dropBrokers stops the brokers that are not in an assignment, and deletes the stores that it has released. It returns why some remain, by group.
 func (n *node) dropBrokers(a controller.Assignment) map[string]error {
-	first := n.cfg.Broker.Identity.Name
+	first := cmp.Or(n.restored, n.cfg.Broker.Identity.Name)
 	released := func() (groups []string) {
 		if len(a.Released) == 0 {
 			return nil
@@ -142,11 +142,7 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	}
 	undeleted := map[string]error{}
 	for _, group := range released() { // again: a broker may have registered as a new one before it stopped
-		number := 1 // only the ports depend on it
-		if group == first {
-			number = 0
-		}
-		loaded, err := n.cfg.LoadFurther(n.ownSettings(number, group))
+		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // only the ports depend on the number
 		if err == nil {
 			err = brokerrole.Discard(n.cfg.Env.FS(), &loaded.Broker.Store)
 		}

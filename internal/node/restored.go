@@ -6,9 +6,15 @@ package node
 import (
 	"cmp"
 	"net"
+	"path/filepath"
+	"slices"
 
+	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // GroupsWith returns the names of the broker groups that a server of a cluster can run if first is its first one.
@@ -29,4 +35,35 @@ func (n *node) joinOnlyItself() {
 		host, _, _ = net.SplitHostPort(addr)
 	}
 	c.Join = []string{hostPort(cmp.Or(host, "127.0.0.1"), s.Listen.Port)}
+}
+
+// restoredGroup returns the group whose messages the first store has, if a restore has made the data directory. Otherwise it returns "".
+func restoredGroup(fsys vfs.FS, b *broker.Config, named bool) string {
+	text, err := vfs.ReadFile(fsys, filepath.Join(filepath.Dir(b.Store.Root), backup.SettingsFile))
+	if _, deleted := fsys.Stat(logDirs(b, "")[0]); err != nil || deleted != nil {
+		return ""
+	}
+	group := b.Identity.Name
+	properties, _ := config.ParseProperties(text) // a faulty file is reported when the settings are loaded
+	for _, p := range properties {
+		if p.Key == "brokerName" {
+			group = p.Value
+		}
+	}
+	group = cmp.Or(replication.StoredName(fsys, b.Store.Root), group)
+	if named && !slices.Contains(GroupsWith(b.Identity.Name), group) { // the setting renames the group, and is not that of the cluster's first one
+		return b.Identity.Name
+	}
+	return group
+}
+
+// inFirstStore reports whether the broker of a group uses the directories in the settings. The others add the name of their group to these.
+// The first store belongs to the first group of the cluster, unless another group was restored there.
+func (n *node) inFirstStore(group string) bool {
+	b := n.cfg.Broker
+	if n.restored != "" {
+		return group == n.restored
+	}
+	// The restored group may have left this server since.
+	return group == b.Identity.Name && (hasLog(n.cfg.Env.FS(), logDirs(b, "")) || replication.StoredName(n.cfg.Env.FS(), b.Store.Root+"-"+group) == "")
 }
