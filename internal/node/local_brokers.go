@@ -46,6 +46,16 @@ func (l *localBrokers) master(name string) proxy.Broker {
 	return nil
 }
 
+// limits returns the current limits of the first broker, and false if there is no broker.
+func (l *localBrokers) limits() (proxy.MessageLimits, bool) {
+	servers := l.all()
+	if len(servers) == 0 {
+		return proxy.MessageLimits{}, false
+	}
+	c := servers[0].Config()
+	return proxy.MessageLimits{BodyBytes: c.Store.MaxMessageBytes, Delay: c.Timer.MaxDelay}, true
+}
+
 // nameServers returns the name servers that the first broker uses now, or without a broker those of the cluster.
 func (l *localBrokers) nameServers() []string {
 	if servers := l.all(); len(servers) > 0 {

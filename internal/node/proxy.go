@@ -26,6 +26,7 @@ type ProxyConfig struct {
 	Optional          bool
 	CertFile, KeyFile string         // "": a certificate is generated
 	NameServers       []string       // of the cluster, if this process has no broker
+	Checks            *proxy.Checks  // nil: the defaults
 	Timings           *proxy.Timings // nil: the defaults
 }
 
@@ -43,12 +44,15 @@ func (n *node) newProxy() (err error) {
 	}
 	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialAsServer, Guard: n.users.Guard()}
 	deps.Quotas = n.quotas
+	if c.Checks != nil {
+		cfg.Checks = *c.Checks
+	}
 	if c.Timings != nil {
 		cfg.Timings = *c.Timings
 	}
 	if b := n.cfg.Broker; b != nil {
 		cfg.MaxBodyBytes = b.Store.MaxMessageBytes
-		deps.Local, deps.NameServers = n.local.master, n.local.nameServers
+		deps.Local, deps.LocalLimits, deps.NameServers = n.local.master, n.local.limits, n.local.nameServers
 		deps.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return n.dialAsServer(ctx, n.local.reach(addr))
 		}

@@ -136,6 +136,27 @@ func userOf(ctx context.Context) string {
 // cancelKey is the key of the context.CancelFunc that interrupts a telemetry stream.
 type cancelKey struct{}
 
+// beginCheck begins the check of a call with the credentials in its headers and its certificate.
+func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
+	k := s.guard.Begin(auth.Caller{Addr: connectionOf(ctx).remote}, name)
+	k.SignedCall(headerOf(ctx, "authorization"), headerOf(ctx, "x-mq-date-time"))
+	k.Certified(connectionOf(ctx).user)
+	return k
+}
+
+// authenticate refuses an unknown caller before its request is read. In log-only mode, admit reports that caller later.
+func (s *service) authenticate(ctx context.Context, method string) error {
+	if s.guard == nil || s.guard.LogOnly() {
+		return nil
+	}
+	if anonymous, _ := s.guard.Exempt(method[1:]); anonymous {
+		return nil
+	}
+	k := s.beginCheck(ctx, path.Base(method))
+	k.Known()
+	return unauthorized(k.End())
+}
+
 // admit checks one request of a call, and returns the user. With a nil req it only authenticates. lasting may be nil.
 func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
@@ -143,9 +164,7 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 		return "", nil
 	}
 	name := path.Base(method)
-	k := s.guard.Begin(auth.Caller{Addr: connectionOf(ctx).remote}, name)
-	k.SignedCall(headerOf(ctx, "authorization"), headerOf(ctx, "x-mq-date-time"))
-	k.Certified(connectionOf(ctx).user)
+	k := s.beginCheck(ctx, name)
 	if lasting != nil {
 		k.Lasts(lasting)
 	}
@@ -251,6 +270,7 @@ func (s *service) guardStream(service any, stream grpc.ServerStream, info *grpc.
 	case info.IsClientStream: // clients ignore the status in a telemetry command
 		return status.Error(codes.PermissionDenied, statusOf(g.refused).Message)
 	}
+	s.budget.Reader(stream.Context()).Discard()
 	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4) // the Go client repeats a failed receive after 20 ms
 	return stream.SendMsg(refusedResponse(g.method, g.refused))
 }

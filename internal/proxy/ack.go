@@ -59,12 +59,30 @@ func isHandleError(err error) bool {
 	return ok && r.code == pb.Code_INVALID_RECEIPT_HANDLE
 }
 
-// checkUnexpired returns an error if the invisible time of a delivery is over. A Java broker would accept its handle without effect.
-func checkUnexpired(d delivery) error {
-	if d.VisibleAt() <= time.Now().UnixMilli() {
+// checkUnexpired returns an error if the invisible time of a delivery is over. The time in the handle does not decide that alone,
+// because another server may have renewed the lease. Then one more renewal shows whether the lease lasts, and updates d.
+func (s *service) checkUnexpired(ctx context.Context, from caller, d *delivery) error {
+	if d.VisibleAt() > time.Now().UnixMilli() {
+		return nil
+	}
+	err := s.cluster.withBroker(ctx, d.topic, d.Broker, func(b Broker) error {
+		other, isRemote := b.(*remote)
+		if !isRemote {
+			return nil
+		}
+		profile, err := s.cluster.profiles.get(ctx, other.addr, recent)
+		if err == nil && !profile.checksLeases {
+			return errHandleExpired
+		}
+		return err
+	})
+	if err == nil {
+		d.handle, err = s.sendChange(ctx, from, *d, s.renewalChange())
+	}
+	if protocol.CodeOf(err) == protocol.NoMessage {
 		return errHandleExpired
 	}
-	return nil
+	return err
 }
 
 func (s *service) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.AckMessageResponse, error) {
@@ -79,7 +97,7 @@ func (s *service) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*p
 	ack := func(i int) {
 		e := req.Entries[i]
 		err := s.withDelivery(from, delivery{group: req.Group.Name, topic: req.Topic.Name}, e.GetReceiptHandle(), func(d delivery) error {
-			if err := checkUnexpired(d); err != nil {
+			if err := s.checkUnexpired(ctx, from, &d); err != nil {
 				return err
 			}
 			return s.ack(ctx, from, d)
@@ -105,7 +123,7 @@ func (s *service) ChangeInvisibleDuration(ctx context.Context, req *pb.ChangeInv
 	}
 	if err == nil {
 		err = s.withDelivery(from, delivery{group: req.Group.Name, topic: req.Topic.Name}, req.ReceiptHandle, func(d delivery) error {
-			handle, err := s.changeInvisible(ctx, from, d, invisible, req.GetSuspend())
+			handle, err := s.changeInvisible(ctx, from, d, protocol.ChangeInvisibleHeader{InvisibleTime: invisible.Milliseconds(), Suspend: req.GetSuspend()})
 			if err == nil {
 				resp.ReceiptHandle = handle.String()
 			}
@@ -116,13 +134,17 @@ func (s *service) ChangeInvisibleDuration(ctx context.Context, req *pb.ChangeInv
 	return resp, nil
 }
 
-// changeInvisible returns the new handle. With suspend, the next delivery does not count as another attempt.
-func (s *service) changeInvisible(ctx context.Context, from caller, d delivery, invisible time.Duration, suspend bool) (handle, error) {
-	if err := checkUnexpired(d); err != nil {
+// changeInvisible completes req with a delivery that has not expired, sends it, and returns the new handle.
+func (s *service) changeInvisible(ctx context.Context, from caller, d delivery, req protocol.ChangeInvisibleHeader) (handle, error) {
+	if err := s.checkUnexpired(ctx, from, &d); err != nil {
 		return handle{}, err
 	}
+	return s.sendChange(ctx, from, d, req)
+}
+
+func (s *service) sendChange(ctx context.Context, from caller, d delivery, req protocol.ChangeInvisibleHeader) (handle, error) {
 	var changed protocol.ChangeInvisibleResponse
-	req := protocol.ChangeInvisibleHeader{AckHeader: d.ackHeader(), InvisibleTime: invisible.Milliseconds(), Suspend: suspend}
+	req.AckHeader = d.ackHeader()
 	err := s.cluster.withBroker(ctx, d.topic, d.Broker, func(b Broker) (err error) {
 		changed, err = b.ChangeInvisible(ctx, from.addr, &req)
 		return err

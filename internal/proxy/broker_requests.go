@@ -8,6 +8,8 @@ package proxy
 
 import (
 	"cmp"
+	"maps"
+	"strconv"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -74,19 +76,36 @@ func (r brokerRequests) runningInfo(x *remoting.Exchange) error {
 	done := answerer(x.ReplyTo(), func(answer *pb.TelemetryCommand) any {
 		return &protocol.ConsumerRunningInfo{
 			Jstack: answer.GetThreadStackTrace().GetThreadStackTrace(), SubscriptionSet: c.subscriptions,
-			Properties: map[string]string{protocol.PropConsumeType: string(protocol.ConsumePop), "clientType": c.kind.String()},
+			Properties: r.propertiesOf(c),
 			MQPopTable: map[protocol.MessageQueue]protocol.PopQueueInfo{}, MQTable: map[protocol.MessageQueue]protocol.ProcessQueueInfo{},
 			StatusTable: map[string]protocol.ConsumeStatus{}, UserConsumerInfo: map[string]string{},
 		}
 	})
-	if x.Request.Fields.Text("jstackEnable") != "true" {
+	if x.Request.Fields.Text("jstackEnable") != "true" || !c.hasStackTraces() {
 		done(nil)
 		return nil
 	}
-	r.questions.ask(c.client.id, out, done, func(nonce string) *pb.TelemetryCommand {
+	r.questions.ask(c.client.id, out, stackTimeout, done, func(nonce string) *pb.TelemetryCommand {
 		return &pb.TelemetryCommand{Command: &pb.TelemetryCommand_PrintThreadStackTraceCommand{PrintThreadStackTraceCommand: &pb.PrintThreadStackTraceCommand{Nonce: nonce}}}
 	})
 	return nil
+}
+
+// propertiesOf returns what tools show as the settings of a consumer.
+func (r brokerRequests) propertiesOf(c *consumer) map[string]string {
+	properties := map[string]string{
+		protocol.PropConsumeType: string(protocol.ConsumePop), "clientType": c.kind.String(),
+		"clientVersion": c.version, "platform": c.platform, "hostname": c.hostname,
+	}
+	if c.requestTimeout > 0 {
+		properties["requestTimeout"] = c.requestTimeout.String()
+	}
+	pushed := c.kind == pb.ClientType_PUSH_CONSUMER || c.kind == pb.ClientType_LITE_PUSH_CONSUMER
+	if session := r.sessions.find(c.client.id); session != nil && pushed {
+		properties["messagesInFlight"] = strconv.Itoa(session.handles.len())
+	}
+	maps.DeleteFunc(properties, func(_, value string) bool { return value == "" })
+	return properties
 }
 
 // consumeResults maps the statuses of a verified message to the results of the remoting protocol.
@@ -110,7 +129,7 @@ func (r brokerRequests) consumeDirectly(x *remoting.Exchange) error {
 		return &protocol.ConsumeDirectlyResult{AutoCommit: true, ConsumeResult: result, Remark: "from gRPC client", SpentTimeMills: time.Since(began).Milliseconds()}
 	})
 	m := newIncoming(&pb.Resource{Name: validText(string(record.Topic))}, &record)
-	r.questions.ask(c.client.id, out, done, func(nonce string) *pb.TelemetryCommand {
+	r.questions.ask(c.client.id, out, answerTimeout, done, func(nonce string) *pb.TelemetryCommand {
 		return &pb.TelemetryCommand{Command: &pb.TelemetryCommand_VerifyMessageCommand{VerifyMessageCommand: &pb.VerifyMessageCommand{Nonce: nonce, Message: &m.Message}}}
 	})
 	return nil

@@ -14,6 +14,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 )
@@ -33,14 +34,15 @@ var errCallLimit = errors.New("the call has lasted too long")
 // begin returns the context of a new call. Only this context can interrupt a read or a write of the call's stream. begin runs on
 // the goroutine that reads the connection.
 func (c *calls) begin(ctx context.Context, info *tap.Info) (context.Context, error) {
-	if info.FullMethodName == pb.MessagingService_Telemetry_FullMethodName {
+	telemetry := info.FullMethodName == pb.MessagingService_Telemetry_FullMethodName
+	if !telemetry && c.running.Load() >= maxCalls {
+		return ctx, status.Errorf(codes.ResourceExhausted, "the server has %d calls in progress: repeat the call later", maxCalls)
+	}
+	if telemetry || info.FullMethodName == healthpb.Health_Watch_FullMethodName { // these last until the server stops
 		ctx, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(c.stopping, cancel)
 		context.AfterFunc(ctx, func() { stop() })
 		return context.WithValue(ctx, cancelKey{}, cancel), nil
-	}
-	if c.running.Load() >= maxCalls {
-		return ctx, status.Errorf(codes.ResourceExhausted, "the server has %d calls in progress: repeat the call later", maxCalls)
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= c.limit {
 		return ctx, nil
@@ -50,12 +52,12 @@ func (c *calls) begin(ctx context.Context, info *tap.Info) (context.Context, err
 	return limited, nil
 }
 
-func (c *calls) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
-	defer func() { c.responses.count(info.FullMethod, resp, err) }()
-	defer c.survive(info.FullMethod, &err)
+func (c *calls) unary(method string, handle func() (any, error)) (resp any, err error) {
+	defer func() { c.responses.count(method, resp, err) }()
+	defer c.survive(method, &err)
 	c.running.Add(1)
 	defer c.running.Add(-1)
-	return handle(ctx, req)
+	return handle()
 }
 
 func (c *calls) stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {

@@ -27,12 +27,15 @@ type cluster struct {
 	client      *remoting.Client
 	nameServers func() *route.NameServers
 	local       func(name string) Broker
+	localLimits func() (MessageLimits, bool)
 	stopping    context.Context
 
-	routes *cache[string, *topicRoute]
-	types  *cache[string, acceptedTypes]
-	groups *cache[groupKey, *protocol.SubscriptionGroupConfig]
-	homes  route.Homes
+	routes   *cache[string, *topicRoute]
+	types    *cache[string, acceptedTypes]
+	groups   *cache[groupKey, *protocol.SubscriptionGroupConfig]
+	limits   *cache[string, MessageLimits] // by topic
+	profiles *cache[string, brokerProfile] // by address
+	homes    route.Homes
 }
 
 // groupKey names a group, and the topic whose brokers are asked for its settings. Without a topic, all brokers are asked.
@@ -45,7 +48,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 	wire := remoting.DefaultConfig()
 	wire.Logger, wire.Serializer = log, remoting.Binary
 	wire.Sign = router.Signer(d.Guard.Credentials())
-	c := &cluster{client: remoting.NewClient(requests, d.Dial, wire), local: d.Local, stopping: t.ctx}
+	c := &cluster{client: remoting.NewClient(requests, d.Dial, wire), local: d.Local, localLimits: d.LocalLimits, stopping: t.ctx}
 	servers := route.NewNameServers(nameServers, c.client, 2*lookupTimeout)
 	c.nameServers = func() *route.NameServers {
 		if d.NameServers != nil {
@@ -54,6 +57,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 		return servers
 	}
 	c.routes, c.types, c.groups = newCache(t, c.fetchRoute), newCache(t, c.fetchTypes), newCache(t, c.fetchGroup)
+	c.limits, c.profiles = newCache(t, c.fetchLimits), newCache(t, c.fetchProfile)
 	return c
 }
 
@@ -61,6 +65,8 @@ func (c *cluster) forgetUnused(now time.Time) {
 	c.routes.forgetUnused(now)
 	c.types.forgetUnused(now)
 	c.groups.forgetUnused(now)
+	c.limits.forgetUnused(now)
+	c.profiles.forgetUnused(now)
 }
 
 func (c *cluster) remoteAt(name, addr string) *remote {

@@ -36,7 +36,7 @@ func FuzzOutgoing(f *testing.F) {
 		if proto.Unmarshal(encoded, &m) != nil {
 			return
 		}
-		if m.Topic = (&pb.Resource{Name: "T"}); o.read(&m, caller{}, 1<<20, time.Now()) != nil {
+		if m.Topic = (&pb.Resource{Name: "T"}); o.read(&m, caller{}, defaultLimits, time.Now()) != nil {
 			return
 		}
 		got := newIncoming(m.Topic, &message.Record{Properties: o.header.Properties}).UserProperties

@@ -150,7 +150,7 @@ func checksum(body []byte) string {
 
 // decompress is message.Decompress, and also reads gzip.
 func decompress(body []byte, sysFlag int32, limit int) ([]byte, error) {
-	if !bytes.HasPrefix(body, []byte{0x1F, 0x8B}) {
+	if !isGzip(body) {
 		return message.Decompress(body, sysFlag, limit)
 	}
 	r, err := gzip.NewReader(bytes.NewReader(body))

@@ -17,6 +17,7 @@ import (
 // Headers of calls.
 const (
 	headerClientID = "x-mq-client-id"
+	headerVersion  = "x-mq-client-version"
 	headerLanguage = "x-mq-language"
 )
 

@@ -4,12 +4,16 @@
 package proxy
 
 import (
+	"bytes"
 	"cmp"
+	"io"
 	"strconv"
 	"strings"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zlib"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,22 +24,23 @@ const propTraceContext = "TRACE_CONTEXT"
 
 // outgoing is a message of a client on its way to a broker.
 type outgoing struct {
-	header protocol.SendRequest
-	body   []byte
-	topic  string
-	id     string
-	kind   pb.MessageType
-	key    string // messages with the same key go to the same queue
-	keys   string // those of the application, as they are stored
+	header   protocol.SendRequest
+	body     []byte
+	expanded int // size of a compressed body after decompression; 0: the body is stored as it is
+	topic    string
+	id       string
+	kind     pb.MessageType
+	key      string // messages with the same key go to the same queue
+	keys     string // those of the application, as they are stored
 }
 
 // read checks a message and converts it. The checks have the order and the texts of RocketMQ's proxy.
-func (o *outgoing) read(m *pb.Message, from caller, maxBodyBytes int, now time.Time) error {
+func (o *outgoing) read(m *pb.Message, from caller, limits MessageLimits, now time.Time) error {
 	switch {
 	case len(m.Body) == 0:
 		return refuse(pb.Code_MESSAGE_BODY_EMPTY, "message body cannot be empty")
-	case len(m.Body) > maxBodyBytes:
-		return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d", maxBodyBytes)
+	case len(m.Body) > int(limits.BodyBytes):
+		return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d", limits.BodyBytes)
 	}
 	size, err := checkProperties(m)
 	if err != nil {
@@ -54,6 +59,9 @@ func (o *outgoing) read(m *pb.Message, from caller, maxBodyBytes int, now time.T
 	}
 	if p.BodyEncoding == pb.Encoding_GZIP {
 		h.SysFlag |= message.FlagCompressed
+		if o.expanded = expandedSize(m.Body, limits.BodyBytes); o.expanded > int(limits.BodyBytes) {
+			return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d, also after it is decompressed", limits.BodyBytes)
+		}
 	}
 	for name, value := range m.UserProperties {
 		o.put(name, value)
@@ -70,7 +78,7 @@ func (o *outgoing) read(m *pb.Message, from caller, maxBodyBytes int, now time.T
 	} else {
 		o.put(message.PropBornHost, p.BornHost)
 	}
-	return o.readKind(p, now)
+	return o.readKind(p, limits.Delay, now)
 }
 
 // put adds a property. Stored properties cannot be empty.
@@ -81,7 +89,7 @@ func (o *outgoing) put(name, value string) {
 }
 
 // readKind converts the fields that determine the type of the message. If there are several, the last one here counts.
-func (o *outgoing) readKind(p *pb.SystemProperties, now time.Time) error {
+func (o *outgoing) readKind(p *pb.SystemProperties, maxDelay time.Duration, now time.Time) error {
 	if p.Priority != nil {
 		if *p.Priority < 0 {
 			return refuse(pb.Code_BAD_REQUEST, "the priority is %d: want 0 or more", *p.Priority)
@@ -126,14 +134,41 @@ func (o *outgoing) readKind(p *pb.SystemProperties, now time.Time) error {
 	return nil
 }
 
+// expand returns a reader of a body with the label GZIP. Some clients give that label to zlib.
+func expand(body []byte) (io.Reader, error) {
+	if isGzip(body) {
+		return gzip.NewReader(bytes.NewReader(body))
+	}
+	return zlib.NewReader(bytes.NewReader(body))
+}
+
+func isGzip(body []byte) bool { return bytes.HasPrefix(body, []byte{0x1F, 0x8B}) }
+
+// expandedSize returns the size of a body with the label GZIP after decompression, up to limit+1, or 0 if it cannot be decompressed.
+func expandedSize(body []byte, limit int32) int {
+	r, err := expand(body)
+	if err != nil {
+		return 0
+	}
+	size, err := io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
+	if err != nil {
+		return 0
+	}
+	return int(size)
+}
+
 // storedBody returns the body to store. Clients of the remoting protocol cannot read gzip, so such a body is decompressed. A body
-// that is not what its label says, or that would be too large, is stored as it is.
-func (o *outgoing) storedBody(maxBodyBytes int) []byte {
-	if o.header.SysFlag&message.FlagCompressed == 0 {
+// that is not what its label says is stored as it is.
+func (o *outgoing) storedBody() []byte {
+	if o.expanded == 0 {
 		return o.body
 	}
-	plain, err := decompress(o.body, o.header.SysFlag, maxBodyBytes)
-	if err != nil || len(plain) == 0 {
+	plain := make([]byte, o.expanded)
+	r, err := expand(o.body)
+	if err == nil {
+		_, err = io.ReadFull(r, plain)
+	}
+	if err != nil {
 		return o.body
 	}
 	o.header.SysFlag &^= message.FlagCompressed

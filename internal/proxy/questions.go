@@ -14,6 +14,7 @@ import (
 
 const (
 	answerTimeout = 5 * time.Second
+	stackTimeout  = 2 * time.Second // tools must still be waiting then, to show the rest of what is known
 	maxQuestions  = 10_000
 )
 
@@ -32,14 +33,14 @@ type question struct {
 }
 
 // ask sends a command to a client, whose stream may be nil. It calls done once, with the answer or with nil. done must not block.
-func (q *questions) ask(clientID string, out *outbox, done func(*pb.TelemetryCommand), command func(nonce string) *pb.TelemetryCommand) {
+func (q *questions) ask(clientID string, out *outbox, timeout time.Duration, done func(*pb.TelemetryCommand), command func(nonce string) *pb.TelemetryCommand) {
 	q.mu.Lock()
 	q.last++
 	key := questionKey{clientID, strconv.FormatInt(q.last, 10)}
 	if q.waiting == nil {
 		q.waiting = map[questionKey]question{}
 	}
-	q.waiting[key] = question{done, time.AfterFunc(answerTimeout, func() { q.end(key, nil) })}
+	q.waiting[key] = question{done, time.AfterFunc(timeout, func() { q.end(key, nil) })}
 	full := len(q.waiting) > maxQuestions
 	q.mu.Unlock()
 	if full || out == nil || !out.add(command(key.nonce)) {

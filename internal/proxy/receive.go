@@ -10,7 +10,6 @@ package proxy
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -190,16 +189,26 @@ func (s *service) pollEnd(ctx context.Context, asked *durationpb.Duration) (time
 	if wait < 0 {
 		return time.Time{}, refuse(pb.Code_ILLEGAL_POLLING_TIME, "the long polling timeout is negative")
 	}
-	if asked == nil {
-		wait = maxPoll
-	}
 	now := time.Now()
-	wait = min(max(wait, s.cfg.Timings.MinPoll), maxPoll)
+	if asked == nil {
+		wait = s.impliedWait(ctx, now)
+	}
+	wait = min(max(wait, s.cfg.Timings.MinPoll), s.cfg.Timings.MaxPoll)
 	if deadline, ok := ctx.Deadline(); ok {
 		left := deadline.Sub(now)
 		wait = min(wait, max(left-answerTime, left/2))
 	}
 	return now.Add(wait), nil
+}
+
+// impliedWait returns the wait of a client before 5.0.5, which only adds its wait to its request timeout to get the deadline. As in
+// RocketMQ, half of that timeout is left for the response.
+func (s *service) impliedWait(ctx context.Context, now time.Time) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if c, _ := s.sessions.consumer(headerOf(ctx, headerClientID)); ok && c != nil {
+		return deadline.Sub(now) - c.requestTimeout/2
+	}
+	return s.cfg.Timings.MaxPoll
 }
 
 // take waits for messages that the client is to get.
@@ -208,27 +217,9 @@ func (s *service) take(ctx context.Context, r *receiving) ([]popped, error) {
 	if err != nil {
 		return nil, err
 	}
-	var others []string
-	for _, g := range route.groups {
-		if g.read > 0 && g.master != nil && g.name != r.broker {
-			others = append(others, g.name)
-		}
-	}
-	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	if r.broker == "" {
-		if len(others) == 0 {
-			return nil, errNotReadable
-		}
-		r.broker, others = others[0], others[1:]
-	}
-	// A simple consumer has one receive in progress. It must not wait at one broker while another one has messages.
-	if r.renewing == nil && len(others) > 0 {
-		for _, name := range slices.Insert(others, 0, r.broker) {
-			taken, _ := s.popAt(ctx, r, route, name) // the wait below reports errors
-			if taken = s.deliverable(ctx, r, taken); len(taken) > 0 {
-				return taken, nil
-			}
-		}
+	// A push consumer has a receive in progress for each broker group. A simple consumer has only one.
+	if r.broker == "" || r.renewing == nil && len(route.groups) > 1 {
+		return s.takeAnywhere(ctx, r)
 	}
 	return s.wait(ctx, r)
 }

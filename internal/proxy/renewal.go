@@ -7,9 +7,12 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// renewal is a delivery to a push consumer. Each renewal changes its handle, but the client knows only the first one.
+// renewal is a delivery to a push consumer. The client knows only its first handle. That stays valid at Goddard's brokers, whereas a Java
+// broker replaces the handle with each renewal.
 type renewal struct {
 	delivered time.Time
 	broker    string
@@ -120,11 +123,16 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal) bool {
 	if time.Since(r.delivered) > maxRenewal {
 		return left > 0
 	}
-	handle, err := s.changeInvisible(context.WithoutCancel(ctx), from, r.delivery, s.cfg.Timings.Renewal, false)
+	handle, err := s.changeInvisible(context.WithoutCancel(ctx), from, r.delivery, s.renewalChange())
 	if err == nil {
 		r.delivery.handle = handle
 	}
 	return !isHandleError(asHandleError(err))
+}
+
+// renewalChange returns the request for a renewal, without its delivery.
+func (s *service) renewalChange() protocol.ChangeInvisibleHeader {
+	return protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Renewal.Milliseconds(), KeepHandle: true}
 }
 
 // releaseAll releases the messages of a client that has gone, in the background.
@@ -149,7 +157,7 @@ func (s *service) releaseAll(session *session) {
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	inParallel(len(deliveries), func(i int) {
 		if s.tasks.ctx.Err() == nil {
-			_, _ = s.changeInvisible(ctx, from, deliveries[i], s.cfg.Timings.Release, undelivered)
+			_, _ = s.changeInvisible(ctx, from, deliveries[i], protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered})
 		}
 	})
 }

@@ -63,7 +63,7 @@ func (s *service) queryRoute(ctx context.Context, req *pb.QueryRouteRequest) ([]
 			queues = append(queues, &pb.MessageQueue{Topic: topic, Id: id, Permission: g.permission(id), Broker: broker, AcceptMessageTypes: types})
 		}
 	}
-	// Simple consumers take the queues in turn, and each receive waits at one broker. So the brokers alternate.
+	// Clients take the queues in turn, so the brokers alternate.
 	slices.SortStableFunc(queues, func(a, b *pb.MessageQueue) int { return cmp.Compare(a.Id, b.Id) })
 	return queues, nil
 }

@@ -56,23 +56,32 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		return from, nil, err
 	}
 	out = make([]outgoing, len(messages))
-	now := time.Now()
+	now, limits, expanded := time.Now(), s.messageLimits(ctx, topic, recent), 0
 	for i, m := range messages {
 		if m.GetTopic().GetName() != topic {
 			return from, nil, refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same")
 		}
-		if err := out[i].read(m, from, int(s.cfg.MaxBodyBytes), now); err != nil {
+		err := out[i].read(m, from, limits, now)
+		if code := statusOf(err).Code; code == pb.Code_MESSAGE_BODY_TOO_LARGE || code == pb.Code_ILLEGAL_DELIVERY_TIME {
+			limits = s.messageLimits(ctx, topic, justNow) // a limit may have been raised for this message
+			err = out[i].read(m, from, limits, now)
+		}
+		if err != nil {
 			return from, nil, err
 		}
+		expanded = max(expanded, out[i].expanded)
 		if err := s.checkType(ctx, topic, out[i].kind); err != nil {
 			return from, nil, err
 		}
 	}
-	return from, out, nil
+	return from, out, reserve(ctx, expanded) // one body at a time is expanded
 }
 
 // checkType returns an error if a topic does not accept messages of a type.
 func (s *service) checkType(ctx context.Context, topic string, kind pb.MessageType) (err error) {
+	if !s.cfg.Checks.MessageType {
+		return nil
+	}
 	var types acceptedTypes
 	for _, maxAge := range [...]time.Duration{recent, justNow} { // the type may have been changed for this message
 		if types, err = s.cluster.types.get(ctx, topic, maxAge); err != nil || slices.Contains(types, kind) {
@@ -87,7 +96,7 @@ func (s *service) send(ctx context.Context, from caller, m *outgoing) (*pb.SendR
 	var sent protocol.SendResponse
 	var broker string
 	var failed []string
-	body := m.storedBody(int(s.cfg.MaxBodyBytes))
+	body := m.storedBody()
 	err := s.cluster.withRoute(ctx, m.topic, func(r *topicRoute) error {
 		var err error
 		if broker, m.header.QueueID, err = s.cluster.queueFor(r, m, failed); err != nil {

@@ -90,7 +90,7 @@ func TestBadMessagesGetTheirCodes(t *testing.T) {
 		"no system properties": {&pb.Message{Topic: named("T"), Body: []byte("m")}, pb.Code_ILLEGAL_MESSAGE_ID},
 		"empty body":           {newMessage("T", ""), pb.Code_MESSAGE_BODY_EMPTY},
 		"large body":           {newMessage("T", strings.Repeat("x", 4<<20+1)), pb.Code_MESSAGE_BODY_TOO_LARGE},
-		"due too late":         {newMessage("T", "m", dueIn(25*time.Hour)), pb.Code_ILLEGAL_DELIVERY_TIME},
+		"due too late":         {newMessage("T", "m", dueIn(73*time.Hour)), pb.Code_ILLEGAL_DELIVERY_TIME},
 		"due after the year 9999": {
 			newMessage("T", "m", func(p *pb.SystemProperties) { p.DeliveryTimestamp = &timestamppb.Timestamp{Seconds: 1 << 62} }), pb.Code_ILLEGAL_DELIVERY_TIME,
 		},

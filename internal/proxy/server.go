@@ -13,9 +13,12 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/proxy/intake"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
@@ -24,6 +27,7 @@ import (
 type Server struct {
 	grpc    *grpc.Server
 	service *service
+	health  *health.Server
 	adopted *adoptedConns
 	log     *slog.Logger
 }
@@ -34,6 +38,8 @@ type service struct {
 	cfg       Config
 	guard     *auth.Guard // nil: access control is off
 	limits    limits
+	budget    *intake.Budget
+	watches   watches
 	tasks     *tasks
 	cluster   *cluster
 	sessions  *sessions
@@ -59,7 +65,7 @@ func New(cfg Config, d Deps) (*Server, error) {
 		return nil, err
 	}
 	s := &service{cfg: cfg, guard: d.Guard, tasks: newTasks(), sessions: newSessions(), responses: newResponses()}
-	s.sessions.guard = d.Guard
+	s.sessions.guard, s.limits, s.budget = d.Guard, limits{d.Quotas, d.Guard}, cfg.budget()
 	s.cluster = newCluster(cfg.NameServers, d, s.tasks, brokerRequests{s.sessions, &s.questions}, log)
 	s.presence = newPresence(s.cluster, s.sessions, log)
 	calls := &calls{stopping: s.tasks.ctx, limit: cfg.Timings.Call, log: log, responses: s.responses}
@@ -71,7 +77,7 @@ func New(cfg Config, d Deps) (*Server, error) {
 	options := []grpc.ServerOption{
 		grpc.Creds(transport),
 		grpc.ConnectionTimeout(10 * time.Second),
-		grpc.MaxRecvMsgSize(max(minRequestBytes, 2*int(cfg.MaxBodyBytes))),
+		grpc.MaxRecvMsgSize(maxHealthBytes), // other requests are read by package intake
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.MaxConcurrentStreams(maxStreams),
 		grpc.StaticStreamWindowSize(windowBytes),
@@ -81,19 +87,13 @@ func New(cfg Config, d Deps) (*Server, error) {
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 2 * time.Minute, Time: time.Minute, Timeout: time.Minute}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.InTapHandle(calls.begin),
-		grpc.UnaryInterceptor(calls.unary),
 		grpc.StreamInterceptor(calls.stream),
 	}
-	if d.Guard != nil {
-		options = append(options, grpc.ChainUnaryInterceptor(s.guardUnary), grpc.ChainStreamInterceptor(s.guardStream))
-	}
-	if d.Quotas != nil {
-		s.limits = limits{d.Quotas, d.Guard}
-		options = append(options, grpc.ChainStreamInterceptor(s.limits.stream))
-	}
-	server := grpc.NewServer(options...)
-	pb.RegisterMessagingServiceServer(server, s)
-	return &Server{grpc: server, service: s, adopted: newAdoptedConns(), log: log}, nil
+	server := &Server{grpc: grpc.NewServer(options...), service: s, health: health.NewServer(), adopted: newAdoptedConns(), log: log}
+	server.grpc.RegisterService(s.description(calls), s)
+	server.health.SetServingStatus(pb.MessagingService_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
+	healthpb.RegisterHealthServer(server.grpc, server.health)
+	return server, nil
 }
 
 // Serve accepts connections on l until Shutdown, and closes l.
@@ -126,6 +126,7 @@ func (s *service) maintain(ctx context.Context) {
 		now := time.Now()
 		s.renewAll(ctx, now)
 		s.cluster.forgetUnused(now)
+		s.watches.forgetUnused(now)
 	}
 }
 
@@ -135,6 +136,7 @@ func (s *service) maintain(ctx context.Context) {
 func (s *Server) Shutdown(ctx context.Context) error {
 	stopped := make(chan error, 1)
 	go func() {
+		s.health.Shutdown()
 		s.service.tasks.stop()
 		s.grpc.GracefulStop()
 		_ = s.adopted.Close() // if Run was not called

@@ -24,21 +24,23 @@ type session struct {
 
 	// sessions.mu guards the following fields.
 	from       caller
-	seen       time.Time // of the last heartbeat, settings or receive with renewal
-	outbox     *outbox   // of the newest telemetry stream; nil: none is open
-	topics     []string  // whose transactions the client can be asked about
-	consumer   *consumer // nil: none
-	liteParent string    // topic of its last subscription to lite topics
-	detached   bool      // the telemetry stream has ended, and no call has followed
+	language   remoting.Language // of its settings
+	seen       time.Time         // of the last heartbeat, settings or receive with renewal
+	outbox     *outbox           // of the newest telemetry stream; nil: none is open
+	topics     []string          // whose transactions the client can be asked about
+	consumer   *consumer         // nil: none
+	liteParent string            // topic of its last subscription to lite topics
+	detached   bool              // the telemetry stream has ended, and no call has followed
 }
 
 // consumer describes the membership of a client in a group. It is immutable.
 type consumer struct {
-	group         string
-	client        caller
-	kind          pb.ClientType
-	language      remoting.Language
-	subscriptions []*protocol.SubscriptionData
+	group  string
+	client caller
+	kind   pb.ClientType
+	software
+	requestTimeout time.Duration // of its settings; 0: not known
+	subscriptions  []*protocol.SubscriptionData
 }
 
 func (c *consumer) isLite() bool {

@@ -4,6 +4,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -36,7 +37,7 @@ func (s *service) applySettings(ctx context.Context, from caller, out *outbox, s
 	var member *consumer
 	switch {
 	case settings.GetPublishing() != nil:
-		topics, err = s.producerSettings(settings)
+		topics, err = s.producerSettings(ctx, settings)
 	case settings.GetSubscription() != nil:
 		member, err = s.consumerSettings(ctx, from, settings)
 	default:
@@ -52,7 +53,7 @@ func (s *service) applySettings(ctx context.Context, from caller, out *outbox, s
 			}
 		}
 		s.sessions.setStreamLocked(session, out, topics)
-		session.consumer = member
+		session.consumer, session.language = member, languageOf(ctx)
 	})
 	if err != nil {
 		return err
@@ -63,7 +64,7 @@ func (s *service) applySettings(ctx context.Context, from caller, out *outbox, s
 	return nil
 }
 
-func (s *service) producerSettings(settings *pb.Settings) (topics []string, err error) {
+func (s *service) producerSettings(ctx context.Context, settings *pb.Settings) (topics []string, err error) {
 	p := settings.GetPublishing()
 	for _, topic := range p.Topics {
 		if err := checkTopic(topic.GetName()); err != nil {
@@ -71,7 +72,7 @@ func (s *service) producerSettings(settings *pb.Settings) (topics []string, err 
 		}
 		topics = append(topics, topic.Name)
 	}
-	p.MaxBodySize, p.ValidateMessageType = s.cfg.MaxBodyBytes, true
+	p.MaxBodySize, p.ValidateMessageType = s.messageLimits(ctx, cmp.Or(topics...), justNow).BodyBytes, s.cfg.Checks.MessageType
 	settings.BackoffPolicy = producerBackoff
 	return topics, nil
 }
@@ -82,7 +83,8 @@ func (s *service) consumerSettings(ctx context.Context, from caller, settings *p
 	if err := checkGroup(key.group); err != nil {
 		return nil, err
 	}
-	member := &consumer{client: from, group: key.group, kind: settings.GetClientType(), language: languageOf(ctx)}
+	member := &consumer{client: from, group: key.group, kind: settings.GetClientType(), software: softwareOf(ctx, settings.UserAgent)}
+	member.requestTimeout = max(settings.RequestTimeout.AsDuration(), 0)
 	for _, entry := range sub.Subscriptions {
 		key.topic = entry.GetTopic().GetName()
 		if err := checkTopic(key.topic); err != nil {
@@ -98,7 +100,7 @@ func (s *service) consumerSettings(ctx context.Context, from caller, settings *p
 	if err != nil {
 		return nil, err
 	}
-	sub.Fifo, sub.ReceiveBatchSize, sub.LongPollingTimeout = new(group.ConsumeMessageOrderly), new(int32(protocol.MaxPopMessages)), durationpb.New(maxPoll)
+	sub.Fifo, sub.ReceiveBatchSize, sub.LongPollingTimeout = new(group.ConsumeMessageOrderly), new(int32(protocol.MaxPopMessages)), durationpb.New(s.cfg.Timings.MaxPoll)
 	sub.LiteSubscriptionQuota, sub.MaxLiteTopicSize = new(group.LiteQuota()), new(int32(protocol.MaxLiteTopicLength))
 	settings.BackoffPolicy = consumerBackoff(group)
 	return member, nil

@@ -79,6 +79,9 @@ func statusOf(err error) *pb.Status {
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		code = pb.Code_PROXY_TIMEOUT
 	}
+	if code == pb.Code_INVALID_RECEIPT_HANDLE { // applications search the text of the exception for this name
+		text = code.String() + ": " + text
+	}
 	return &pb.Status{Code: code, Message: validText(text)}
 }
 

@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 func (s *service) Telemetry(stream grpc.BidiStreamingServer[pb.TelemetryCommand, pb.TelemetryCommand]) error {
@@ -39,15 +38,25 @@ func (s *service) Telemetry(stream grpc.BidiStreamingServer[pb.TelemetryCommand,
 			}
 			return nil
 		}
+		if err == nil {
+			err = s.serveCommand(ctx, from, out, command)
+		}
+		if s.tasks.ctx.Err() != nil { // the Rust client hangs after any status but OK
+			return nil
+		}
 		if err != nil {
 			return err
 		}
-		if settings := command.GetSettings(); settings == nil {
-			s.questions.answered(from.id, command)
-		} else if err := s.applySettings(ctx, from, out, settings); err != nil {
-			return telemetryError(err)
-		}
 	}
+}
+
+func (s *service) serveCommand(ctx context.Context, from caller, out *outbox, command *pb.TelemetryCommand) error {
+	if settings := command.GetSettings(); settings == nil {
+		s.questions.answered(from.id, command)
+	} else if err := s.applySettings(ctx, from, out, settings); err != nil {
+		return telemetryError(err)
+	}
+	return nil
 }
 
 // telemetryError returns the gRPC status that ends a stream. Clients ignore the status in a command.
@@ -60,14 +69,6 @@ func telemetryError(err error) error {
 		code = codes.InvalidArgument
 	}
 	return status.Errorf(code, "process client telemetryCommand failed. %s", failure.Message)
-}
-
-// languageOf returns the language of the client that makes a call.
-func languageOf(ctx context.Context) remoting.Language {
-	if language := remoting.LanguageOf(headerOf(ctx, headerLanguage)); language != remoting.LanguageUnknown {
-		return language
-	}
-	return remoting.LanguageOther
 }
 
 func (s *service) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
@@ -87,7 +88,7 @@ func (s *service) heartbeat(ctx context.Context, req *pb.HeartbeatRequest) error
 		if err := checkGroup(req.Group.GetName()); err != nil {
 			return err
 		}
-		member = &consumer{client: from, group: req.Group.Name, kind: req.ClientType, language: languageOf(ctx)}
+		member = &consumer{client: from, group: req.Group.Name, kind: req.ClientType, software: softwareOf(ctx, nil)}
 	}
 	_, err = s.sessions.update(from, func(session *session) {
 		if session.consumer == nil {

@@ -67,6 +67,7 @@ type ChangeInvisibleHeader struct {
 	AckHeader
 	InvisibleTime int64 `header:"invisibleTime,required"` // ms from now
 	Suspend       bool  `header:"suspend"`                // the next delivery does not count as another attempt
+	KeepHandle    bool  `header:"keepHandle,omitempty"`   // Goddard only: the handle in the request stays valid
 }
 
 // ChangeInvisibleResponse is the header of the response. Its fields replace those of the receipt handle.
@@ -106,6 +107,8 @@ type NotificationHeader struct {
 	AttemptID     string `header:"attemptId,omitempty"`
 	ExpType       string `header:"expType,omitempty"`
 	Exp           string `header:"exp,omitempty"`
+	// LiteClient is the id of a client for whose lite topics to wait. Topic is their parent then. Goddard only.
+	LiteClient string `header:"liteClientId,omitempty"`
 }
 
 // NotificationResponse is the header of the response.

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package proxy
+
+// The way of a request to its handler: authentication by the headers of the call, reading within the memory budget, the check of
+// rights, and quotas.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/goddard-mq/goddard/internal/proxy/intake"
+)
+
+// description returns the service with handlers that read their requests through package intake. The interceptors of a grpc.Server
+// would run only after a request is decoded, and for the health service too.
+func (s *service) description(c *calls) *grpc.ServiceDesc {
+	desc := pb.MessagingService_ServiceDesc
+	desc.Methods, desc.Streams = slices.Clone(desc.Methods), slices.Clone(desc.Streams)
+	for i, m := range desc.Methods {
+		method := "/" + desc.ServiceName + "/" + m.MethodName
+		desc.Methods[i].Handler = func(_ any, ctx context.Context, _ func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+			return c.unary(method, func() (any, error) { return s.serveUnary(ctx, method, m.Handler) })
+		}
+	}
+	steps := []grpc.StreamServerInterceptor{s.readStream}
+	if s.guard != nil {
+		steps = append(steps, s.guardStream)
+	}
+	if s.limits.limiter != nil {
+		steps = append(steps, s.limits.stream)
+	}
+	for i, m := range desc.Streams {
+		info := &grpc.StreamServerInfo{FullMethod: "/" + desc.ServiceName + "/" + m.StreamName, IsClientStream: m.ClientStreams, IsServerStream: true}
+		for _, step := range slices.Backward(steps) {
+			next := desc.Streams[i].Handler
+			desc.Streams[i].Handler = func(service any, stream grpc.ServerStream) error { return step(service, stream, info, next) }
+		}
+	}
+	return &desc
+}
+
+// readerKey is the key of the *intake.Reader in the context of a call with one response.
+type readerKey struct{}
+
+// reserve charges memory to the request of a call with one response, until the call ends.
+func reserve(ctx context.Context, size int) error {
+	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(size))
+}
+
+// intakeRefusal converts the errors of package intake that have a code in RocketMQ's protocol.
+func intakeRefusal(err error) error {
+	switch {
+	case errors.Is(err, intake.ErrBusy):
+		return refuse(pb.Code_TOO_MANY_REQUESTS, "%v: repeat the call later, or raise grpcRequestMemoryBytes", err)
+	case errors.Is(err, intake.ErrEntries):
+		return refuse(pb.Code_PAYLOAD_TOO_LARGE, "%v", err)
+	}
+	return err
+}
+
+func (s *service) serveUnary(ctx context.Context, method string, handle grpc.MethodHandler) (any, error) {
+	reader := s.budget.Reader(ctx)
+	defer reader.Release()
+	if err := awaitRequest(reader); err != nil {
+		return nil, err
+	}
+	var checkRights grpc.UnaryServerInterceptor
+	if s.guard != nil {
+		checkRights = s.guardUnary
+	}
+	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
+		// The refusal of a change must repeat the receipt handle of the request, see guardUnary.
+		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
+			if err := s.authenticate(ctx, method); err != nil {
+				return err
+			}
+		}
+		return decodeOnly(reader, req)
+	}, checkRights)
+	if _, refused := errors.AsType[*refusal](err); refused {
+		reader.Discard()
+		return refusedResponse(method, err), nil
+	}
+	return resp, err
+}
+
+// awaitRequest blocks until the only request of a call begins.
+func awaitRequest(reader *intake.Reader) error {
+	err := reader.Next()
+	if errors.Is(err, io.EOF) {
+		return status.Error(codes.Internal, "the call has no request")
+	}
+	return err
+}
+
+// decodeOnly decodes the only request of a call.
+func decodeOnly(reader *intake.Reader, req any) error {
+	if err := reader.Decode(req.(proto.Message)); err != nil {
+		return intakeRefusal(err)
+	}
+	return reader.End()
+}
+
+// readingStream is a stream whose requests are read through package intake.
+type readingStream struct {
+	grpc.ServerStream
+	reader    *intake.Reader
+	telemetry bool
+	limit     time.Duration // for the arrival of a telemetry command that has begun, and so holds memory
+}
+
+func (r *readingStream) RecvMsg(req any) error {
+	if !r.telemetry {
+		if err := awaitRequest(r.reader); err != nil {
+			return err
+		}
+		return decodeOnly(r.reader, req)
+	}
+	if err := r.reader.Next(); err != nil {
+		return err
+	}
+	defer time.AfterFunc(r.limit, r.Context().Value(cancelKey{}).(context.CancelFunc)).Stop()
+	return intakeRefusal(r.reader.Decode(req.(proto.Message)))
+}
+
+func (s *service) readStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	reader := s.budget.Reader(stream.Context())
+	defer reader.Release()
+	err := handle(service, &readingStream{stream, reader, info.IsClientStream, s.cfg.Timings.Call})
+	switch _, refused := errors.AsType[*refusal](err); {
+	case !refused:
+		return err
+	case info.IsClientStream:
+		return telemetryError(err)
+	}
+	reader.Discard()
+	return stream.SendMsg(refusedResponse(info.FullMethod, err))
+}
