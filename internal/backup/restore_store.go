@@ -132,17 +132,16 @@ func (r *storeRestore) buildQueues(ctx context.Context, settings []config.KV, co
 	for _, t := range contents.Topics {
 		topics[t.Name] = t
 	}
-	s, err := store.Open(ctx, cfg, store.Deps{
-		Logger: slog.New(slog.DiscardHandler), DelayOf: delayOf,
-		TopicExists: func(name string, physicalOffset int64) bool {
+	s, err := store.Open(ctx, cfg, store.Deps{Logger: slog.New(slog.DiscardHandler), DelayOf: delayOf, Topics: store.TopicFuncs{
+		Exists: func(name string, physicalOffset int64) bool {
 			t, ok := topics[name]
 			return ok && physicalOffset >= t.Since
 		},
-		BatchTopic: func(name string) (batch, ok bool) {
+		Batch: func(name string) (batch, ok bool) {
 			t, ok := topics[name]
 			return t.Batch, ok
 		},
-	})
+	}})
 	if err != nil {
 		return fmt.Errorf("build the queues: %w", err)
 	}

@@ -16,7 +16,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -127,11 +126,11 @@ type Broker struct {
 	// Connected clients.
 	members      *group.Members
 	relays       relays
-	lite         atomic.Pointer[lite.Service] // nil while the store is opened
+	lite         *lite.Service
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
 	pendingPulls *longpoll.PendingPulls
-	pop          atomic.Pointer[pop.Service] // nil while the store is opened
+	pop          *pop.Service
 
 	// Connections to name servers, controllers and other brokers. Registrations have their own, because they take a second with many topics: a
 	// server that is also a controller would answer the heartbeats behind them too late.
@@ -146,7 +145,6 @@ type Broker struct {
 	expressions *filter.Cache
 	stats       *stats.Set
 	checker     *groupcheck.Checker
-	unconsumed  *unconsumed
 	snapshots   *snapshot.Source
 	settings    *settingsHandler
 	sharing     *sharing
@@ -203,9 +201,14 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createClientTables,
 		b.openTables, // before the store: recovery needs to know which topics exist
 		b.createRegistrar,
+		b.addLocalTables,
+		b.openTier,
 		b.openStore,
-		b.createParts,
+		b.openAgreements,
+		b.openPop,
 		b.createLite,
+		b.startRole, // after all tables were added
+		b.createParts,
 		b.createSnapshots,
 		b.createServers,
 	} {

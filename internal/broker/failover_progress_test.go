@@ -153,7 +153,7 @@ func TestNextMasterHasFewerDelayLevels(t *testing.T) {
 	g.accepts(a, "x")
 	g.has(b, "x")
 	slave := b.server.Broker()
-	if first, want := slave.state.FirstUndelivered(), slave.store.Entries(protocol.TopicSchedule, 1, 0, 1)[0].PhysicalOffset; first > want {
+	if first, want := slave.state.Needs(), slave.store.Entries(protocol.TopicSchedule, 1, 0, 1)[0].PhysicalOffset; first > want {
 		t.Errorf("the slave keeps its log from %d on, and the message is at %d", first, want)
 	}
 	a.stop()

@@ -8,17 +8,11 @@ package broker
 // GET_SUBSCRIPTIONGROUP_CONFIG (352), UPDATE_AND_GET_GROUP_FORBIDDEN (353).
 
 import (
-	"fmt"
 	"math"
-	"slices"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -30,24 +24,16 @@ import (
 
 // groupHandler serves the requests listed above on the admin lane, because changes wait for the disk.
 type groupHandler struct {
-	cfg       *config.Live[Config]
-	groups    *group.Table
-	topics    *topic.Table
-	offsets   *offset.Table
-	broadcast *offset.Broadcast
-	stats     *stats.Set
-	metrics   *metrics
-	members   *group.Members
-	state     *state.State
-	role      *role.Role
-	sharing   *sharing
+	cfg     *config.Live[Config]
+	groups  *group.Table
+	topics  *topic.Table
+	state   *state.State
+	role    *role.Role
+	sharing *sharing
 }
 
 func (b *Broker) newGroupHandler() *groupHandler {
-	return &groupHandler{
-		cfg: b.cfg, groups: b.groups, topics: b.topics, offsets: b.offsets, broadcast: b.broadcast, stats: b.stats, metrics: b.metrics,
-		members: b.members, state: b.state, role: b.role, sharing: b.sharing,
-	}
+	return &groupHandler{cfg: b.cfg, groups: b.groups, topics: b.topics, state: b.state, role: b.role, sharing: b.sharing}
 }
 
 func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
@@ -175,45 +161,7 @@ func (h *groupHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	clean := req.CleanOffset || req.RemoveOffset
-	return h.sharing.serve(x, h.sharing.deletion(metadata.Groups, req.GroupName, clean, func() error { return h.removeGroup(req.GroupName, clean) }))
-}
-
-// removeGroup deletes a group at this broker, with clean also its progress. See remove.
-func (h *groupHandler) removeGroup(name string, clean bool) error {
-	changed := h.groups.Exists(name) && h.state.NewGeneration("", name)
-	if _, err := h.groups.Delete(name); err != nil {
-		return err
-	}
-	h.stats.RemoveGroup(name)
-	h.metrics.unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": name})
-	hasMembers := h.members.Consumers(name) != nil
-	retries := h.retryTopics(name)
-	if clean {
-		h.broadcast.RemoveGroup(name)
-		own, broadcast := h.offsets.RemoveGroup(name, hasMembers), h.offsets.RemoveGroup(offset.BroadcastGroup(name), hasMembers)
-		changed = changed || own || broadcast
-	}
-	if changed {
-		if err := h.state.SaveOffsets(); err != nil {
-			return fmt.Errorf("delete the progress of group %s: %w", name, err)
-		}
-	}
-	if clean && len(retries) > 0 && !hasMembers {
-		return h.state.RemoveTopics(retries...)
-	}
-	return nil
-}
-
-// retryTopics returns the retry topics that exist of a group: that of its pull consumers, and those of its POP consumers. One of the latter
-// can have the same name as a retry topic of another group, and is left out then.
-func (h *groupHandler) retryTopics(group string) (names []string) {
-	for _, name := range h.offsets.TopicsOf(group) {
-		_, mark := protocol.SplitPopRetryTopic(group, name)
-		if mark != protocol.NotRetried && len(h.offsets.GroupsOf(name)) == 1 && !h.groups.Exists(protocol.GroupOfRetryTopic(name)) {
-			names = append(names, name)
-		}
-	}
-	return slices.DeleteFunc(append(names, protocol.RetryTopic(group)), func(name string) bool { return h.topics.Get(name) == nil })
+	return h.sharing.serve(x, h.sharing.deletion(metadata.Groups, req.GroupName, clean, func() error { return h.state.RemoveGroup(req.GroupName, clean) }))
 }
 
 func (h *groupHandler) forbidden(x *remoting.Exchange) (*remoting.Command, error) {

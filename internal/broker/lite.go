@@ -16,6 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -32,7 +34,18 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 		Pop: b.popHere, Leads: b.role.Leads, Remove: b.state.RemoveTopics,
 	})
 	b.Pop().OnAvailable(s.Available)
-	b.lite.Store(s)
+	b.lite = s
+	b.state.Add(state.Table{
+		Name: "lite topics", Arrived: func(a store.Arrival) { s.Available("", a.Topic) },
+		Dependents: func(d *state.Deletion) (queues []string) {
+			for _, name := range d.Topics {
+				if t := b.topics.Get(name); t != nil && t.MessageType == topic.Lite {
+					queues = append(queues, s.Queues(name)...)
+				}
+			}
+			return queues
+		},
+	})
 	return nil
 }
 
@@ -45,7 +58,7 @@ type liteHandler struct {
 }
 
 func (b *Broker) liteRoutes() []router.Route {
-	s := b.lite.Load()
+	s := b.lite
 	h, l := &liteHandler{s, b.background, b.nameServers, b.cfg.Load().Identity.Name}, b.lanes
 	ofTopic, ofGroup := router.Get.On(router.Topic).AtMaster(), router.Get.On(router.Group).AtMaster()
 	return []router.Route{

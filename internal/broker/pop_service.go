@@ -4,6 +4,7 @@
 package broker
 
 import (
+	"context"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/pop"
@@ -15,10 +16,10 @@ import (
 )
 
 // Pop returns the service for POP consumers, for callers in this process.
-func (b *Broker) Pop() *pop.Service { return b.pop.Load() }
+func (b *Broker) Pop() *pop.Service { return b.pop }
 
-// openPop opens the service for POP consumers, and returns its replicated table.
-func (b *Broker) openPop(d *Deps) (state.Table, error) {
+// openPop opens the service for POP consumers.
+func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	now, filters := time.Now, b.newReadFilters()
 	if clock := d.Clock; clock != nil {
 		now = func() time.Time { day, _ := clock(); return day }
@@ -47,12 +48,14 @@ func (b *Broker) openPop(d *Deps) (state.Table, error) {
 		Delivered: b.stats.Get, Copied: b.countPopCopy,
 	})
 	if err != nil {
-		return state.Table{}, err
+		return err
 	}
-	b.pop.Store(s)
-	return state.Table{
+	b.pop = s
+	b.state.Add(state.Table{
+		Name: "leases of POP consumers", Files: []string{"popState.bin"}, Arrived: func(a store.Arrival) { s.Arrived(a.Topic) },
 		Kind: pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
-	}, nil
+	})
+	return nil
 }
 
 // countPopCopy adds a message that a group has not acknowledged to the statistics.

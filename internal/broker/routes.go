@@ -71,7 +71,7 @@ func (b *Broker) newHandlers() *handlers {
 		},
 		config: b.settings,
 		runtime: &runtimeHandler{
-			format: b.format, role: b.role, tier: b.tier, access: b.gate.Guard.Mode(),
+			format: b.format, role: b.role, state: b.state, tier: b.tier, access: b.gate.Guard.Mode(),
 			cfg: b.cfg, store: b.store, stats: b.stats, delay: b.delay, levels: b.levels.current, lanes: b.lanes, started: b.started, version: b.version,
 		},
 		assign: &assignHandler{

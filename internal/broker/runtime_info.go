@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -31,6 +32,7 @@ type runtimeHandler struct {
 	role    *role.Role
 	cfg     *config.Live[Config]
 	store   *store.Store
+	state   *state.State
 	tier    *tier.Tier
 	format  *dataformat.Gate
 	stats   *stats.Set
@@ -75,6 +77,11 @@ func (h *runtimeHandler) serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.text(protocol.AccessControlKey, h.access)
 		t.number(protocol.FormatKey, dataformat.Current)
 		t.number(protocol.StoredFormatKey, int64(h.format.Stored()))
+	}
+	if req.Pending && h.role.Leads() {
+		for name, n := range h.state.Pending() {
+			t.number(protocol.PendingPrefix+name, n)
+		}
 	}
 	return jsonAnswer(protocol.KVTable{Table: t}), nil
 }

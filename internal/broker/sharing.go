@@ -68,8 +68,8 @@ func setEach(changes []config.KV, set func(config.KV) error) (refused []string) 
 	return refused
 }
 
-// openAgreements returns the replicated table whose task compares the topics and groups of a master with the metadata.
-func (b *Broker) openAgreements(d *Deps) state.Table {
+// openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.
+func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", "agreed.json"), b.log)
 	b.sharing.master = converge.NewMaster(converge.Deps{
@@ -92,10 +92,14 @@ func (b *Broker) openAgreements(d *Deps) state.Table {
 		},
 		RemoveGroup: func(name string, offsets bool) error {
 			defer b.registrar.BrokerChanged()
-			return b.newGroupHandler().removeGroup(name, offsets)
+			return b.state.RemoveGroup(name, offsets)
 		},
 	})
-	return state.Table{Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Run: b.sharing.master.Run}
+	b.state.Add(state.Table{
+		Name: "agreements with the controllers", Files: []string{"agreed.json"},
+		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Run: b.sharing.master.Run,
+	})
+	return nil
 }
 
 // changed is called after topics or groups have changed. Some do so before the store is open.

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -18,7 +20,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -109,12 +110,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	b.state = state.New(state.Deps{
 		Logger: b.log, FS: d.FS, Dir: dir, Host: b.storeHost(), Replica: cfg.Identity.Role == Slave, CopyPause: d.timings().Copy,
 		Topics: b.topics, Groups: b.groups, Modes: b.modes, Members: b.members, Locks: b.locks, Offsets: b.offsets,
-		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes,
-		TopicRemoved: func(name string) {
-			b.broadcast.RemoveTopic(name)
-			b.stats.RemoveTopic(name)
-			b.metrics.removeTopic(name)
-		},
+		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes, Format: b.format,
 	})
 	b.offsets.CheckDeleted(func(name string) (logEnd int64, queues int32, ok bool) {
 		c := b.topics.Get(name)
@@ -173,22 +169,45 @@ func (c *TopicConfig) traceTopic() string {
 	return ""
 }
 
-// openStore opens the message store, applies the changes of tables that are in its log, and gives the broker its first role.
-func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
-	cfg := b.cfg.Load()
-	b.unconsumed = &unconsumed{
+// addLocalTables adds the parts that each broker of a group keeps for itself to the list of tables.
+func (b *Broker) addLocalTables(context.Context, *Deps) error {
+	lost := &unconsumed{
 		logger: b.log, count: b.metrics.unconsumed, lost: map[consumption]*loss{},
 		groups: b.offsets.GroupsOf, next: b.offsets.Query, delay: b.delay.Offset,
 	}
+	b.state.Add(state.Table{
+		Name: "held pulls", Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
+	}, state.Table{
+		Name: "filters of groups", Files: []string{"consumerFilter.json"}, Close: b.filters.Flush,
+	}, state.Table{
+		Name: "retry topics", Dependents: retryTopics{b.cfg, b.topics, b.groups, b.offsets, b.members}.dependents,
+	}, state.Table{
+		Name: "offsets of broadcasting consumers", RemoveTopic: b.broadcast.RemoveTopic,
+		RemoveGroup: func(name string, progress bool) {
+			if progress {
+				b.broadcast.RemoveGroup(name)
+			}
+		},
+	}, state.Table{
+		Name: "statistics", Expired: lost.removed, Cleaned: lost.report,
+		RemoveTopic: func(name string) {
+			b.stats.RemoveTopic(name)
+			b.metrics.removeTopic(name)
+		},
+		RemoveGroup: func(name string, _ bool) {
+			b.stats.RemoveGroup(name)
+			b.metrics.unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": name})
+		},
+	})
+	return nil
+}
+
+// openStore opens the message store.
+func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
+	cfg, tables := b.cfg.Load(), state.ForStore{State: b.state}
 	deps := store.Deps{
 		FS: d.FS, Logger: b.log, Metrics: d.Metrics, Clock: d.Clock, Recovering: d.Recovering,
-		Arrived: b.arrived, DelayOf: b.levels.delayOf, FilterBits: b.filterBits, Removed: b.unconsumed.removed, Cleaned: b.unconsumed.report,
-		CopyingState: func(content []byte) error { return b.format.Raise(dataformat.OfState(content)) },
-	}
-	b.state.SetStoreDeps(&deps)
-	tiers, err := b.openTier(d, &deps)
-	if err != nil {
-		return err
+		Topics: tables, State: tables, Tier: b.tier, DelayOf: b.levels.delayOf, FilterBits: b.filterBits,
 	}
 	if err := b.createRole(d, &deps); err != nil {
 		return err
@@ -197,29 +216,15 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		return fmt.Errorf("open the store in %s: %w", cfg.Store.Root, err)
 	}
 	b.tier.SetStore(b.store)
-	if err := b.role.LogOpened(b.store); err != nil {
-		return err
-	}
-	pops, err := b.openPop(d)
-	if err != nil {
-		return err
-	}
-	if err := b.state.Open(b.store, b.openAgreements(d), tiers, pops); err != nil {
+	return b.role.LogOpened(b.store)
+}
+
+// startRole applies the changes of tables that are in the log, and gives the broker its first role.
+func (b *Broker) startRole(context.Context, *Deps) error {
+	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
 	return b.role.Start()
-}
-
-// arrived is called by the store for each message that became readable.
-func (b *Broker) arrived(a store.Arrival) {
-	b.state.Arrived(&a)
-	b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode)
-	if pops := b.Pop(); pops != nil {
-		pops.Arrived(a.Topic)
-	}
-	if lite := b.lite.Load(); lite != nil {
-		lite.Available("", a.Topic)
-	}
 }
 
 // filterBits returns the bit map of the filters that match a message, if enableCalcFilterBitMap is set. It may use dst.
@@ -247,23 +252,14 @@ func (b *Broker) close() error {
 			_ = client.Close()
 		}
 	}
-	if b.offsets != nil {
-		closed("consumer offsets", b.offsets.Flush())
-	}
-	if b.tier != nil {
-		closed("the catalog of tiered topics", b.tier.Close())
-	}
-	if b.filters != nil {
-		closed("filters of groups", b.filters.Flush())
+	if b.state != nil {
+		errs = append(errs, b.state.Close())
 	}
 	if b.groups != nil {
 		closed("consumer groups", b.groups.Close())
 	}
 	if b.topics != nil {
 		closed("topics", b.topics.Close())
-	}
-	if b.timers != nil {
-		closed("the index of timed messages", b.timers.Close())
 	}
 	if b.store != nil {
 		err := b.store.Close()

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -19,12 +20,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// openTier opens the catalog of tiered topics, and adds it to the dependencies of the store. It returns the replicated table.
-func (b *Broker) openTier(d *Deps, forStore *store.Deps) (_ state.Table, err error) {
+// openTier opens the catalog of tiered topics.
+func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	cfg, a := b.cfg.Load(), d.Archive
 	if a == nil {
 		if a, err = cfg.Tier.Open(os.Getenv); err != nil {
-			return state.Table{}, fmt.Errorf("tieredStoreURL: %w", err)
+			return fmt.Errorf("tieredStoreURL: %w", err)
 		}
 	}
 	t, err := tier.Open(tier.Deps{
@@ -32,16 +33,23 @@ func (b *Broker) openTier(d *Deps, forStore *store.Deps) (_ state.Table, err err
 		Config: func() *tier.Config { return &b.cfg.Load().Tier },
 	})
 	if err != nil {
-		return state.Table{}, err
+		return err
 	}
-	b.tier, forStore.Tier = t, t
-	forStore.FreesSpace = func(content []byte) bool {
-		kind, _ := statelog.Decode(content)
-		return kind == tier.Kind || kind == statelog.Topic && t.Keeping() // the topic may be deleted, or lose its attribute
-	}
-	return state.Table{
+	b.tier = t
+	file := path.Base(protocol.BackupCatalogFile)
+	b.state.Add(state.Table{
+		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close,
 		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
-	}, nil
+		Backup: func(to *state.Backup) {
+			if catalog, objects := t.Snapshot(); catalog != nil {
+				to.Files[file], to.Contents.Objects = catalog, append(to.Contents.Objects, objects...)
+			}
+		},
+		FreesSpace: func(kind string) bool {
+			return kind == tier.Kind || kind == statelog.Topic && t.Keeping() // the topic may be deleted, or lose its attribute
+		},
+	})
+	return nil
 }
 
 // tierLog implements tier.Log.

@@ -323,15 +323,15 @@ func TestTimedMessagesKeepTheirLogFiles(t *testing.T) {
 	c := newClock()
 	r := startWith(t, testConfig(t), c.set)
 	topic := r.topic()
-	r.until("it is known that nothing is undelivered", func() bool { return r.state.FirstUndelivered() == math.MaxInt64 })
+	r.until("it is known that nothing is undelivered", func() bool { return r.state.Needs() == math.MaxInt64 })
 	r.send(topic, "now", nil)
 	r.send(topic, "soon", props("TIMER_DELAY_SEC=3600"))
 	at := r.store.Entries(protocol.TopicWheelTimer, 0, 0, 1)[0].PhysicalOffset
-	if got := r.state.FirstUndelivered(); got != at || at == 0 {
+	if got := r.state.Needs(); got != at || at == 0 {
 		t.Errorf("log files from %d on are kept, want %d", got, at)
 	}
 	c.pass(time.Hour)
-	r.until("everything is delivered", func() bool { return r.state.FirstUndelivered() == math.MaxInt64 })
+	r.until("everything is delivered", func() bool { return r.state.Needs() == math.MaxInt64 })
 }
 
 func TestTimerMetrics(t *testing.T) {

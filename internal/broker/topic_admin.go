@@ -11,11 +11,8 @@ package broker
 import (
 	"cmp"
 	"math"
-	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -30,12 +27,10 @@ import (
 
 // topicHandler serves the requests listed above on the admin lane, because changes wait for the disk.
 type topicHandler struct {
-	lite    *lite.Service
-	cfg     *config.Live[Config]
-	topics  *topic.Table
-	offsets *offset.Table
-	state   *state.State
-	role    *role.Role
+	cfg    *config.Live[Config]
+	topics *topic.Table
+	state  *state.State
+	role   *role.Role
 
 	sharing   *sharing
 	resends   *resendHandler
@@ -43,7 +38,7 @@ type topicHandler struct {
 }
 
 func (b *Broker) newTopicHandler() *topicHandler {
-	return &topicHandler{cfg: b.cfg, lite: b.lite.Load(), topics: b.topics, offsets: b.offsets, state: b.state, role: b.role, sharing: b.sharing, registrar: b.registrar,
+	return &topicHandler{cfg: b.cfg, topics: b.topics, state: b.state, role: b.role, sharing: b.sharing, registrar: b.registrar,
 		resends: &resendHandler{broker: b.cfg.Load().Identity.Name, sharing: b.sharing, topics: b.topics, store: b.store}}
 }
 
@@ -166,24 +161,8 @@ func (h *topicHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 
 // removeAll deletes topics at this broker, see remove.
 func (h *topicHandler) removeAll(topics ...string) error {
-	names := slices.Clone(topics)
-	for _, name := range topics {
-		if t := h.topics.Get(name); t != nil && t.MessageType == topic.Lite {
-			names = append(names, h.lite.Queues(name)...)
-		}
-		if !h.cfg.Load().Topics.ClearRetryOnDelete {
-			continue
-		}
-		for _, g := range h.offsets.GroupsOf(name) {
-			for _, separator := range []string{"_", "+"} { // pop retry topics, first and second form
-				if retry := protocol.RetryTopic(g) + separator + name; h.topics.Get(retry) != nil {
-					names = append(names, retry)
-				}
-			}
-		}
-	}
 	defer h.resends.forget(topics)
-	return h.state.RemoveTopics(names...)
+	return h.state.RemoveTopics(topics...)
 }
 
 func (h *topicHandler) get(x *remoting.Exchange) (*remoting.Command, error) {

@@ -63,7 +63,7 @@ func TestHalfMessagesOfAJavaBrokerKeepTheirLogFiles(t *testing.T) {
 	if got := r.transactions.First(); got != 378915 { // the first one that was not ended
 		t.Errorf("the first half message lies at %d", got)
 	}
-	if got := r.state.FirstUndelivered(); got > 378915 {
+	if got := r.state.Needs(); got > 378915 {
 		t.Errorf("log files from %d on are kept", got)
 	}
 }
@@ -95,7 +95,7 @@ func TestDelayedMessagesKeepTheirLogFiles(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *Config) { c.Send.DelayLevels = "1s 100d" })
 	topic := r.topic()
-	first := func() int64 { return r.state.FirstUndelivered() }
+	first := func() int64 { return r.state.Needs() }
 	r.until("it is known that nothing is undelivered", func() bool { return first() == math.MaxInt64 })
 	r.send(topic, "now", nil)
 	r.send(topic, "later", props("DELAY=2"))

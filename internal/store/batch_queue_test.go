@@ -21,7 +21,7 @@ import (
 
 // batchTopics selects batch queues for the topics whose names begin with B.
 func batchTopics(d *Deps) {
-	d.BatchTopic = func(topic string) (bool, bool) { return strings.HasPrefix(topic, "B"), true }
+	owner(d).Batch = func(topic string) (bool, bool) { return strings.HasPrefix(topic, "B"), true }
 }
 
 // inner is a batch that becomes one record.
@@ -197,7 +197,7 @@ func TestQueueTypeDiffersFromSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, batch := range []bool{true, false, true} {
-		s := open(t, cfg, func(d *Deps) { d.BatchTopic = func(string) (bool, bool) { return batch, true } })
+		s := open(t, cfg, func(d *Deps) { owner(d).Batch = func(string) (bool, bool) { return batch, true } })
 		if got := unwrapped(t, s, "T", 0, 0); !slices.Equal(got, []string{"x", "y"}) {
 			t.Errorf("batch queues %v: topic T has %q", batch, got)
 		}

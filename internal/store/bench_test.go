@@ -296,7 +296,7 @@ func BenchmarkRetainQueues(b *testing.B) {
 			for t := range c.own {
 				own["T"+strconv.Itoa(t)] = time.Hour
 			}
-			s := open(b, cfg, on(faultfs.NewDisk()), by(clock), func(d *Deps) { d.TopicRetention = func() map[string]time.Duration { return own } })
+			s := open(b, cfg, on(faultfs.NewDisk()), by(clock), func(d *Deps) { owner(d).topicRetention = func() map[string]time.Duration { return own } })
 			for minute := range 10 {
 				for t := range topics {
 					for q := range queues {

@@ -149,7 +149,7 @@ func TestRepairDamagedLog(t *testing.T) {
 					return nil
 				}
 				repair := func(int64) error { return errors.New("the other broker does not answer") }
-				s = open(t, cfg, on(disk), func(d *Deps) { d.Repair = func(offset int64) error { return repair(offset) } })
+				s = open(t, cfg, on(disk), func(d *Deps) { owner(d).repair = func(offset int64) error { return repair(offset) } })
 				if name == "consumers" { // they must not skip a message that another broker may have
 					m := Found
 					for _, q := range s.Queues() {
@@ -186,7 +186,7 @@ func TestOneReaderWaitsForARepair(t *testing.T) {
 	cfg, disk, _, _ := damagedDisk(t, &damage)
 	waiting, responds := make(chan struct{}, 8), make(chan struct{})
 	s := open(t, cfg, on(disk), func(d *Deps) {
-		d.Repair = func(int64) error {
+		owner(d).repair = func(int64) error {
 			waiting <- struct{}{}
 			<-responds
 			return ErrNoMessage
@@ -354,7 +354,7 @@ func TestDamageBehindTheReadableEnd(t *testing.T) {
 	} {
 		killed := disk.AfterKill()
 		scribble(t, killed, cfg, at[tt.record]+150, []byte{'X'})
-		again := open(t, cfg, on(killed), replicated, func(d *Deps) { d.StateSaved = func() int64 { return at[tt.saved] } })
+		again := open(t, cfg, on(killed), replicated, func(d *Deps) { owner(d).saved = func() int64 { return at[tt.saved] } })
 		if found, ok := again.Damage(); ok != tt.reported || ok && found != at[tt.record] {
 			t.Errorf("%+v: damage found at %d: %v", tt, found, ok)
 		}
@@ -384,7 +384,7 @@ func TestOffsetsOfClientsAreNotRepaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	repairs := 0
-	s = open(t, cfg, func(d *Deps) { d.Repair = func(int64) error { repairs++; return ErrNoMessage } }) // it reads from the disk
+	s = open(t, cfg, func(d *Deps) { owner(d).repair = func(int64) error { repairs++; return ErrNoMessage } }) // it reads from the disk
 	for at := int64(-1); at <= within+int64(len(fake)); at++ {
 		_, err := s.View(at)
 		if err != nil && !errors.Is(err, ErrNoMessage) {

@@ -81,11 +81,8 @@ func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
 			s.reportState(e)
 			continue
 		}
-		if s.deps.Arrived == nil {
-			continue
-		}
 		q := e.Counter.Owner.(*queue)
-		s.deps.Arrived(Arrival{
+		s.deps.State.Arrived(Arrival{
 			Topic: q.name.Topic, QueueID: q.name.QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
 		})

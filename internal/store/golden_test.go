@@ -307,7 +307,7 @@ func TestRebuildAsJava(t *testing.T) {
 			cfg = lit(cfg)
 		}
 		s := open(t, cfg, func(d *Deps) {
-			d.BatchTopic = func(topic string) (bool, bool) { return topic == "S_BCQ", true }
+			owner(d).Batch = func(topic string) (bool, bool) { return topic == "S_BCQ", true }
 			d.DelayOf = func(level int) time.Duration {
 				return map[int]time.Duration{1: time.Second, 18: 2 * time.Hour}[level]
 			}

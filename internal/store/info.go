@@ -44,7 +44,7 @@ func (s *Store) Accepted() int64 { return s.log.Accepted() }
 // LogEnd returns the end of the log, a physical offset.
 func (s *Store) LogEnd() int64 { return s.log.Max() }
 
-// Released returns the physical offset below which all messages were released: Deps.Arrived and Deps.State were called for them.
+// Released returns the physical offset below which all messages were released: State.Arrived and Deps.State were called for them.
 func (s *Store) Released() int64 { return s.log.Delivered() }
 
 // LogRange returns the start of the log and its end, physical offsets. They are equal if the log is empty.

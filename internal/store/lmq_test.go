@@ -132,7 +132,7 @@ func TestMessagesInLMQs(t *testing.T) {
 			if tt.change != nil {
 				tt.change(&cfg)
 			}
-			s := open(t, cfg, func(d *Deps) { d.Arrived = a.arrived })
+			s := open(t, cfg, func(d *Deps) { owner(d).OnArrival = a.arrived })
 			put(t, s, tt.m)
 			_, end := s.QueueRange("%LMQ%a", 0)
 			b, err := s.View(0)

@@ -89,8 +89,8 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	info := c.s.Info()
-	if refusal := c.s.deps.Refusal; info.Writable == nil && refusal != nil {
-		info.Writable = refusal()
+	if info.Writable == nil {
+		info.Writable = c.s.deps.Group.Refusal()
 	}
 	for _, m := range metrics {
 		out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(&info))

@@ -61,7 +61,7 @@ func TestModel(t *testing.T) {
 }
 
 func (m *model) open(rt *rapid.T) {
-	s, err := tryOpen(m.t, m.cfg, on(m.disk), func(d *Deps) { d.TopicExists = func(topic string, _ int64) bool { return !m.deleted[topic] } })
+	s, err := tryOpen(m.t, m.cfg, on(m.disk), func(d *Deps) { owner(d).Exists = func(topic string, _ int64) bool { return !m.deleted[topic] } })
 	if err != nil {
 		rt.Fatal(err)
 	}

@@ -89,7 +89,7 @@ func (t *queueTable) addLocked(name QueueName, cq *consumequeue.Queue) *queue {
 	return q
 }
 
-// layoutLocked returns the layout for new queues of a topic. batch and ok are the results of Deps.BatchTopic.
+// layoutLocked returns the layout for new queues of a topic. batch and ok are the results of Topics.BatchTopic.
 func (t *queueTable) layoutLocked(topic string, batch, ok bool) consumequeue.Layout {
 	if batch || !ok && t.batched[topic] {
 		return consumequeue.Batch

@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
-// ErrNoTopic is returned for appends to a topic that was deleted: Deps.TopicExists denies it, and it has no such queue.
+// ErrNoTopic is returned for appends to a topic that was deleted: Topics.TopicExists denies it, and it has no such queue.
 var ErrNoTopic = errors.New("the topic does not exist")
 
 // queueFor returns the queue for a message that is appended now, and creates it if it does not exist.
@@ -25,7 +25,7 @@ func (s *Store) queueFor(topic string, id int32) (*queue, error) {
 
 // createQueue returns a queue, and creates it if it does not exist, for the record at a physical offset.
 func (s *Store) createQueue(topic string, id int32, physicalOffset int64) (*queue, error) {
-	batch, known := s.deps.BatchTopic(topic)
+	batch, known := s.deps.Topics.BatchTopic(topic)
 	t := &s.queues
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -34,7 +34,7 @@ func (s *Store) createQueue(topic string, id int32, physicalOffset int64) (*queu
 		return q, nil
 	}
 	// TopicExists is called with the lock held: a topic is removed from the settings before DeleteTopic takes the lock.
-	if !s.deps.TopicExists(topic, physicalOffset) {
+	if !s.deps.Topics.TopicExists(topic, physicalOffset) {
 		return nil, fmt.Errorf("topic %s: %w", topic, ErrNoTopic)
 	}
 	if t.deleting[topic] {
@@ -93,11 +93,11 @@ func (s *Store) QueueIDs(topic string) (ids []int32) {
 	return ids
 }
 
-// OtherTypes returns the topics that have queues of another type than Deps.BatchTopic requires. Open replaces them.
+// OtherTypes returns the topics that have queues of another type than Topics.BatchTopic requires. Open replaces them.
 func (s *Store) OtherTypes() map[string]bool {
 	topics := map[string]bool{}
 	for _, q := range s.queues.all() {
-		if batch, ok := s.deps.BatchTopic(q.name.Topic); ok && batch != (q.Layout() == consumequeue.Batch) {
+		if batch, ok := s.deps.Topics.BatchTopic(q.name.Topic); ok && batch != (q.Layout() == consumequeue.Batch) {
 			topics[q.name.Topic] = true
 		}
 	}
@@ -163,7 +163,7 @@ func (s *Store) entries(topic string, queueID int32, from int64, count int, repa
 func ValidTopic(topic string) bool { return consumequeue.ValidTopic(topic) }
 
 // DeleteTopic removes the topic's queues. Its records stay in the log until their files are removed. A new topic of the
-// same name starts at queue offset 0. The caller removes the topic from the settings first: see Deps.TopicExists. If
+// same name starts at queue offset 0. The caller removes the topic from the settings first: see Topics.TopicExists. If
 // the name is not valid (see ValidTopic), DeleteTopic changes nothing and returns an error.
 func (s *Store) DeleteTopic(topic string) error {
 	if !ValidTopic(topic) {

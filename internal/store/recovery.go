@@ -220,7 +220,7 @@ func (r *recovery) loadQueues() error {
 func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 	other := func(layout int) func(consumequeue.Name) bool {
 		return func(of consumequeue.Name) bool {
-			batch, ok := r.s.deps.BatchTopic(of.Topic)
+			batch, ok := r.s.deps.Topics.BatchTopic(of.Topic)
 			return ok && batch != (consumequeue.Layout(layout) == consumequeue.Batch)
 		}
 	}
@@ -249,9 +249,9 @@ func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 	return nil
 }
 
-// findState passes the state records to Deps.StateFound that the tables on disk lack.
+// findState passes the state records to State.Found that the tables on disk lack.
 func (r *recovery) findState() {
-	from, end := max(r.s.deps.StateSaved(), r.s.log.Min()), min(r.logEnd, r.visible)
+	from, end := max(r.s.deps.State.Saved(), r.s.log.Min()), min(r.logEnd, r.visible)
 	if from >= end {
 		return
 	}

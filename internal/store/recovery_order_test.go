@@ -172,7 +172,7 @@ func TestKnownGapIsNotReported(t *testing.T) {
 	cfg, disk, at, _ := damagedDisk(t, &damages[0])
 	master := open(t, cfg, on(disk))
 	known := func(d *Deps) {
-		d.Replicated, d.KnownDamage = true, func(offset int64) bool { return at[30] <= offset && offset < at[31] }
+		d.Replicated, owner(d).knownDamage = true, func(offset int64) bool { return at[30] <= offset && offset < at[31] }
 	}
 	disk = faultfs.NewDisk()
 	follower := open(t, cfg, on(disk), known)

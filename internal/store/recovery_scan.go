@@ -94,16 +94,16 @@ func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool
 // hasChanges reports whether queues and tables contain everything that is in the log below a physical offset. Then damage there concerns only
 // readers, and is repaired when they find it.
 func (r *recovery) hasChanges(offset int64) bool {
-	return !r.rebuild && offset <= r.mark.Dispatched && offset <= r.s.deps.StateSaved()
+	return !r.rebuild && offset <= r.mark.Dispatched && offset <= r.s.deps.State.Saved()
 }
 
 // reportDamage sets the result of Damage. It must be called before the log is changed: another start may not find the damage any more.
 func (s *Store) reportDamage(offset int64) error {
-	if s.damaged >= 0 && offset >= s.damaged || s.deps.KnownDamage(offset) {
+	if s.damaged >= 0 && offset >= s.damaged || s.deps.Group.KnownDamage(offset) {
 		return nil
 	}
 	s.damaged = offset
-	return s.deps.Damaged(offset)
+	return s.deps.Group.Damaged(offset)
 }
 
 // fileFollows reports whether a log file after the one that contains off starts with a good record.
@@ -185,7 +185,7 @@ func (r *recovery) queueNamed(topic string, id int32, physicalOffset int64) (*qu
 		return q, nil
 	}
 	valid := ValidTopic(topic)
-	if valid && r.s.deps.TopicExists(topic, physicalOffset) {
+	if valid && r.s.deps.Topics.TopicExists(topic, physicalOffset) {
 		return r.s.createQueue(topic, id, physicalOffset)
 	}
 	if !r.skipped[topic] {

@@ -22,7 +22,7 @@ func (s *Store) repair(at int64, err error) error {
 	if !s.isRepairable(at, err) {
 		return err
 	}
-	switch failed := s.deps.Repair(at); {
+	switch failed := s.deps.Group.Repair(at); {
 	case failed == nil:
 		return nil
 	case errors.Is(failed, ErrNoMessage):

@@ -231,7 +231,7 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 		case err != nil:
 			return found, err
 		case r.QueueID == q.name.QueueID && f.units.contains(r.QueueOffset) && text(r.Topic) == q.name.Topic && queued(r.SysFlag) &&
-			r.PhysicalOffset >= start && s.deps.TopicExists(q.name.Topic, r.PhysicalOffset):
+			r.PhysicalOffset >= start && s.deps.Topics.TopicExists(q.name.Topic, r.PhysicalOffset):
 			// It replaces an earlier record with this queue offset, which is of a deleted topic with the same name.
 			found[r.QueueOffset] = consumequeue.Unit{PhysicalOffset: r.PhysicalOffset, Size: r.Size, TagsCode: s.tagsCodeOf(&r)}
 			if f.units.begin > low && r.QueueOffset == f.units.end-1 {

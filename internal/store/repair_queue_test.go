@@ -29,7 +29,7 @@ const (
 type mixed struct {
 	cold
 	want   []QueueEntry
-	repair func(offset int64) error // Deps.Repair
+	repair func(offset int64) error // Group.Repair
 }
 
 func openMixed(t *testing.T) *mixed {
@@ -52,7 +52,7 @@ func openMixed(t *testing.T) *mixed {
 func (m *mixed) start(t *testing.T) {
 	m.Store = open(t, m.cfg, on(m.disk), func(d *Deps) {
 		d.Logger = slog.New(slog.NewTextHandler(&m.log, nil))
-		d.Repair = func(offset int64) error { return m.repair(offset) }
+		owner(d).repair = func(offset int64) error { return m.repair(offset) }
 	})
 }
 

@@ -116,7 +116,7 @@ func (s *Store) ReadLog(dst []byte, offset int64, limit int) ([]byte, error) {
 // written, and on disk with SYNC_FLUSH. They are released like all others. After an error, size is that of the records that
 // were appended before.
 //
-// A follower may receive messages before the settings of their topic. So its Deps.TopicExists must return true for topics that
+// A follower may receive messages before the settings of their topic. So its Topics.TopicExists must return true for topics that
 // it does not know yet.
 func (s *Store) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c := &s.copier
@@ -233,8 +233,8 @@ func (s *Store) copiedEntry(rec *message.Record, record []byte) (commitlog.Entry
 		Messages: r.messages, PropertiesLen: int32(len(rec.Properties)),
 	}
 	if !queued(rec.SysFlag) {
-		if s.deps.CopyingState != nil && IsState(rec) {
-			if err := s.deps.CopyingState(rec.Body); err != nil {
+		if IsState(rec) {
+			if err := s.deps.State.Copying(rec.Body); err != nil {
 				return e, err
 			}
 		}
@@ -285,7 +285,7 @@ func (s *Store) copiedQueue(topic string, id int32, physicalOffset int64) (*queu
 	if q := s.queues.get(topic, id); q != nil {
 		return q, nil
 	}
-	if !ValidTopic(topic) || !s.deps.TopicExists(topic, physicalOffset) {
+	if !ValidTopic(topic) || !s.deps.Topics.TopicExists(topic, physicalOffset) {
 		return nil, nil
 	}
 	return s.createQueue(topic, id, physicalOffset)

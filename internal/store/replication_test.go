@@ -583,7 +583,7 @@ func TestCheckpointWhileLogIsCut(t *testing.T) {
 	arrived, proceed := make(chan struct{}), make(chan struct{})
 	s := open(t, cfg, on(disk), func(d *Deps) {
 		d.Replicated = true
-		d.Arrived = func(Arrival) { close(arrived); <-proceed }
+		owner(d).OnArrival = func(Arrival) { close(arrived); <-proceed }
 	})
 	for begin, log := int64(0), logOf(t, master); begin < ends[2]; begin = s.LogEnd() {
 		if _, err := s.AppendReplicated(begin, log[begin:ends[slices.Index(ends, begin)+1]]); err != nil {

@@ -22,7 +22,8 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		Root:    s.config().Root,
 		LogDirs: func() []string { return s.config().logDirs() }, StatePath: s.config().retentionPath(),
 		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier,
-		TopicRetention: s.deps.TopicRetention, Undelivered: s.deps.Undelivered, MayRemoveEarly: s.deps.MayRemoveEarly, Removed: s.deps.Removed, Cleaned: s.deps.Cleaned,
+		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
+		Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
 	}, retentionLog{s.log}, retentionQueues{s})
 }
 

@@ -15,7 +15,7 @@ func TestRaisedLimitEndsTheRoundOfCleaning(t *testing.T) {
 	cfg.Retention.ReservedBytes = 1
 	var s *Store
 	s = open(t, cfg, func(d *Deps) {
-		d.Removed = func([]Removal, Cause) { // after the first file
+		owner(d).expired = func([]Removal, Cause) { // after the first file
 			cfg.Retention.ReservedBytes = 0
 			if err := s.Reconfigure(cfg); err != nil {
 				t.Error(err)
@@ -38,7 +38,7 @@ func TestLogFileStaysUntilItsMessagesAreDelivered(t *testing.T) {
 	var s *Store
 	var checked atomic.Bool
 	s = open(t, cfg, func(d *Deps) {
-		d.Arrived = func(a Arrival) {
+		owner(d).OnArrival = func(a Arrival) {
 			if a.PhysicalOffset == cfg.LogFileBytes && s.Released() < a.PhysicalOffset && !checked.Swap(true) {
 				s.cleaner.Clean(t.Context())
 			}

@@ -265,7 +265,7 @@ func TestUndeliveredMessagesKeepLogFiles(t *testing.T) {
 	t.Parallel()
 	clock, disk, cfg := newHandClock(), faultfs.NewDisk(), hourly("/store", time.Hour)
 	var first atomic.Int64
-	s := open(t, cfg, on(disk), by(clock), func(d *Deps) { d.Undelivered = first.Load })
+	s := open(t, cfg, on(disk), by(clock), func(d *Deps) { owner(d).needs = first.Load })
 	fillFiles(t, s, 300)
 	clock.pass(2 * time.Hour)
 	fillFiles(t, s, 60)

@@ -66,7 +66,7 @@ func (r *removals) note(gone []Removal, why Cause) {
 	}
 }
 
-func (r *removals) deps(d *Deps) { d.Removed, d.Cleaned = r.note, func() { r.rounds++ } }
+func (r *removals) deps(d *Deps) { owner(d).expired, owner(d).cleaned = r.note, func() { r.rounds++ } }
 
 const hidden = time.Hour // for which topic "short" keeps its messages
 
@@ -92,7 +92,7 @@ func TestTopicWithShorterRetention(t *testing.T) {
 	var gone removals
 	own.set("short", hidden)
 	own.set("no such topic", hidden)
-	with := []func(*Deps){by(clock), func(d *Deps) { d.TopicRetention = own.get }, gone.deps}
+	with := []func(*Deps){by(clock), func(d *Deps) { owner(d).topicRetention = own.get }, gone.deps}
 	start := func() *Store { return open(t, cfg, append(with, on(disk))...) }
 	s := start()
 	shortAndLong(t, s, clock, 5, 500)
@@ -217,7 +217,7 @@ func TestTopicWithLongerRetention(t *testing.T) {
 		clock := newHandClock()
 		own, gone := new(reserves), new(removals)
 		own.set("long", longer)
-		s := open(t, cfg, on(disk), by(clock), gone.deps, func(d *Deps) { d.TopicRetention = own.get })
+		s := open(t, cfg, on(disk), by(clock), gone.deps, func(d *Deps) { owner(d).topicRetention = own.get })
 		for range 50 { // some files without it
 			put(t, s, msg("T", 0, strings.Repeat("b", 5000)))
 		}
@@ -317,7 +317,7 @@ func TestHiddenMessagesStayHiddenThroughPowerCuts(t *testing.T) {
 		clock, disk, cfg := newHandClock(), faultfs.NewDisk(), hourly("/store", 72*time.Hour)
 		own := new(reserves)
 		own.set("short", hidden)
-		with := []func(*Deps){by(clock), func(d *Deps) { d.TopicRetention = own.get }}
+		with := []func(*Deps){by(clock), func(d *Deps) { owner(d).topicRetention = own.get }}
 		s := open(t, cfg, append(with, on(disk))...)
 		shortAndLong(t, s, clock, 1, 10)
 		clock.pass(hidden / 2)
@@ -342,7 +342,7 @@ func TestTopicStartCannotBeSaved(t *testing.T) {
 	clock, disk, cfg := newHandClock(), faultfs.NewDisk(), hourly("/store", 72*time.Hour)
 	own := new(reserves)
 	own.set("short", hidden)
-	s := open(t, cfg, by(clock), on(disk), func(d *Deps) { d.TopicRetention = own.get })
+	s := open(t, cfg, by(clock), on(disk), func(d *Deps) { owner(d).topicRetention = own.get })
 	shortAndLong(t, s, clock, 2, 10)
 	disk.FailWrites(func(op faultfs.Op) error {
 		if strings.Contains(op.Path, "retention.json") {
@@ -368,7 +368,7 @@ func TestTopicStartAboveTheEndOfTheLog(t *testing.T) {
 	cfg.Flush, cfg.Flushing.Interval, cfg.Flushing.Thorough = AsyncFlush, time.Hour, time.Hour
 	own := new(reserves)
 	own.set("short", hidden)
-	with := []func(*Deps){by(clock), func(d *Deps) { d.TopicRetention = own.get }}
+	with := []func(*Deps){by(clock), func(d *Deps) { owner(d).topicRetention = own.get }}
 	s := open(t, cfg, append(with, on(disk))...)
 	shortAndLong(t, s, clock, 3, 10)
 	clock.pass(hidden)
@@ -404,7 +404,7 @@ func TestDamagedRetentionFile(t *testing.T) {
 	clock, disk, cfg := newHandClock(), faultfs.NewDisk(), hourly("/store", 72*time.Hour)
 	own := new(reserves)
 	own.set("short", hidden)
-	with := []func(*Deps){by(clock), func(d *Deps) { d.TopicRetention = own.get }}
+	with := []func(*Deps){by(clock), func(d *Deps) { owner(d).topicRetention = own.get }}
 	s := open(t, cfg, append(with, on(disk))...)
 	shortAndLong(t, s, clock, 2, 10)
 	s.cleaner.Clean(t.Context())

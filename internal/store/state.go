@@ -32,7 +32,7 @@ func (s *Store) AppendState(content []byte, host netip.AddrPort, w Waiter) {
 }
 
 func (s *Store) appendState(content []byte, host netip.AddrPort, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil && (s.deps.FreesSpace == nil || !s.deps.FreesSpace(content)) {
+	if reason := s.refusal.current.Load(); reason != nil && !s.deps.State.FreesSpace(content) {
 		return ServiceNotAvailable, *reason
 	}
 	if len(content) > maxState {
@@ -48,21 +48,18 @@ func (s *Store) appendState(content []byte, host netip.AddrPort, w Waiter) (Stat
 	return s.log.Append(&s.stateCounter, []commitlog.Draft{d}, w, false)
 }
 
-// reportState passes a record that is in no queue to Deps.State if it is a state record.
+// reportState passes a record that is in no queue to State.Released if it is a state record.
 func (s *Store) reportState(e *commitlog.Entry) {
 	var r message.Record
-	if s.deps.State == nil {
-		return
-	}
 	if _, err := message.DecodeRecord(e.Record, &r, false); err == nil && IsState(&r) {
-		s.deps.State(r.Body, e.PhysicalOffset)
+		s.deps.State.Released(r.Body, e.PhysicalOffset)
 	}
 }
 
-// foundState passes a record to Deps.StateFound if it is a state record.
+// foundState passes a record to State.Found if it is a state record.
 func (s *Store) foundState(r *message.Record) {
-	if s.deps.StateFound != nil && IsState(r) {
-		s.deps.StateFound(r.Body, r.PhysicalOffset)
+	if IsState(r) {
+		s.deps.State.Found(r.Body, r.PhysicalOffset)
 	}
 }
 

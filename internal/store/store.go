@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -81,23 +80,14 @@ func newStore(cfg Config, d Deps) *Store {
 	if d.DelayOf == nil {
 		d.DelayOf = func(int) time.Duration { return time.Second }
 	}
-	if d.TopicExists == nil {
-		d.TopicExists = func(string, int64) bool { return true }
+	if d.Topics == nil {
+		d.Topics = TopicFuncs{}
 	}
-	if d.BatchTopic == nil {
-		d.BatchTopic = func(string) (bool, bool) { return false, false }
+	if d.State == nil {
+		d.State = NoState{}
 	}
-	if d.Damaged == nil {
-		d.Damaged = func(int64) error { return nil }
-	}
-	if d.KnownDamage == nil {
-		d.KnownDamage = func(int64) bool { return false }
-	}
-	if d.StateSaved == nil {
-		d.StateSaved = func() int64 { return math.MaxInt64 }
-	}
-	if d.Repair == nil {
-		d.Repair = func(int64) error { return ErrNoMessage }
+	if d.Group == nil {
+		d.Group = NoGroup{}
 	}
 	if d.FS == nil {
 		d.FS = vfs.OS

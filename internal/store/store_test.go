@@ -220,7 +220,7 @@ func TestArrivals(t *testing.T) {
 		var a told
 		cfg := small(t.TempDir())
 		cfg.Flush = flush
-		s := open(t, cfg, func(d *Deps) { d.Arrived = a.arrived })
+		s := open(t, cfg, func(d *Deps) { owner(d).OnArrival = a.arrived })
 		half := msg("T", 0, "half")
 		half.SysFlag = message.TransactionPrepared
 		put(t, s, msg("T", 0, "x", message.PropTags, "A"), msg("U", 3, "y"), half, msg("T", 0, "z"))

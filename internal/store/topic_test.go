@@ -45,7 +45,7 @@ func TestDeletedTopic(t *testing.T) {
 				since := int64(0) // where the log ended when T was created; no record is behind noTopic
 				const noTopic = math.MaxInt64
 				exists := func(d *Deps) {
-					d.TopicExists = func(topic string, at int64) bool { return topic != "T" || at >= since }
+					owner(d).Exists = func(topic string, at int64) bool { return topic != "T" || at >= since }
 				}
 				s := open(t, cfg, on(disk), exists)
 				for i := range 20 {

@@ -20,47 +20,15 @@ import (
 type Deps struct {
 	Logger  *slog.Logger          // nil: slog.Default
 	Metrics prometheus.Registerer // nil: none
-	// Refusal, if set, returns why the owner refuses messages for a reason of its own, for the metric goddard_store_writable.
-	Refusal func() error
-	// Arrived is called for each message that became readable, in the order of the log. May be nil.
-	Arrived func(a Arrival)
-	// State is called with the content of each state record that was released, and its physical offset, in the order of the log. The
-	// content is valid during the call. May be nil.
-	State func(content []byte, physicalOffset int64)
-	// StateFound is called with the content of each state record, and its physical offset, before the records behind it are added to their
-	// queues: when it is copied from a master, and during recovery. It may not be released yet. The content is valid during the call. May be
-	// nil.
-	StateFound func(content []byte, physicalOffset int64)
-	// CopyingState is called with the content of each state record of a master before the record is written. After an error it is not
-	// written. May be nil.
-	CopyingState func(content []byte) error
+	Topics  Topics                // nil: TopicFuncs{}
+	State   State                 // nil: NoState{}
+	Group   Group                 // nil: NoGroup{}
 	// Written is called with each part of the log that was written, in log order, before it is on disk. ReadLog returns it. May
 	// be nil.
 	Written func(begin, end int64)
 	// DelayOf returns the delay of a delay level (property DELAY). It is stored in the queues of SCHEDULE_TOPIC_XXXX.
 	// nil: 1 s.
 	DelayOf func(level int) time.Duration
-	// TopicExists reports whether a topic exists and was created before the record at a physical offset was written. If
-	// not, the record belongs to a deleted topic, and neither recovery nor an append creates a queue for it. It is
-	// called with locks held. nil: all topics exist.
-	TopicExists func(topic string, physicalOffset int64) bool
-	// BatchTopic reports whether a topic has batch queues (attribute queue.type=BatchCQ). ok is false if the topic does
-	// not exist. nil, or not ok: queues on disk keep their type, new ones are simple. Open replaces queues of the other type.
-	BatchTopic func(topic string) (batch, ok bool)
-	// TopicRetention returns the topics with their own retention time, and that time. It is called once in each cleaning
-	// round. nil: all topics use fileReservedTime.
-	TopicRetention func() map[string]time.Duration
-	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
-	// a delayed message, or math.MaxInt64. Log files from there on are not removed for their age. It is called in
-	// cleaning rounds and may block. nil: there are no such messages.
-	Undelivered func() int64
-	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired, because the disk is
-	// full or the store too large. It can take some time. nil: there is no limit.
-	MayRemoveEarly func() int64
-	// Removed is called after messages were removed because of their age or for lack of disk space, and Cleaned at the
-	// end of a cleaning round in which that happened. Both may block, and may be nil.
-	Removed func(r []Removal, why Cause)
-	Cleaned func()
 	// FilterBits returns the bits for the groups whose filters match a message, for ConsumeQueueExt. It may use the
 	// memory of dst. nil, or no bits: readers have to check the message itself.
 	FilterBits func(dst []byte, topic string, properties []byte) []byte
@@ -70,27 +38,11 @@ type Deps struct {
 	// log. So these are not readable after Open. They wait for Confirm, or for another policy than the first one, which is
 	// Release{Wait: true, Keep: true}.
 	Replicated bool
-	// Damaged is called by Open when it finds that records are missing from a physical offset on that had been on disk: see Store.Damage. The
-	// log is not changed before it returns. nil: nobody needs to know.
-	Damaged func(offset int64) error
-	// KnownDamage reports whether it is known that no broker has an undamaged record at a physical offset. Then Damage does not report it. nil:
-	// it is not.
-	KnownDamage func(offset int64) bool
-	// StateSaved returns the physical offset below which the state records of the log are not needed any more, because the tables on disk
-	// contain their changes. nil: none are needed.
-	StateSaved func() int64
-	// Repair is called when readers find no undamaged record at a physical offset. It replaces the record by a copy from another broker: see
-	// Store.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It returns nil if the record was replaced
-	// already. It may block, and must not read the log with methods that call it. nil: there are no other brokers.
-	Repair func(offset int64) error
 	// End, if not 0, is the physical offset where Open ends the log: what follows is removed. If Open fails, or after a crash meanwhile, the
 	// next Open needs the same value.
 	End int64
 	// Tier has messages that are not in the log any more, and decides with retention when log files are removed. nil: there is none.
 	Tier Tier
-	// FreesSpace reports whether a state record must be written although messages are refused, because log files can be removed only
-	// after it. nil: none is.
-	FreesSpace func(content []byte) bool
 	// FS is the file system. nil: the operating system's.
 	FS vfs.FS
 	// Clock determines the store times and the ages of messages. nil: the machine's clock.

@@ -116,8 +116,7 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 		f.log.Warn("allAckInSyncStateSet=false: the last acknowledged messages are lost if inSyncReplicas brokers fail at the same time",
 			"inSyncReplicas", d.Config().Replicas)
 	}
-	st.Replicated, st.End, st.Refusal = true, max(f.identity.End, 0), f.refusalOfGroup
-	st.Repair, st.KnownDamage, st.Damaged, st.MayRemoveEarly = f.repair, f.lostLog.Contains, f.damaged, f.mayRemoveEarly
+	st.Replicated, st.End, st.Group = true, max(f.identity.End, 0), storeGroup{f}
 	f.replicas.release = store.Release{Wait: true, Keep: true} // see store.Deps.Replicated
 	master.Group, master.Timing = f, groupTiming
 	follower.Group, follower.Timing, follower.Find, follower.Differs = f.membership(), groupTiming, f.origin, f.compareWithMaster
@@ -130,7 +129,7 @@ func groupTiming() replication.Timing {
 	return replication.Timing{Retry: 50 * time.Millisecond, Heartbeat: heartbeatInterval, Idle: 5 * time.Second}
 }
 
-// damaged implements store.Deps.Damaged.
+// damaged implements store.Group.Damaged.
 func (f *failover) damaged(offset int64) error {
 	f.suspect = cmp.Or(f.suspect, DamagedAt(offset))
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })

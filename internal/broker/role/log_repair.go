@@ -64,7 +64,7 @@ func LostPartsPath(root string) string {
 	return filepath.Join(root, "config", "lostLog.json")
 }
 
-// repair implements store.Deps.Repair.
+// repair implements store.Group.Repair.
 func (f *failover) repair(offset int64) error {
 	for {
 		a, err := f.attemptRepair(offset)

@@ -58,7 +58,7 @@ type Deps struct {
 	Reopened   *ReopenError // why the broker is opened again; nil: it is not
 }
 
-// Role is the role of a broker. The calls are: New, store.Open with SetStoreDeps, LogOpened, state.State.Open, Start, Run.
+// Role is the role of a broker. The calls are: New, store.Open, LogOpened, state.State.Open, Start, Run.
 type Role struct {
 	*member
 	mode mode

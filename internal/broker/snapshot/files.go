@@ -23,17 +23,13 @@ import (
 
 // files returns the files of the store that cannot be rebuilt from its log, by their paths.
 func (s *Source) files() (map[string][]byte, *protocol.BackupContents, error) {
-	tables, err := s.d.State.Files()
+	tables, err := s.d.State.Backup()
 	if err != nil {
 		return nil, nil, err
 	}
-	files, contents := map[string][]byte{}, new(protocol.BackupContents)
-	for name, content := range tables {
+	files, contents := map[string][]byte{}, &tables.Contents
+	for name, content := range tables.Files {
 		files["config/"+name] = content
-	}
-	var catalog []byte
-	if catalog, contents.Objects = s.d.Tier.Snapshot(); catalog != nil { // the same catalog as that of the objects
-		files[protocol.BackupCatalogFile] = catalog
 	}
 	const retention = "retention.json"
 	content, err := vfs.ReadFile(s.d.FS, filepath.Join(s.d.Root, retention))

@@ -39,8 +39,6 @@ type Deps struct {
 
 // Tier has the messages of tiered topics that are not in the log any more.
 type Tier interface {
-	// Snapshot returns the content of the catalog's file, and the objects in it. The content is nil if there is no catalog.
-	Snapshot() (catalog []byte, objects []protocol.BackupArchived)
 	// ReadObject returns a part of an object. found is false if the catalog does not have the object.
 	ReadObject(ctx context.Context, name string, at archive.Span) (data []byte, found bool, err error)
 }

@@ -54,9 +54,17 @@ const (
 
 // Follow keeps the tables of a slave like those of its master until ctx ends. The error is a *QueueTypeError.
 func (s *State) Follow(ctx context.Context, m Master) error {
-	return background.RunAll(ctx, s.applier.Run, s.d.Transactions.RunSlave,
+	tasks := []background.Task{
+		s.applier.Run,
 		func(ctx context.Context) error { return s.runCopies(ctx, m) },
-		func(ctx context.Context) error { return s.sendOffsets(ctx, m) })
+		func(ctx context.Context) error { return s.sendOffsets(ctx, m) },
+	}
+	for _, t := range s.tables() {
+		if t.Follow != nil {
+			tasks = append(tasks, t.Follow)
+		}
+	}
+	return background.RunAll(ctx, tasks...)
 }
 
 // Copied reports whether the tables of a master were copied since the broker was opened.
@@ -214,8 +222,8 @@ func (s *State) copyTopicsAgain(ctx context.Context, m Master) error {
 
 // copyTables copies all tables once.
 func (s *State) copyTables(ctx context.Context, m Master, recorder string) error {
-	for i := range s.tables {
-		if err := copyTable(ctx, m, &s.tables[i], recorder); err != nil {
+	for _, t := range s.tables() {
+		if err := copyTable(ctx, m, t, recorder); err != nil {
 			return err
 		}
 	}

@@ -1,13 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package state keeps the tables of the brokers of a replica group the same: topics, consumer groups, offsets, queue locks, and the
-// progress of delayed and timed messages.
+// Package state has the one list of the stateful parts of a broker, and keeps them the same at all brokers of a replica group.
 //
-//	table   something that every broker of the group has, see Table
+//	table   a part in the list, see Table: topics, groups, offsets, delays, transactions, timers, tier catalog, POP, lite topics, ...
 //	copy    a slave fetches all tables from its master, in pages, when it connects
 //	record  a change of a table in the message log, see package statelog. Slaves apply the records that follow their copy
 //	lead    to change the tables as the master, instead of applying records
+//
+// # The contract
+//
+// Each table answers the same questions. The operations walk the list, so a part that is added with State.Add takes part in all of them.
+//
+//	question                          fields of Table                          operation
+//	how is it copied?                 Kind, Page, Restore, Apply               replica copy: State.Follow
+//	how is it saved and restored?     Files, Flush, Backup, Close              backup: State.Backup
+//	what does it do in each role?     Follow, Lead, Run, Arrived               failover: State.Lead
+//	which log positions does it need? Needs, FreesSpace, Expired, Cleaned      retention: ForStore
+//	what does it have to deliver?     Pending                                  drain and removal: State.Pending
+//	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
+//
+// Tables are copied, led and closed in the order of the list, so a table may rely on those before it.
 //
 // Package role decides when a broker leads and whom it follows.
 //

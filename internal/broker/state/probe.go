@@ -19,7 +19,7 @@ func (s *State) Probe() Probe { return Probe{s.applier, s} }
 
 // Apply applies a state record that is not in the log.
 func (p Probe) Apply(content []byte, physicalOffset int64) error {
-	p.s.stateFound(content, physicalOffset)
+	ForStore{p.s}.Found(content, physicalOffset)
 	kind, change := statelog.Decode(content)
 	return p.s.apply(kind, change, physicalOffset)
 }

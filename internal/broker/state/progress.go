@@ -170,20 +170,3 @@ func (s *State) recordProgress(ctx context.Context) error {
 		}
 	}
 }
-
-// FirstUndelivered returns the physical offset of the first message that the broker still has to deliver, or will have to when it is the
-// master, or math.MaxInt64, so that retention does not remove its log file because of its age. These are delayed and timed messages, and
-// half messages of pending transactions. It returns 0 until all of them are known.
-func (s *State) FirstUndelivered() int64 {
-	if !s.known.Load() {
-		return 0
-	}
-	first := min(s.d.Delay.FirstUndelivered(s.store), s.d.Transactions.First())
-	if p := s.TimerProgress(); p != nil {
-		return min(first, p.First)
-	}
-	if s.leads.Load() {
-		return min(first, s.d.Timers.FirstUndelivered())
-	}
-	return first
-}

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,6 +36,7 @@ type Deps struct {
 	CopyPause time.Duration
 	// LogFileBytes is the size of a file of the commit log.
 	LogFileBytes int64
+	Format       *dataformat.Gate
 
 	Topics       *topic.Table
 	Groups       *group.Table
@@ -45,19 +47,16 @@ type Deps struct {
 	Delay        *delay.Scheduler
 	Timers       *timer.Scheduler
 	Transactions *transaction.Manager
-
-	// TopicRemoved is called at every broker of the group when a topic is deleted, for what is kept about the topic in memory.
-	TopicRemoved func(name string)
 }
 
-// State keeps the tables of the brokers of a replica group the same. The calls are: New, then store.Open with the methods in
-// store_deps.go, then Open. After that, Follow any number of times, and Lead at most once.
+// State keeps the tables of the brokers of a replica group the same. The calls are: New, then Add and store.Open with ForStore,
+// then Open. After that, Follow any number of times, and Lead at most once.
 type State struct {
 	d      Deps
 	log    *slog.Logger
 	store  *store.Store // nil before Open
 	source struct{ *store.Store }
-	tables []Table
+	list   atomic.Pointer[[]*Table]
 
 	recorder *statelog.Recorder // of a master
 	applier  *statelog.Applier  // of a slave
@@ -85,13 +84,15 @@ func New(d Deps) *State {
 	s.progress.searchFrom.Store(math.MaxInt64)
 	d.Locks.Record = s.recordLock
 	d.Modes.Record, d.Modes.Committed = s.Recorder(statelog.Mode), s.WaitCommitted
+	s.list.Store(new([]*Table))
+	s.Add(s.builtIn()...)
+	s.Add(s.waiting()...)
 	return s
 }
 
-// Open applies the changes that are in the log, but not in the files. more are tables besides those in Deps.
-func (s *State) Open(st *store.Store, more ...Table) error {
+// Open applies the changes that are in the log, but not in the files.
+func (s *State) Open(st *store.Store) error {
 	s.store, s.source.Store = st, st
-	s.tables = append(s.builtIn(), more...)
 	if s.d.Replica {
 		s.applier.Start()
 	}
@@ -146,17 +147,11 @@ func (s *State) Lead() error {
 	s.limitOffsets(followed)
 	EnsureRetryTopics(s.d.Topics, s.d.Groups)
 	var steps []func() error
-	switch load := func() error { return s.d.Transactions.Load(s.store) }; {
-	case followed:
-		steps = append(steps, s.findDelivered, s.d.Transactions.Lead)
-	case s.saved >= 0:
-		steps = append(steps, s.removeUnknownQueues, s.findDelivered, load)
-	default:
-		steps = append(steps, load)
+	if !followed && s.saved >= 0 {
+		steps = append(steps, s.removeUnknownQueues)
 	}
-	steps = append(steps, s.openTimers)
-	for i := range s.tables {
-		steps = append(steps, s.tables[i].Lead)
+	for _, t := range s.tables() {
+		steps = append(steps, t.Lead)
 	}
 	if err := inOrder(append(steps, s.saveMode)...); err != nil {
 		return err
@@ -182,28 +177,19 @@ func (s *State) saveMode() error {
 // before. Until then, the queues of delayed and timed messages may end before the progress of the last master, and lack messages that cancel
 // others. The ends of transactions must not be saved yet, because the next master may not have them.
 func (s *State) Tasks(settled func(ctx context.Context) bool) []func(context.Context) error {
-	tasks := []func(context.Context) error{s.recordOffsets}
-	afterSettling := func(run func(context.Context) error) {
+	tasks := []func(context.Context) error{s.recordOffsets, s.recordProgress}
+	for _, t := range s.tables() {
+		if t.Run == nil {
+			continue
+		}
 		tasks = append(tasks, func(ctx context.Context) error {
 			if !settled(ctx) {
-				return nil
+				return inOrder(t.notRun)
 			}
-			return run(ctx)
+			return t.Run(ctx)
 		})
 	}
-	afterSettling(s.d.Transactions.Run)
-	for i := range s.tables {
-		if run := s.tables[i].Run; run != nil {
-			afterSettling(run)
-		}
-	}
-	return append(tasks, func(ctx context.Context) error {
-		if !settled(ctx) {
-			return s.d.Delay.Save()
-		}
-		s.progress.settled.Store(true)
-		return s.d.Delay.Run(ctx, s.store)
-	}, s.recordProgress)
+	return tasks
 }
 
 // EndLateTransactions is called after Lead if the last master may have been a Java broker: see transaction.Manager.EndLate.
@@ -271,10 +257,8 @@ func (s *State) Sync() error {
 		return nil
 	}
 	if s.LogOffset() >= 0 || s.saved >= 0 && !s.known.Load() { // or a master that starts forgets the records now: see saveMode
-		for i := range s.tables {
-			if err := inOrder(s.tables[i].Flush); err != nil {
-				return err
-			}
+		if err := s.flush(); err != nil {
+			return err
 		}
 	}
 	return s.store.Sync()

@@ -3,26 +3,31 @@
 
 package state
 
-// What the store asks about the tables, also while it recovers the log: see store.Deps.
+// What the store asks about the tables, also while it recovers the log.
 
 import (
 	"math"
+	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SetStoreDeps sets the functions with which the store uses the tables.
-func (s *State) SetStoreDeps(d *store.Deps) {
-	d.TopicExists, d.BatchTopic, d.TopicRetention = s.topicExists, s.isBatchTopic, s.d.Topics.Reserved
-	d.State, d.StateFound, d.StateSaved = s.applier.Add, s.stateFound, s.stateSaved
-	d.Undelivered = s.FirstUndelivered
+// ForStore implements store.Topics and store.State.
+type ForStore struct{ *State }
+
+func (s ForStore) TopicRetention() map[string]time.Duration { return s.d.Topics.Reserved() }
+
+func (s ForStore) Copying(content []byte) error { return s.d.Format.Raise(dataformat.OfState(content)) }
+
+func (s ForStore) Released(content []byte, physicalOffset int64) {
+	s.applier.Add(content, physicalOffset)
 }
 
-// stateSaved implements store.Deps.StateSaved.
-func (s *State) stateSaved() int64 {
+func (s ForStore) Saved() int64 {
 	if at := s.d.Offsets.LogOffset(); at >= 0 {
 		return at
 	}
@@ -32,13 +37,13 @@ func (s *State) stateSaved() int64 {
 // follows reports whether the broker copies a master, or waits for one.
 func (s *State) follows() bool { return s.d.Replica && !s.leads.Load() }
 
-// topicExists implements store.Deps.TopicExists. A slave has messages of new topics before it has the topics. So it is for a former member
+// TopicExists implements store.Topics. A slave has messages of new topics before it has the topics. So it is for a former member
 // of a replica group during recovery: the settings may only be in the log.
-func (s *State) topicExists(name string, physicalOffset int64) bool {
+func (s ForStore) TopicExists(name string, physicalOffset int64) bool {
 	return s.d.Topics.Existed(name, physicalOffset) || s.d.Topics.Get(name) == nil && (s.follows() || !s.opened.Load() && s.saved >= 0)
 }
 
-func (s *State) isBatchTopic(name string) (batch, ok bool) {
+func (s ForStore) BatchTopic(name string) (batch, ok bool) {
 	if found, ok := s.newTypes.get(name); ok {
 		return found.batch, true
 	}
@@ -46,9 +51,9 @@ func (s *State) isBatchTopic(name string) (batch, ok bool) {
 	return t != nil && t.QueueType == topic.BatchQueue, t != nil
 }
 
-// stateFound is called for each state record before the messages behind it are added to their queues. The type of the queues must be
+// Found is called for each state record before the messages behind it are added to their queues. The type of the queues must be
 // known by then.
-func (s *State) stateFound(content []byte, physicalOffset int64) {
+func (s ForStore) Found(content []byte, physicalOffset int64) {
 	if !s.opened.Load() && (physicalOffset < s.saved || s.saved < 0 && !s.d.Replica) { // recovery may read old records, too
 		return
 	}
@@ -59,17 +64,31 @@ func (s *State) stateFound(content []byte, physicalOffset int64) {
 	}
 }
 
-// Arrived is called for each message that became readable. It does not block.
-func (s *State) Arrived(a *store.Arrival) {
-	switch {
-	case s.follows():
-		if s.d.Topics.Get(a.Topic) == nil {
-			s.CheckMaster()
+func (s ForStore) Arrived(a store.Arrival) {
+	for _, t := range s.tables() {
+		if t.Arrived != nil {
+			t.Arrived(a)
 		}
-	case a.Topic == protocol.TopicSchedule:
-		s.d.Delay.Arrived(a.QueueID)
-	case a.Topic == protocol.TopicWheelTimer:
-		s.d.Timers.Arrived()
 	}
-	s.d.Transactions.Arrived(a)
+}
+
+func (s ForStore) Expired(r []store.Removal, why store.Cause) {
+	for _, t := range s.tables() {
+		if t.Expired != nil {
+			t.Expired(r, why)
+		}
+	}
+}
+
+func (s ForStore) Cleaned() {
+	for _, t := range s.tables() {
+		if t.Cleaned != nil {
+			t.Cleaned()
+		}
+	}
+}
+
+func (s ForStore) FreesSpace(content []byte) bool {
+	kind, _ := statelog.Decode(content)
+	return slices.ContainsFunc(s.tables(), func(t *Table) bool { return t.FreesSpace != nil && t.FreesSpace(kind) })
 }

@@ -7,19 +7,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/header"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// Table is a table that all brokers of a replica group have. To add a table, pass it to State.Open, and call State.Record with each
-// change that the master makes.
+// Table is a stateful part of a broker, with its answers to the questions in the package comment. All fields but Name are optional. To add
+// a table, pass it to State.Add, and call State.Record with each change that the master makes.
 //
 // A copy or a saved table is newer than the point of the log from which on records are applied to it. So applying old records again, and
 // then all that follow, must lead to the present state.
 type Table struct {
+	// Name says what the table has, in the plural: "timed messages". Operators read it.
+	Name string
+
+	// How it is copied.
+
 	// Kind names the table in its state records and in requests for its pages.
 	Kind string
 	// Apply applies a change at a slave, or at the start. After an error the broker copies all tables again, and is not elected until then.
@@ -29,130 +34,144 @@ type Table struct {
 	Page func(after string) (page []byte, next string)
 	// Restore replaces the table of a slave by the results of Page. There are no pages if the master does not have the table.
 	Restore func(pages [][]byte) error
-	// Flush blocks until the table is on disk. It is called before each write of the consumer offsets. nil: each change is saved at once.
-	Flush func() error
-
-	// Lead, if set, is called when the broker becomes the master, also at its start: all records are applied, and no change is accepted yet.
-	Lead func() error
-	// Run, if set, runs while the broker is the master, from the moment when all messages of earlier masters are readable.
-	Run func(ctx context.Context) error
-	// RemoveTopic, if set, is called at every broker of the group when a topic is deleted.
-	RemoveTopic func(name string)
-
 	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
 	copy func(ctx context.Context, m Master) error
+
+	// How it is saved, backed up and restored.
+
+	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.
+	Files []string
+	// Flush blocks until the table is on disk. It is called before each write of the consumer offsets. nil: each change is saved at once.
+	Flush func() error
+	// Backup adds the table of a master to a backup, instead of the Files on disk. It may block.
+	Backup func(b *Backup)
+	// Close is called before the store is closed, also if the start has failed.
+	Close func() error
+
+	// What it does in each role.
+
+	// Follow runs while the broker copies a master.
+	Follow func(ctx context.Context) error
+	// Lead is called when the broker becomes the master, also at its start: all records are applied, and no change is accepted yet.
+	Lead func() error
+	// Run runs while the broker is the master, from the moment when all messages of earlier masters are readable.
+	Run func(ctx context.Context) error
+	// notRun is called instead of Run if the broker stops before that moment.
+	notRun func() error
+	// Arrived is called at every broker for each message that became readable. It must not block.
+	Arrived func(a store.Arrival)
+
+	// Which log positions it needs, and what it still has to deliver.
+
+	// Needs returns the physical offset of the first record that the table needs, now or when this broker leads, or math.MaxInt64.
+	// Retention does not remove log files from there on for their age. It may block.
+	Needs func() int64
+	// FreesSpace reports whether a kind of state record must be written although the disk is full, because the table keeps log files until then.
+	FreesSpace func(kind string) bool
+	// Expired is called after retention has removed messages, and Cleaned at the end of such a round. They may block.
+	Expired func(r []store.Removal, why store.Cause)
+	Cleaned func()
+	// Pending returns how many messages the table of a master still has to deliver. Drain and the removal of a broker group wait for 0.
+	// It may block.
+	Pending func() int64
+
+	// What deleting a topic or group means. A deletion can be repeated after a crash.
+
+	// Dependents returns the topics that go with those of a deletion, or with its group. It is called at the master before anything is removed.
+	Dependents func(d *Deletion) (topics []string)
+	// RemoveTopic is called at every broker of the group when a topic is deleted.
+	RemoveTopic func(name string)
+	// RemoveGroup is called when a consumer group is deleted. progress is true if its offsets go, too.
+	RemoveGroup func(name string, progress bool)
+}
+
+// Add appends tables to the list. It is called by the goroutine that opens the broker, and for a table with a Kind, Files or Lead before Open.
+func (s *State) Add(tables ...Table) {
+	list := slices.Clone(s.tables()) // the store may be walking the list
+	for i := range tables {
+		list = append(list, &tables[i])
+	}
+	s.list.Store(&list)
+}
+
+// tables returns the list.
+func (s *State) tables() []*Table { return *s.list.Load() }
+
+// flush blocks until all tables but the consumer offsets are on disk.
+func (s *State) flush() error {
+	for _, t := range s.tables() {
+		if err := inOrder(t.Flush); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close closes all tables.
+func (s *State) Close() error {
+	var errs []error
+	for _, t := range s.tables() {
+		if err := inOrder(t.Close); err != nil {
+			errs = append(errs, fmt.Errorf("close %s: %w", t.Name, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Needs returns the lowest result of Table.Needs. It returns 0 until the tables know their waiting messages.
+func (s *State) Needs() int64 {
+	if !s.known.Load() {
+		return 0
+	}
+	first := int64(math.MaxInt64)
+	for _, t := range s.tables() {
+		if t.Needs != nil {
+			first = min(first, t.Needs())
+		}
+	}
+	return first
+}
+
+// Pending returns the results of Table.Pending by Table.Name. It may block.
+func (s *State) Pending() map[string]int64 {
+	counts := map[string]int64{}
+	for _, t := range s.tables() {
+		if t.Pending != nil {
+			counts[t.Name] += t.Pending()
+		}
+	}
+	return counts
 }
 
 // apply applies a change of the master.
 func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	switch kind {
 	case statelog.Mark:
-		if kind, change = statelog.Decode(change); s.table(kind) == nil {
+		if kind, change = statelog.Decode(change); !s.applies(kind) {
 			return nil
 		}
 	case statelog.Reload:
 		s.CopyAgain()
 		return nil
 	}
-	t := s.table(kind)
-	if t == nil {
+	if !s.applies(kind) {
 		return errors.New("this version of Goddard does not know that kind of change: upgrade this server")
 	}
-	return t.Apply(change, physicalOffset)
+	return s.table(kind).Apply(change, physicalOffset)
+}
+
+// applies reports whether a table has records of a kind.
+func (s *State) applies(kind string) bool {
+	t := s.table(kind)
+	return t != nil && t.Apply != nil
 }
 
 // table returns the table whose records are of a kind, or nil.
 func (s *State) table(kind string) *Table {
-	for i := range s.tables {
-		if s.tables[i].Kind == kind {
-			return &s.tables[i]
+	for _, t := range s.tables() {
+		if t.Kind == kind && kind != "" {
+			return t
 		}
 	}
 	return nil
-}
-
-// Page serves GET_STATE (900010, Goddard only) at a master. A slave sends it before it copies the tables, and for the pages of tables. From then
-// on, the master writes all changes to its log.
-func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateResponse, page []byte, err error) {
-	if !s.leads.Load() {
-		return head, nil, protocol.Errorf(protocol.SlaveNotAvailable, "this broker is a slave, too")
-	}
-	s.recorder.Start()
-	head.Recorder = s.recorder.ID()
-	head.LogOffset = s.store.LogEnd() // before anything is read: a change that is recorded meanwhile is applied again
-	t := s.table(req.Table)
-	if t != nil && t.Page != nil {
-		head.Table = t.Kind
-	} else {
-		t = s.table(statelog.Lock)
-	}
-	page, head.Next = t.Page(req.After)
-	return head, page, nil
-}
-
-// fetch requests a table in parts, because a large one does not fit into a frame. Changes in parts that were fetched already come with the log.
-// next returns the request that follows a response, or nil if the table is complete.
-func fetch(ctx context.Context, m Master, first *remoting.Command, next func(resp *remoting.Command) (*remoting.Command, error)) error {
-	for req := first; req != nil; {
-		code := req.Code
-		resp, err := m.Call(ctx, tableTimeout, req)
-		if err != nil {
-			return err
-		}
-		if req, err = next(resp); err != nil {
-			return fmt.Errorf("use the response of the master to %s: %w", protocol.CodeName(code), err)
-		}
-	}
-	return nil
-}
-
-// fetchPages returns the bodies of the responses for a table whose responses say in the field next where the following part begins.
-// check, which may be nil, can refuse a response.
-func fetchPages(ctx context.Context, m Master, request func(after string) *remoting.Command, check func(*remoting.Command) error) (pages [][]byte, err error) {
-	err = fetch(ctx, m, request(""), func(resp *remoting.Command) (*remoting.Command, error) {
-		if check != nil {
-			if err := check(resp); err != nil {
-				return nil, err
-			}
-		}
-		pages = append(pages, resp.Body)
-		if after := resp.Fields.Text("next"); after != "" {
-			return request(after), nil
-		}
-		return nil, nil
-	})
-	return pages, err
-}
-
-var errNoTable = errors.New("the master does not have the table")
-
-// copyTable replaces a table by that of the master. recorder identifies the process of the master; it is "" for a Java broker.
-func copyTable(ctx context.Context, m Master, t *Table, recorder string) error {
-	switch {
-	case t.copy != nil:
-		return t.copy(ctx, m)
-	case t.Restore == nil: // it is a part of another table
-		return nil
-	case recorder == "":
-		return t.Restore(nil)
-	}
-	pages, err := fetchPages(ctx, m, func(after string) *remoting.Command {
-		return &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{Table: t.Kind, After: after})}
-	}, func(resp *remoting.Command) error {
-		var head protocol.GetStateResponse
-		if err := header.Decode(resp.Fields, &head); err != nil {
-			return err
-		}
-		if head.Recorder != recorder {
-			return errors.New("the master has restarted while its tables were copied")
-		}
-		if head.Table != t.Kind && t.Kind != statelog.Lock { // older masters always return the locks, and name no table
-			return errNoTable
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, errNoTable) {
-		return err
-	}
-	return t.Restore(pages)
 }

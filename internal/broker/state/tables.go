@@ -19,27 +19,49 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// builtIn returns the tables in Deps, in the order in which they are copied.
+// builtIn returns the first tables of the list.
 func (s *State) builtIn() []Table {
 	d := &s.d
-	anywhere := func(apply func([]byte) error) func([]byte, int64) error {
-		return func(change []byte, _ int64) error { return apply(change) }
-	}
-	return []Table{
-		{Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Flush: d.Topics.Flush},
-		{Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Flush: d.Groups.Flush},
-		{Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes},
-		{Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets}, // saved after all others: see Sync
-		{Kind: statelog.Delay, Apply: anywhere(d.Delay.Apply), copy: s.copyDelay, Flush: s.flushDelay},
-		{Kind: statelog.Lock, Apply: anywhere(s.applyLock), Page: s.pageOfLocks, Restore: s.restoreLocks, Flush: s.saveSnapshot},
-		{Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Run: d.Timers.Run}, // copied and saved with the locks
-	}
+	const topicsFile, groupsFile = "topics.json", "subscriptionGroup.json"
+	return []Table{{
+		Name: "topics", Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
+		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
+		Arrived: func(a store.Arrival) {
+			if s.follows() && d.Topics.Get(a.Topic) == nil {
+				s.CheckMaster()
+			}
+		},
+	}, {
+		Name: "consumer groups", Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
+		Backup: func(b *Backup) { b.Files[groupsFile] = d.Groups.File() },
+	}, {
+		Name: "request modes", Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
+	}, {
+		// The offsets have no Flush, because they are saved after all others: see Sync.
+		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets, Close: d.Offsets.Flush,
+		Backup: func(b *Backup) {
+			name, content := d.Offsets.File(b.Applied)
+			b.Files[name] = content
+		},
+	}, {
+		Name: "queue locks", Kind: statelog.Lock, Apply: anywhere(s.applyLock), Page: s.pageOfLocks, Restore: s.restoreLocks,
+		Files: []string{snapshotFile}, Flush: s.saveSnapshot,
+		Backup: func(b *Backup) {
+			b.Files[snapshotFile] = javajson.Marshal(&snapshot{Locks: []group.LockChange{}, Timers: new(s.timedProgress())}, javajson.Bare)
+		},
+	}}
+}
+
+// anywhere returns Table.Apply for changes whose place in the log does not matter.
+func anywhere(apply func([]byte) error) func([]byte, int64) error {
+	return func(change []byte, _ int64) error { return apply(change) }
 }
 
 func (s *State) applyTopic(change []byte, physicalOffset int64) error {
@@ -205,22 +227,6 @@ func (s *State) copyOffsets(ctx context.Context, m Master) error {
 	return s.d.Offsets.Restore(pages...)
 }
 
-func (s *State) copyDelay(ctx context.Context, m Master) error {
-	resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetAllDelayOffset})
-	if err != nil {
-		return err
-	}
-	return s.d.Delay.Apply(resp.Body)
-}
-
-// flushDelay saves the progress of delayed messages at a slave. The scheduler of a master does this itself.
-func (s *State) flushDelay() error {
-	if s.leads.Load() {
-		return nil
-	}
-	return s.d.Delay.Save()
-}
-
 // snapshot is what the slaves need besides the tables that have a file of their own.
 type snapshot struct {
 	Locks  []group.LockChange `json:"locks"`
@@ -269,7 +275,9 @@ func (s *State) restoreSnapshot(c *snapshot) {
 	s.progress.setTimers(c.Timers)
 }
 
-func (s *State) snapshotPath() string { return filepath.Join(s.d.Dir, "groupState.json") }
+const snapshotFile = "groupState.json"
+
+func (s *State) snapshotPath() string { return filepath.Join(s.d.Dir, snapshotFile) }
 
 func (s *State) saveSnapshot() error {
 	c := snapshot{Locks: s.d.Locks.All(time.Now()), Timers: s.TimerProgress()}

@@ -12,13 +12,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// RemoveTopics deletes topics at a master: their settings, their queues, and what all other tables have about them. It waits for the disk
-// and for the slaves.
-func (s *State) RemoveTopics(names ...string) error {
-	defer s.d.Topics.BeginRemoval(names...)()
-	return s.removeTopics(s.store.LogEnd(), names...)
-}
-
 // removeTopics deletes topics that end at a physical offset. A slave does not wait for the disk, because it may apply thousands of
 // deletions, and finds them in its log after a crash: see Sync.
 func (s *State) removeTopics(end int64, names ...string) error {
@@ -42,10 +35,9 @@ func (s *State) removeTopics(end int64, names ...string) error {
 		return err
 	}
 	for _, name := range names {
-		d.TopicRemoved(name)
-		for i := range s.tables {
-			if remove := s.tables[i].RemoveTopic; remove != nil {
-				remove(name)
+		for _, t := range s.tables() {
+			if t.RemoveTopic != nil {
+				t.RemoveTopic(name)
 			}
 		}
 		d.Offsets.RemoveTopic(name)

@@ -80,11 +80,11 @@ func (b *bench) start() {
 	var err error
 	if b.store, err = store.Open(context.Background(), cfg, store.Deps{
 		FS: b.disk, Logger: logger, Clock: func() (time.Time, time.Duration) { return b.now(), time.Since(began) },
-		Arrived: func(a store.Arrival) {
+		State: store.NoState{OnArrival: func(a store.Arrival) {
 			if a.Topic == protocol.TopicWheelTimer {
 				s.Arrived()
 			}
-		},
+		}},
 	}); err != nil {
 		b.t.Fatal(err)
 	}

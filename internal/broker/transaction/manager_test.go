@@ -72,7 +72,7 @@ func begin(t testing.TB, disk *faultfs.Disk, committed offsets) *life {
 	}
 	var err error
 	l.store, err = store.Open(context.Background(), cfg, store.Deps{
-		FS: disk, Logger: slog.New(slog.DiscardHandler), Arrived: func(a store.Arrival) { l.manager.Arrived(&a) },
+		FS: disk, Logger: slog.New(slog.DiscardHandler), State: store.NoState{OnArrival: func(a store.Arrival) { l.manager.Arrived(&a) }},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -69,7 +69,7 @@ func powerCut(t *testing.T, seed uint64, flush store.FlushDiskType) {
 	cfg.Files.AheadBytes, cfg.Flushing.CheckpointBytes, cfg.Flushing.Interval = 8<<10, 64<<10, 1
 	disk := faultfs.NewDisk()
 	deps := func() store.Deps {
-		return store.Deps{Logger: quiet, DelayOf: levelDelay, FS: disk, BatchTopic: func(topic string) (batch, ok bool) { return topic == "Batches", true }}
+		return store.Deps{Logger: quiet, DelayOf: levelDelay, FS: disk, Topics: store.TopicFuncs{Batch: func(topic string) (batch, ok bool) { return topic == "Batches", true }}}
 	}
 	verifyDisk := func() *Report {
 		dir, err := os.MkdirTemp(t.TempDir(), "")

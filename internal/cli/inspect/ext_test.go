@@ -24,7 +24,7 @@ func writeExtended(t *testing.T) string {
 	cfg := testConfig(dir)
 	cfg.Ext = store.ExtConfig{Enable: true, FileBytes: extraFileBytes}
 	s, err := store.Open(t.Context(), cfg, store.Deps{Logger: quiet, DelayOf: levelDelay,
-		BatchTopic: func(topic string) (batch, ok bool) { return topic == "Batches", true },
+		Topics:     store.TopicFuncs{Batch: func(topic string) (batch, ok bool) { return topic == "Batches", true }},
 		FilterBits: func(dst []byte, _ string, p []byte) []byte { return append(dst, byte(len(p)), 2, 3) },
 	})
 	if err != nil {

@@ -47,7 +47,7 @@ var quiet = slog.New(slog.DiscardHandler)
 
 func openStore(t *testing.T, cfg store.Config) *store.Store {
 	t.Helper()
-	s, err := store.Open(t.Context(), cfg, store.Deps{Logger: quiet, DelayOf: levelDelay, BatchTopic: func(topic string) (batch, ok bool) { return topic == "Batches", true }})
+	s, err := store.Open(t.Context(), cfg, store.Deps{Logger: quiet, DelayOf: levelDelay, Topics: store.TopicFuncs{Batch: func(topic string) (batch, ok bool) { return topic == "Batches", true }}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -197,18 +197,17 @@ const indexTimeout = time.Minute
 
 // runStore opens the store, which rebuilds the queues, and waits for the index.
 func runStore(ctx context.Context, cfg store.Config, o *Options, r *RebuildOptions, needs *rebuildNeeds) error {
-	deps := store.Deps{
-		Logger: r.Logger, DelayOf: o.DelayOf, Recovering: r.Recovering,
-		BatchTopic: func(topic string) (batch, ok bool) {
+	topics := store.TopicFuncs{
+		Batch: func(topic string) (batch, ok bool) {
 			return needs.batch[topic], needs.batch[topic] || needs.topics[topic]
 		},
 	}
 	if needs.topics != nil {
-		deps.TopicExists = func(topic string, physicalOffset int64) bool {
+		topics.Exists = func(topic string, physicalOffset int64) bool {
 			return needs.topics[topic] && physicalOffset >= needs.since[topic] || protocol.IsSystemTopic(topic) || protocol.IsLMQ(topic)
 		}
 	}
-	s, err := store.Open(ctx, cfg, deps)
+	s, err := store.Open(ctx, cfg, store.Deps{Logger: r.Logger, DelayOf: o.DelayOf, Recovering: r.Recovering, Topics: topics})
 	if err != nil {
 		return fmt.Errorf("rebuild from the log: %w", err)
 	}

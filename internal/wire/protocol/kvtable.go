@@ -7,7 +7,20 @@ package protocol
 type RuntimeInfoHeader struct {
 	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, AccessControlKey, FormatKey and StoredFormatKey.
 	Extended bool `header:"extended"`
+	// Pending requests the values with PendingPrefix.
+	Pending bool `header:"pending,omitempty"`
 }
+
+// PendingPrefix begins the names of the numbers of messages that a master still has to deliver itself. The rest of each name says which
+// messages these are, in words for operators. Earlier releases and RocketMQ's brokers have no such values.
+const PendingPrefix = "pending:"
+
+// Some of the names behind PendingPrefix.
+const (
+	PendingDelayed      = "delayed messages"
+	PendingTimers       = "timed messages"
+	PendingTransactions = "pending transactions"
+)
 
 // AppendTimesKey is the name of a histogram in the state of a broker: "100:12 250:3 ... +:0", the numbers of appends since the
 // start by the upper bound of their duration in microseconds.

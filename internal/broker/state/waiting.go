@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package state
+
+import (
+	"context"
+	"math"
+
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// waiting returns the tables of messages that wait in the log until the broker itself delivers them.
+func (s *State) waiting() []Table {
+	return []Table{s.delayTable(), s.transactionTable(), s.timerTable()}
+}
+
+func (s *State) delayTable() Table {
+	const file = "delayOffset.json"
+	delay := s.d.Delay
+	return Table{
+		Name: protocol.PendingDelayed, Kind: statelog.Delay, Apply: anywhere(delay.Apply), copy: s.copyDelay,
+		Files: []string{file}, Flush: s.flushDelay, notRun: delay.Save,
+		Backup: func(b *Backup) { b.Files[file] = delay.Snapshot(min(s.progress.searchFrom.Load(), b.Applied)) },
+		Lead: func() error {
+			if !s.d.Replica && s.saved < 0 { // the progress is this broker's own
+				return nil
+			}
+			return s.findDelivered()
+		},
+		Run: func(ctx context.Context) error {
+			s.progress.settled.Store(true)
+			return delay.Run(ctx, s.store)
+		},
+		Arrived: func(a store.Arrival) {
+			if a.Topic == protocol.TopicSchedule && !s.follows() {
+				delay.Arrived(a.QueueID)
+			}
+		},
+		Needs: func() int64 { return delay.FirstUndelivered(s.store) },
+		Pending: func() (n int64) {
+			for _, id := range s.store.QueueIDs(protocol.TopicSchedule) {
+				first, end := s.store.QueueRange(protocol.TopicSchedule, id)
+				n += max(end-max(first, delay.Offset(int(id)+1)), 0)
+			}
+			return n
+		},
+	}
+}
+
+func (s *State) copyDelay(ctx context.Context, m Master) error {
+	resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetAllDelayOffset})
+	if err != nil {
+		return err
+	}
+	return s.d.Delay.Apply(resp.Body)
+}
+
+// flushDelay saves the progress of delayed messages at a slave. The scheduler of a master does this itself.
+func (s *State) flushDelay() error {
+	if s.leads.Load() {
+		return nil
+	}
+	return s.d.Delay.Save()
+}
+
+// transactionTable is not copied: each broker finds the pending transactions in its log.
+func (s *State) transactionTable() Table {
+	m := s.d.Transactions
+	return Table{
+		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
+		Lead: func() error {
+			if s.d.Replica {
+				return m.Lead()
+			}
+			return m.Load(s.store)
+		},
+		Arrived: func(a store.Arrival) { m.Arrived(&a) },
+		Pending: func() int64 { return int64(m.Len()) },
+	}
+}
+
+// timerTable is copied and saved with the queue locks. Its Lead uses what that of the delayed messages has found.
+func (s *State) timerTable() Table {
+	timers := s.d.Timers
+	return Table{
+		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: timers.Close,
+		Arrived: func(a store.Arrival) {
+			if a.Topic == protocol.TopicWheelTimer && !s.follows() {
+				timers.Arrived()
+			}
+		},
+		Needs: func() int64 {
+			if p := s.TimerProgress(); p != nil {
+				return p.First
+			}
+			if s.leads.Load() {
+				return timers.FirstUndelivered()
+			}
+			return math.MaxInt64
+		},
+		Pending: func() int64 {
+			_, end := s.store.QueueRange(protocol.TopicWheelTimer, 0)
+			n := max(end-timers.Enqueued(), 0) // not in the index yet
+			for _, count := range timers.Counts() {
+				n += max(count, 0)
+			}
+			return n
+		},
+	}
+}
