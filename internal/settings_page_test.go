@@ -23,7 +23,7 @@ func TestSettingsPage(t *testing.T) {
 	for _, role := range []struct {
 		name   string
 		config any
-	}{{"Broker", cfg.Broker}, {"Name server", cfg.NameServer}} {
+	}{{"Broker", cfg.Broker}, {"Name server", cfg.NameServer}, {node.RoleProxy, node.DefaultProxySettings()}} {
 		entries := config.Reference(role.config)
 		slices.SortFunc(entries, func(a, b config.Entry) int { return cmp.Compare(strings.ToLower(a.Key), strings.ToLower(b.Key)) })
 		fmt.Fprintf(&page, "## %s\n\n| Key | Default | Values | Changes take effect | Effect |\n|---|---|---|---|---|\n", role.name)

@@ -24,11 +24,11 @@ func newConfigConvert() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "convert FILE...",
 		Short: "Convert configuration files of a RocketMQ server",
-		Long: `Read the configuration files of a RocketMQ broker or name server (broker.conf, namesrv.conf, plain_acl.yml), and print
+		Long: `Read the configuration files of a RocketMQ server (broker.conf, namesrv.conf, rmq-proxy.json, plain_acl.yml), and print
 a file for Goddard with the settings that have an effect. Standard error lists what differs: settings without an effect,
 unknown keys and invalid values, which RocketMQ ignores silently, and defaults that are not those of RocketMQ.
 
-Conversion is not necessary: goddard broker -c reads broker.conf as it is.`,
+Conversion is not necessary: goddard broker -c reads broker.conf as it is, and goddard proxy -pc reads rmq-proxy.json.`,
 		Example: "  goddard config convert conf/broker.conf conf/plain_acl.yml --to goddard.conf",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -37,6 +37,8 @@ Conversion is not necessary: goddard broker -c reads broker.conf as it is.`,
 				read := c.readSettings
 				if ext := strings.ToLower(filepath.Ext(file)); ext == ".yml" || ext == ".yaml" {
 					read = c.readAccounts
+				} else if config.IsJSON(file) {
+					read = c.readProxy
 				}
 				if err := read(file); err != nil {
 					return err
@@ -68,7 +70,7 @@ type conversion struct {
 
 func newConversion() *conversion {
 	c := &conversion{cfg: node.Defaults(true, true), keys: map[string]bool{}}
-	c.targets = append(c.cfg.Targets(), new(extras).targets(roles{nameServer: true})...)
+	c.targets = append(c.cfg.Targets(), new(extras).targets(roles{nameServer: true, proxy: true})...)
 	return c
 }
 
@@ -82,13 +84,34 @@ func (c *conversion) readSettings(file string) error {
 	if err != nil {
 		return err
 	}
+	c.add(layer)
+	return nil
+}
+
+// readProxy reads rmq-proxy.json, for a server that includes the gRPC endpoint.
+func (c *conversion) readProxy(file string) error {
+	p, err := readProxyFile(file)
+	if err != nil {
+		return err
+	}
+	p.shareWithBroker(false)
+	if p.mode != "" {
+		p.noEffect("proxyMode", "'goddard server' and 'goddard broker --enable-proxy' include the gRPC endpoint")
+	}
+	if p.brokerFile != "" {
+		p.noEffect("brokerConfigPath", "convert that file together with this one")
+	}
+	c.add(p.Layer)
+	return nil
+}
+
+func (c *conversion) add(layer config.Layer) {
 	c.notes = append(c.notes, layer.Warnings...)
 	for _, s := range accessLayer(layer).Settings {
 		if !c.convert(s) {
 			c.explain(s)
 		}
 	}
-	return nil
 }
 
 // convert adds a setting with the value that a server would use. It returns false if no role has the key.
@@ -106,6 +129,8 @@ func (c *conversion) convert(s config.Setting) (known bool) {
 			c.note("%s: left out: %v", s.Where, err)
 		case r.Ignored:
 			c.note("%s: left out: %s", s.Where, r.Note)
+		case c.keys[s.Key] && r.Value == "true" && config.AsksForProtection(s.KV): // no file turns off what another one asks for
+			c.given[slices.IndexFunc(c.given, func(kv config.KV) bool { return kv.Key == s.Key })].Value = r.Value
 		case c.keys[s.Key] && !slices.Contains(c.given, config.KV{Key: s.Key, Value: r.Value}):
 			c.note("%s: left out: an earlier file has another value of %s", s.Where, s.Key)
 		case !c.keys[s.Key]:

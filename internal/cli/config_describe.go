@@ -28,7 +28,7 @@ func allSettings() []described {
 	for _, role := range []struct {
 		name   string
 		config any
-	}{{"broker", cfg.Broker}, {"name server", cfg.NameServer}} {
+	}{{"broker", cfg.Broker}, {"name server", cfg.NameServer}, {node.RoleProxy, node.DefaultProxySettings()}} {
 		for _, e := range config.Reference(role.config) {
 			if i := slices.IndexFunc(all, func(d described) bool { return d.Key == e.Key }); i >= 0 {
 				all[i].Servers = append(all[i].Servers, role.name)

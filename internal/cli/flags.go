@@ -99,7 +99,11 @@ func rocketMQNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	switch name {
 	case "namesrvAddr":
 		name = "nameserver"
-	case "configFile":
+	case "proxyConfigPath":
+		name = "proxy-config"
+	case "proxyMode":
+		name = "proxy-mode"
+	case "configFile", "brokerConfigPath":
 		name = "config"
 	case "printConfigItem":
 		name = "print-config"

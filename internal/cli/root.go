@@ -34,7 +34,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 		out = &screen{file: file}
 	}
 	root, began := newRoot()
-	root.SetArgs(args)
+	root.SetArgs(withProxyOptions(args))
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)

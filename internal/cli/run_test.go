@@ -203,7 +203,7 @@ func TestPrintConfig(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "broker.conf")
-	text := "brokerName=from-file\nbrokerClusterName=from-file\nnamesrvAddr=from-file:1\nlistenPort=1\ngrpcServerPort=8081\n"
+	text := "brokerName=from-file\nbrokerClusterName=from-file\nnamesrvAddr=from-file:1\nlistenPort=1\ngrpcBossLoopNum=8081\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ func TestPrintConfig(t *testing.T) {
 			t.Errorf("output lacks %q", want)
 		}
 	}
-	for _, want := range []string{"grpcServerPort has no effect", "GODDARD_SENDTHREADS has no effect"} {
+	for _, want := range []string{"grpcBossLoopNum has no effect", "GODDARD_SENDTHREADS has no effect"} {
 		if strings.Count(errOut, want) != 1 {
 			t.Errorf("standard error does not say once %q: %s", want, errOut)
 		}

@@ -176,7 +176,8 @@ func exists(path string) bool {
 
 // homeOfConfig returns the directory above conf if the configuration file is in it, as in RocketMQ's distribution. Otherwise it returns ".".
 func (f *serverFlags) homeOfConfig() string {
-	if dir, err := filepath.Abs(filepath.Dir(f.configFile)); err == nil && f.configFile != "" && filepath.Base(dir) == "conf" {
+	file := cmp.Or(f.configFile, f.grpc.file)
+	if dir, err := filepath.Abs(filepath.Dir(file)); err == nil && file != "" && filepath.Base(dir) == "conf" {
 		return filepath.Dir(dir)
 	}
 	return "."
@@ -215,15 +216,20 @@ func credentialsIn(key, text, nameField, secretField string, c *signing.Credenti
 }
 
 // setProxyAccess turns access control on for a proxy that runs alone. It copies the users from the brokers.
-func (f *serverFlags) setProxyAccess(s *settings) error {
-	if f.auth == "" {
+func (f *serverFlags) setProxyAccess(s *settings, environ []string) error {
+	f.setAccess(s, environ)
+	c := s.node.Access
+	if c == nil {
 		return nil
 	}
-	keys := s.node.Remote.Credentials
-	if keys.AccessKey == "" || keys.SecretKey == "" {
-		return fmt.Errorf("--auth: the proxy needs the keys of an administrator of the brokers in %s and %s", accessKeyVariable, secretKeyVariable)
+	s.firstKey, c.Initial = false, signing.Credentials{}
+	if c.Guard.Inner.AccessKey == "" {
+		c.Guard.Inner = s.node.Remote.Credentials
 	}
-	s.node.Access = &node.AccessConfig{Stored: true, Guard: auth.Config{LogOnly: f.auth == authLog, Inner: keys}}
+	if keys := c.Guard.Inner; c.Stored && s.accessFault == nil && (keys.AccessKey == "" || keys.SecretKey == "") {
+		return fmt.Errorf("%s: the proxy needs the keys of an administrator of the brokers in %s and %s, or in innerClientAuthenticationCredentials",
+			cmp.Or(strings.Join(s.extras.access.switches(), ", "), "--auth"), accessKeyVariable, secretKeyVariable)
+	}
 	return nil
 }
 

@@ -28,18 +28,24 @@ type extras struct {
 	controller controllerSettings
 	tls        tlsconfig.Settings
 	access     accessSettings
+	proxy      *node.ProxySettings // nil: the process has no gRPC endpoint
 }
 
 // targets sets the defaults and returns what to fill in a process with the given roles.
 func (e *extras) targets(r roles) []config.Target {
-	e.exporter = exporterSettings{Type: "DISABLE", Port: 5557, own: r.broker || r.controller, controller: &e.controller}
+	e.exporter = exporterSettings{Type: "DISABLE", Port: 5557, own: r.broker || r.controller || r.proxy, controller: &e.controller}
 	e.controller = controllerSettings{Type: "DLedger", roles: r}
 	exporter, secure := config.Target{Config: &e.exporter, Extra: true}, config.Target{Config: &e.tls, Extra: true}
 	access := config.Target{Config: &e.access, Extra: true}
-	if r.broker && r.nameServer { // the controller of a server is started by --join
-		return []config.Target{exporter, secure, access}
+	targets := []config.Target{exporter, secure, access}
+	if r.proxy {
+		e.proxy = node.DefaultProxySettings()
+		targets = append(targets, config.Target{Config: e.proxy, Extra: true})
 	}
-	return []config.Target{exporter, secure, access, {Config: &e.controller, Extra: true}}
+	if r.broker && r.nameServer { // the controller of a server is started by --join
+		return targets
+	}
+	return append(targets, config.Target{Config: &e.controller, Extra: true})
 }
 
 // exporterSettings are those of the port that metricsExporterType=PROM opens.
@@ -48,7 +54,7 @@ type exporterSettings struct {
 	Host string `rmq:"metricsPromExporterHost"`
 	Port int32  `rmq:"metricsPromExporterPort,min=0,max=65535,fixed"`
 
-	own        bool // the process has a broker or only a controller. RocketMQ's name server has no metrics
+	own        bool // the process has a broker, or only a controller or a proxy. RocketMQ's name server has no metrics
 	controller *controllerSettings
 }
 

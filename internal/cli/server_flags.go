@@ -70,6 +70,8 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	flags.SetNormalizeFunc(rocketMQNames)
 	if r.hasData() {
 		flags.StringVar(&f.data, "data", defaultData, "data `directory`; brokers use its subdirectory store, name servers namesrv, controllers controller, the console console")
+	} else {
+		flags.StringVar(&f.data, "data", defaultData, "data `directory` of the broker in local mode")
 	}
 	flags.StringVar(&f.listen, "listen", "", "`HOST` on which all ports listen; 0.0.0.0: reachable from the network (default 127.0.0.1, with -c 0.0.0.0)")
 	if r.broker || r.controller {
@@ -99,7 +101,7 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	if r.controller {
 		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen, "`HOST:PORT` on which the controller listens; HOST defaults to --listen")
 	}
-	if r.proxy {
+	if r.proxy || r.broker {
 		f.grpc.addTo(flags, r)
 	}
 	flags.StringVar(&f.httpListen, "http-listen", defaultHTTPListen, "`HOST:PORT` for "+map[bool]string{true: "the web console, "}[r.console]+"/healthz, /readyz, /metrics and /debug/pprof; empty: disabled")
@@ -114,11 +116,13 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	if (r.console || r.proxy) && !r.broker {
 		flags.VarP((*addrList)(&f.nameServers), "nameserver", "n", "name servers of the cluster, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR; default: "+defaultNameServer+")")
 	}
-	if r.nameServer || r.broker || r.controller {
+	if r.nameServer || r.broker || r.controller || r.proxy {
 		flags.StringVarP(&f.configFile, "config", "c", "", "`file` of settings in RocketMQ's properties format")
 		flags.StringArrayVar(&f.set, "set", nil, "setting as `KEY=VALUE`, with the keys of the configuration file; can be repeated")
 		flags.StringSliceVar(&f.ignored, "ignore-setting", nil, "ignore the setting with this `KEY`, also if it asks for protection; can be repeated")
-		flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false, "deprecated, use --ignore-setting: start without the protection that settings ask for; access control only logs")
+		if r.hasData() {
+			flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false, "deprecated, use --ignore-setting: start without the protection that settings ask for; access control only logs")
+		}
 		flags.BoolVarP(&f.printConfig, "print-config", "p", false, "print all settings with their sources, and exit")
 	} else {
 		flags.StringArrayVar(&f.set, "set", nil, "setting for TLS as `KEY=VALUE`, such as tls.server.mode=enforcing; can be repeated")
@@ -256,7 +260,7 @@ func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 // defaultHost returns the host on which ports listen without a setting. Access control is off by default, so ports are
 // not open to the network by default. With a configuration file they are, as in RocketMQ, and in a cluster of several machines.
 func (f *serverFlags) defaultHost() string {
-	if f.configFile != "" || slices.ContainsFunc(f.join, func(addr string) bool {
+	if f.configFile != "" || f.grpc.file != "" || slices.ContainsFunc(f.join, func(addr string) bool {
 		host, _, err := net.SplitHostPort(addr)
 		return err == nil && !isLocal(host)
 	}) {

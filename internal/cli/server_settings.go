@@ -28,12 +28,13 @@ type roles struct {
 
 // settings holds the combined settings of a process.
 type settings struct {
-	node     node.Config
-	extras   extras
-	targets  []config.Target // of the roles, then the extras
-	loaded   *config.Loaded
-	warnings []string
-	data     string // absolute
+	node      node.Config
+	extras    extras
+	proxyFile proxyFile
+	targets   []config.Target // of the roles, then the extras
+	loaded    *config.Loaded
+	warnings  []string
+	data      string // absolute
 
 	firstKey    bool  // the server creates an administrator if there is none
 	accessFault error // why access control cannot be enforced; it stops a start, but no reload
@@ -46,17 +47,21 @@ type settings struct {
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
-	s = &settings{node: node.Defaults(r.nameServer, r.broker)}
+	flagNames, err := f.fromEnvironment(flags, environ)
+	if err != nil {
+		return nil, err
+	}
+	r, proxyFile, err := f.loadProxyFile(r, environ)
+	if err != nil {
+		return nil, err
+	}
+	s = &settings{node: node.Defaults(r.nameServer, r.broker), proxyFile: proxyFile}
 	s.node.LoadFurther = func(own []config.KV) (node.Config, error) {
 		further, err := f.load(flags, r, environ, own...)
 		if err != nil {
 			return node.Config{}, err
 		}
 		return further.node, nil
-	}
-	flagNames, err := f.fromEnvironment(flags, environ)
-	if err != nil {
-		return nil, err
 	}
 	if !r.hasData() {
 		return s, f.loadProxy(s, flags, environ)
@@ -146,11 +151,14 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		return nil, err
 	}
 	if r.proxy {
-		if err := f.addProxy(s, flags); err != nil {
+		if err := f.addProxy(s, flags, environ); err != nil {
 			return nil, err
 		}
+	} else if flags.Changed("grpc-listen") || flags.Changed("grpc-cert-file") {
+		s.warnings = append(s.warnings, "the flags for gRPC have no effect without --enable-proxy")
 	}
 	f.setAccess(s, environ)
+	s.warnings = append(s.warnings, s.proxyFile.unusedAccess(&s.node)...)
 	if r.nameServer && r.broker && isLocal(s.node.NameServer.Listen.Bind) && !isLocal(s.node.Broker.Identity.Bind) {
 		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, which listens on "+
 			s.node.NameServer.Listen.Bind+"; --listen opens both")
@@ -177,6 +185,7 @@ func (s *settings) auditDir() string {
 
 // loadConsole completes the settings of a process that runs only the console.
 func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []string) (err error) {
+	s.targets = []config.Target{s.tlsTarget()}
 	if s.node.Console.NameServers, err = f.loadWithoutSettings(s, flags, environ); err == nil && s.node.HTTP == "" {
 		return errors.New("--http-listen is empty: the console needs a port")
 	}
@@ -212,12 +221,12 @@ func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]con
 	if err != nil {
 		return nil, err
 	}
-	layers := []config.Layer{s.node.Layout(s.data), restored, nameServersOf(environ, r)}
+	layers := []config.Layer{s.node.Layout(s.data), restored, nameServersOf(environ, r), s.proxyFile.Layer}
 	if f.configFile == "" {
 		return layers, nil
 	}
 	file, err := config.File(f.configFile)
-	return append(layers, file), err
+	return append(layers, file, s.proxyFile.protection()), err
 }
 
 // layersAbove returns the layers that override changes made at run time.

@@ -46,17 +46,22 @@ func (s *settings) layTLSFile(name string) error {
 	return s.loaded.Lay(layer)
 }
 
-// loadOnlyTLS loads the settings of the console or the proxy when they run alone: those for TLS, from the environment and --set.
-func (f *serverFlags) loadOnlyTLS(s *settings, environ []string) (err error) {
-	s.targets = []config.Target{s.tlsTarget()}
+// loadExtras fills s.targets of the console or the proxy when they run alone: from rmq-proxy.json, the environment and --set.
+func (f *serverFlags) loadExtras(s *settings, environ []string) (err error) {
 	env, _ := config.Environment(environ, s.targets, nil)
 	// Variables for the servers on the same machine are no mistake.
-	env.Settings = slices.DeleteFunc(env.Settings, func(set config.Setting) bool { return !strings.HasPrefix(set.Key, "tls.") })
+	env.Settings = slices.DeleteFunc(env.Settings, func(set config.Setting) bool {
+		own := strings.HasPrefix(set.Key, "tls.")
+		if !own && s.extras.proxy != nil {
+			_, own = config.Get(s.extras.proxy, set.Key)
+		}
+		return !own
+	})
 	set, err := f.setLayer()
 	if err != nil {
 		return err
 	}
-	if s.loaded, err = config.Load(s.targets, env, set); err != nil {
+	if s.loaded, err = config.Load(s.targets, f.prepared(s, []config.Layer{s.proxyFile.Layer, env, set})...); err != nil {
 		return err
 	}
 	err = f.completeTLS(s)

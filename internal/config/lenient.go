@@ -33,7 +33,7 @@ var newerLimits = []string{"defaultTopicQueueNums", "reviveQueueNum", "shutdownW
 var optional = []string{"deleteWhen", "metricsExporterType"}
 
 // freeText are the keys besides paths in whose values a # has no special meaning.
-var freeText = []string{"regionId", "metricsGrpcExporterHeader", "metricsLabel", "tls.server.keyPassword", "tls.client.keyPassword"}
+var freeText = []string{"regionId", "metricsGrpcExporterHeader", "metricsLabel", "tls.server.keyPassword", "tls.client.keyPassword", "tlsKeyPassword"}
 
 // These match what people take for a comment behind a value. Java's properties have none.
 var (

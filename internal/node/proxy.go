@@ -24,10 +24,37 @@ type ProxyConfig struct {
 	Listen string // HOST:PORT
 	// Optional lets the node start if the port cannot be opened. Command lines from before the endpoint may use it for something else.
 	Optional          bool
-	CertFile, KeyFile string         // "": a certificate is generated
+	CertFile, KeyFile string // "": a certificate is generated
+	KeyPassword       string
 	NameServers       []string       // of the cluster, if this process has no broker
 	Checks            *proxy.Checks  // nil: the defaults
 	Timings           *proxy.Timings // nil: the defaults
+}
+
+// ProxySettings are the settings from which a ProxyConfig is made. They have the keys of RocketMQ's proxy.
+type ProxySettings struct {
+	Port        int32  `rmq:"grpcServerPort,min=0,max=65535,fixed"`
+	TestMode    bool   `rmq:"tlsTestModeEnable,fixed"`
+	CertFile    string `rmq:"tlsCertPath,fixed"`
+	KeyFile     string `rmq:"tlsKeyPath,fixed"`
+	KeyPassword string `rmq:"tlsKeyPassword,fixed"`
+	Checks      proxy.Checks
+	Timings     proxy.Timings
+}
+
+// DefaultProxySettings returns the default settings of the gRPC endpoint.
+func DefaultProxySettings() *ProxySettings {
+	c := proxy.DefaultConfig()
+	return &ProxySettings{Port: 8081, TestMode: true, Checks: c.Checks, Timings: c.Timings}
+}
+
+// Unused returns why settings have no effect, by key.
+func (s *ProxySettings) Unused() map[string]string {
+	if !s.TestMode {
+		return nil
+	}
+	const why = "has no effect without tlsTestModeEnable=false, as in RocketMQ"
+	return map[string]string{"tlsCertPath": why, "tlsKeyPath": why, "tlsKeyPassword": why}
 }
 
 // proxyRole is the gRPC endpoint as a role.

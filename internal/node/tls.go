@@ -22,7 +22,7 @@ func openTLS(cfg *Config) (*tlsconfig.Endpoint, *clusterkey.Key, error) {
 	own, shared := cfg.TLS, cfg.ClusterKey
 	own.Logger, shared.Logger = cfg.Logger, cfg.Logger
 	if c := cfg.Proxy; c != nil {
-		own.GRPCCert, own.GRPCKey = c.CertFile, c.KeyFile
+		own.GRPCCert, own.GRPCKey, own.GRPCPassword = c.CertFile, c.KeyFile, c.KeyPassword
 	}
 	endpoint, err := tlsconfig.Open(own)
 	if err != nil {

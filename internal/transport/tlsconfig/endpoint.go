@@ -23,6 +23,7 @@ type Config struct {
 	Settings Settings
 	// GRPCCert and GRPCKey are the files of another certificate for gRPC clients.
 	GRPCCert, GRPCKey string
+	GRPCPassword      string // of GRPCKey
 	// LogOnly makes ports log the connections that they would refuse. Connections to other servers are then plain, and no fault in
 	// Settings is an error.
 	LogOnly bool
@@ -65,7 +66,7 @@ func Open(cfg Config) (*Endpoint, error) {
 	}
 	e, s := &Endpoint{cfg: cfg, generated: sync.OnceValues(generate)}, &cfg.Settings
 	var err error
-	if e.grpcPair, err = e.watchPair(file{"--grpc-cert-file", cfg.GRPCCert}, file{"--grpc-key-file", cfg.GRPCKey}, ""); err != nil {
+	if e.grpcPair, err = e.watchPair(file{"tlsCertPath or --grpc-cert-file", cfg.GRPCCert}, file{"tlsKeyPath or --grpc-key-file", cfg.GRPCKey}, cfg.GRPCPassword); err != nil {
 		return nil, err
 	}
 	e.policy, err = s.policy()
