@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+)
+
+// establish records that an operation has set a value. Rule: what has reported success has had its effect, and keeps it.
+func (w *world) establish(name, want string, read func() ([]string, error)) {
+	w.model.locked(func() { w.model.facts[name] = fact{want, read} })
+}
+
+// verify waits until all places have the established value, if there is one. Call it before the value is changed again.
+func (w *world) verify(name string) {
+	var f fact
+	if w.model.locked(func() { f = w.model.facts[name] }); f.read == nil {
+		return
+	}
+	w.eventually(name+" is "+f.want, func() error {
+		values, err := f.read()
+		if len(values) == 0 && err == nil || slices.ContainsFunc(values, func(v string) bool { return v != f.want }) {
+			return errors.Join(fmt.Errorf("it is %q", values), err)
+		}
+		if len(values) > 0 && w.ctx.Err() == nil && !w.finishing.Load() {
+			return nil // the others may be down
+		}
+		return err
+	})
+}
+
+// audit compares all that the healed cluster stores with the model.
+func (w *world) audit() {
+	for _, name := range slices.Sorted(maps.Keys(w.model.facts)) {
+		w.verify(name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.model.topics)) {
+		w.eventually("topic "+name+" has its messages", func() error { return w.auditTopic(w.model.topics[name]) })
+	}
+}
+
+// readTopic returns all messages that a topic stores.
+func (w *world) readTopic(ctx context.Context, name string) (all []*admin.Stored, err error) {
+	spans, err := w.admin().Spans(ctx, everywhere, name)
+	for _, span := range spans {
+		for stored, err := range w.admin().Messages(ctx, span) {
+			if err != nil {
+				return all, err
+			}
+			all = append(all, stored)
+		}
+	}
+	return all, err
+}
+
+// auditTopic checks that each message is at the place that its producer was told, and with a deduplication window nowhere else.
+func (w *world) auditTopic(t *topic) error {
+	all, err := w.readTopic(w.ctx, t.name)
+	if err != nil {
+		return err
+	}
+	places := map[*message][]admin.Place{}
+	for _, stored := range all {
+		m := w.model.seen("the audit", t, stored.Body)
+		places[m] = append(places[m], stored.Place())
+	}
+	var problems []string
+	w.model.each(func(m *message) {
+		if m.topic != t || !m.owed() || w.model.expiredLocked(m) {
+			return
+		}
+		found := slices.ContainsFunc(places[m], func(p admin.Place) bool {
+			return m.queue == client.Queue{} || p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
+		})
+		if !found || len(places[m]) > 1 && t.attributes["dedup.window"] != "" {
+			problems = append(problems, fmt.Sprintf("%s is stored at %v", m, places[m]))
+		}
+	})
+	return listed(problems)
+}
+
+// leaveWithQueues records that queues were removed, which is allowed only when their messages are consumed.
+func (w *world) leaveWithQueues(removed func(*message) bool) {
+	w.model.each(func(m *message) {
+		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.handled[m].IsZero() }) {
+			m.excused = "consumed, and removed with its queue"
+		}
+	})
+}

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// applications are the producers and consumers of a run.
+type applications struct {
+	programs []func(context.Context)
+	process  *sockets
+	quit     func()
+	running  sync.WaitGroup
+
+	finishing atomic.Bool // each producer stops after its next successful send
+	producing sync.Map    // has a *string with the name of each producer that has not stopped as key, and its last error
+}
+
+// client adds a program that runs until its context ends. After a disaster it is started again. Call it from feature.start.
+func (w *world) client(program func(context.Context)) { w.programs = append(w.programs, program) }
+
+func (w *world) startClients() {
+	ctx, quit := context.WithCancel(w.ctx)
+	w.process, w.quit = &sockets{network: w.network, host: applicationHost}, quit
+	for _, program := range w.programs {
+		w.running.Go(func() { program(ctx) })
+	}
+}
+
+func (w *world) stopClients() {
+	if w.quit != nil {
+		w.quit()
+		w.process.kill()
+		w.running.Wait()
+	}
+}
+
+func (w *world) clientOptions() client.Option {
+	return client.Options(client.NameServers(w.nameServers()...), client.Dialer(w.process.dial), client.ClientIP(applicationHost),
+		client.Logger(w.history.logger(w.process)), client.RouteRefresh(routeRefresh))
+}
+
+const routeRefresh = 10 * time.Second
+
+func (t *topic) config() *protocol.TopicConfig {
+	c := protocol.NewTopicConfig(t.name)
+	c.ReadQueueNums, c.WriteQueueNums, c.Attributes = max(t.queues, 1), max(t.queues, 1), protocol.AttributeChanges(nil, t.attributes)
+	return c
+}
+
+// createTopic creates a topic in the cluster and in the model.
+func (w *world) createTopic(t topic) *topic {
+	w.eventually("create topic "+t.name, func() error { return errOf(w.admin().CreateTopic(w.ctx, everywhere, t.config())) })
+	w.model.topics[t.name] = &t
+	return &t
+}
+
+// createGroup creates a consumer group, which must get all messages of a topic.
+func (w *world) createGroup(name string, t *topic, changes ...func(*protocol.SubscriptionGroupConfig)) *group {
+	c := protocol.NewSubscriptionGroupConfig(name)
+	c.RetryMaxTimes = 1000
+	for _, change := range changes {
+		change(c)
+	}
+	w.eventually("create group "+name, func() error { return errOf(w.admin().SetGroup(w.ctx, everywhere, c)) })
+	g := &group{name: name, topic: t, ordered: c.ConsumeMessageOrderly, handled: map[*message]time.Time{}, newest: map[[2]string]*message{}}
+	t.groups = append(t.groups, g)
+	return g
+}
+
+func orderly(c *protocol.SubscriptionGroupConfig) { c.ConsumeMessageOrderly = true }
+
+// keepSending calls send at random intervals with a mean, until the run finishes. Rule: after healing, each producer succeeds again.
+func (w *world) keepSending(ctx context.Context, name string, interval time.Duration, send func(*rand.Rand) error) {
+	w.producing.Store(&name, nil)
+	defer w.producing.Delete(&name)
+	for rng := w.random("producer " + name); sleep.For(ctx, latency+upTo(rng, 2*interval)); {
+		last := w.finishing.Load()
+		err := send(rng)
+		if last && err == nil {
+			return
+		}
+		w.producing.Store(&name, err)
+	}
+}
+
+func (w *world) finishProducers() {
+	w.sleep(time.Second)
+	w.finishing.Store(true)
+	w.eventually("all producers succeed", func() (err error) {
+		for name, last := range w.producing.Range {
+			err = errors.Join(err, fmt.Errorf("%s: %v", *name.(*string), last))
+		}
+		return err
+	})
+}
+
+// sendFunc sends one message, and tells the model.
+type sendFunc func(context.Context, *client.Producer, *rand.Rand) error
+
+// produce adds a producer.
+func (w *world) produce(name string, interval time.Duration, send sendFunc, options ...client.ProducerOption) {
+	w.client(func(ctx context.Context) {
+		p, err := client.NewProducer(append([]client.ProducerOption{w.clientOptions()}, options...)...)
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		w.keepSending(ctx, name, interval, func(rng *rand.Rand) error { return send(ctx, p, rng) })
+		<-ctx.Done() // brokers may still ask about transactions
+	})
+}
+
+func (m *message) forSDK() *client.Message {
+	return &client.Message{Topic: m.topic.name, Body: m.body(), ShardingKey: m.key, Keys: []string{strconv.Itoa(m.id)}}
+}
+
+// send sends a message that is due at once.
+func (w *world) send(ctx context.Context, p *client.Producer, m *message) error {
+	r, err := p.Send(ctx, m.forSDK())
+	if err == nil {
+		w.model.stored(m, r.Queue, r.Offset)
+	}
+	return err
+}
+
+// plain returns a sendFunc for normal messages.
+func (w *world) plain(t *topic) sendFunc {
+	return func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
+		return w.send(ctx, p, w.model.newMessage(t, "", 0))
+	}
+}
+
+// handler reports whether the application succeeds in processing a message. attempt is 1 at first.
+type handler func(m *message, attempt int) bool
+
+func succeed(*message, int) bool { return true }
+
+// failSome fails the first attempt of one message in n.
+func failSome(n int) handler {
+	return func(m *message, attempt int) bool { return attempt > 1 || m.id%n != 0 }
+}
+
+// deliver passes a message to the model and to a handler, and reports whether the consumer shall acknowledge it.
+func (w *world) deliver(g *group, handle handler, body []byte, queue string, attempt int) bool {
+	m := w.model.seen("group "+g.name, g.topic, body)
+	if m == nil || !handle(m, attempt) {
+		return false
+	}
+	w.model.handled(g, m, queue)
+	return true
+}
+
+// pull adds a member to a group that pulls.
+func (w *world) pull(g *group, handle handler) {
+	w.client(func(ctx context.Context) {
+		options := []client.ConsumerOption{
+			w.clientOptions(), client.StartAt(client.Beginning()), client.Concurrency(2),
+			client.Subscribe(g.topic.name, client.Tags("*"), func(_ context.Context, r *client.Received) error {
+				if !w.deliver(g, handle, r.Body, r.Queue.String(), r.Attempt) {
+					return errors.New("the simulated handler has failed")
+				}
+				return nil
+			}),
+		}
+		if g.ordered {
+			options = append(options, client.Orderly(0))
+		}
+		for ; ctx.Err() == nil; sleep.For(ctx, time.Second) {
+			c, err := client.NewConsumer(g.name, options...)
+			w.must(err)
+			_ = c.Run(ctx) // it cannot start during some faults
+			_ = c.Close()
+		}
+	})
+}
+
+const invisibleTime = 3 * time.Second
+
+// pop adds a member to a group that pops. It pauses after each batch.
+func (w *world) pop(g *group, handle handler, pause time.Duration) {
+	w.client(func(ctx context.Context) {
+		options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(client.Beginning())}
+		if g.ordered {
+			options = append(options, client.FIFO())
+		}
+		c, err := client.NewSimpleConsumer(g.name, g.topic.name, options...)
+		w.must(err)
+		defer func() { _ = c.Close() }()
+		for sleep.For(ctx, pause) {
+			batch, _ := c.Receive(ctx, 32, invisibleTime)
+			var done []*client.Received
+			for _, r := range batch {
+				if w.deliver(g, handle, r.Body, r.Queue.String(), r.Attempt) {
+					done = append(done, r)
+				} else if g.ordered {
+					break
+				}
+			}
+			for _, r := range done {
+				if c.Ack(ctx, r) != nil {
+					break // the rest is delivered again
+				}
+			}
+		}
+	})
+}
+
+// pace is the usual time between two calls of a client.
+const pace = 400 * time.Millisecond

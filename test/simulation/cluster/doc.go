@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package cluster tests whole clusters in simulation. Real servers (node.Run), the Go client and package admin run in one process, in the
+// virtual time of testing/synctest, on disks, a network and an object store in memory (see package environ).
+//
+// A seed chooses the shape of the cluster and a subset of the features: traffic, operations and faults. Operations and faults overlap for
+// about a minute. Then everything is repaired, and the cluster is compared with the model:
+//
+//   - Each acknowledged message reaches each group, and stays at its place, unless a documented rule has removed it.
+//   - The offsets of a queue never go back.
+//   - Ordered groups get the messages of a key in order, and no message arrives before it is due.
+//   - Nothing returns that was deleted, recalled or rolled back.
+//   - An operation that has reported success has had its effect.
+//   - After healing, all servers, producers, consumers and operations make progress.
+//
+// A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again. A failed run prints its
+// history, and saves the logs of all servers and clients in a file.
+//
+//	go test ./test/simulation/cluster                                     fixed seeds
+//	make simulation                                                       new seeds
+//	go test ./test/simulation/cluster -run Seeds -seed 17 -count 5        one seed, five times
+//	go test ./test/simulation/cluster -run Seeds -seeds 9 -with pop,kill  random seeds with these features
+//	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
+//
+// To add a feature, write a file that calls register: see feature_test.go for the hooks, and traffic_basic_test.go for examples. Code that
+// runs in the simulation must not wait for time or for the network while another goroutine waits for its sync.Mutex.
+package cluster

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/node"
+)
+
+// feature is a kind of traffic, an operation or a fault. All fields but name and share are optional.
+type feature struct {
+	name  string
+	share float64 // of the seeds that turn it on
+	fits  func(shape) bool
+	needs []string // features that are turned on with this one
+	only  []string // if set, all features but these and the needed ones are turned off
+
+	settings  map[string]string           // of all brokers, as in a configuration file
+	configure func(*server, *node.Config) // before each start of a process
+
+	// start creates topics and groups, and starts clients. The cluster is healthy.
+	start func(*world, *rand.Rand)
+	// operation is one task of the operator. Operations run one after the other, during faults.
+	operation func(*world, *rand.Rand)
+	// fault breaks something, and repairs it before it returns. Faults run one after the other.
+	fault func(*world, *rand.Rand)
+	// disaster runs once, after all operations and faults, while there is still traffic.
+	disaster func(*world, *rand.Rand)
+	// check runs at the end, when producers have stopped and all messages are consumed.
+	check func(*world)
+}
+
+var features = map[string]*feature{}
+
+// register adds features to the simulation. Call it as var _ = register(...).
+func register(list ...feature) bool {
+	for _, f := range list {
+		features[f.name] = &f
+	}
+	return true
+}
+
+// shape is the layout of a cluster at its start.
+type shape struct {
+	name            string
+	servers, groups int
+	replicas        int // --replicas; 0: every server has every group
+}
+
+var shapes = []shape{
+	{"single", 1, 1, 0}, {"one-group", 3, 1, 0}, {"three-groups", 3, 3, 0}, {"one-replica", 3, 3, 1}, {"two-replicas", 3, 2, 2}, {"three-replicas", 3, 1, 3},
+}
+
+func clustered(s shape) bool  { return s.servers > 1 }
+func placed(s shape) bool     { return s.replicas > 0 }
+func replicated(s shape) bool { return s.servers > 1 && s.replicas != 1 }
+
+// plan is what a seed has chosen.
+type plan struct {
+	seed     uint64
+	shape    shape
+	features []*feature // sorted by name
+}
+
+// random returns the random numbers for one purpose. A new feature thus does not change which others a seed turns on.
+func (p *plan) random(purpose string) *rand.Rand {
+	return rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, p.seed, purpose))))
+}
+
+func pick[T any](rng *rand.Rand, list []T) T { return list[rng.IntN(len(list))] }
+
+// upTo returns a random time below a limit.
+func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(rng.Int64N(int64(limit))).Truncate(time.Millisecond)
+}
+
+func (p *plan) has(name string) bool { return slices.Contains(p.features, features[name]) }
+
+func (p *plan) String() string {
+	text := p.shape.name
+	for _, f := range p.features {
+		text += "," + f.name
+	}
+	return text
+}
+
+// newPlan chooses a shape and features. Those named in with are forced. If exact is set, there are no other features.
+func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
+	p, names := &plan{seed: seed}, slices.Sorted(maps.Keys(features))
+	possible := slices.DeleteFunc(slices.Clone(shapes), func(s shape) bool {
+		return slices.Contains(without, s.name) || slices.ContainsFunc(with, func(name string) bool { return name != s.name && !features[name].runsOn(s) })
+	})
+	if len(possible) == 0 {
+		return nil, fmt.Errorf("no cluster has all of %v. The shapes are %v, and the features %v", with, shapes, names)
+	}
+	p.shape = pick(p.random("shape"), possible)
+	for _, name := range with {
+		p.add(features[name])
+	}
+	// Features that exclude others are tried first. Otherwise they would hardly ever be chosen.
+	slices.SortStableFunc(names, func(a, b string) int { return len(features[b].only) - len(features[a].only) })
+	for _, name := range names {
+		f := features[name]
+		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool { return f.excludes(g) || g.excludes(f) })
+		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < f.share {
+			p.add(f)
+		}
+	}
+	slices.SortFunc(p.features, func(a, b *feature) int { return cmp.Compare(a.name, b.name) })
+	return p, nil
+}
+
+func (p *plan) add(f *feature) {
+	if f != nil && !p.has(f.name) {
+		p.features = append(p.features, f)
+		for _, name := range f.needs {
+			p.add(features[name])
+		}
+	}
+}
+
+func (f *feature) runsOn(s shape) bool { return f != nil && (f.fits == nil || f.fits(s)) }
+
+func (f *feature) excludes(other *feature) bool {
+	return f.only != nil && !slices.Contains(f.only, other.name) && !slices.Contains(f.needs, other.name)
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/node"
+)
+
+const (
+	retentionTime = 20 * time.Second // stands for three days
+	cleaningTime  = 6 * time.Second  // 'goddard broker clean' has an effect for 20 rounds
+)
+
+var _ = register(feature{
+	name: "expiry", share: 0.4, needs: []string{"normal"},
+	settings:  map[string]string{"cleanResourceInterval": "250", "deleteCommitLogFilesInterval": "0", "mappedFileSizeCommitLog": "32768"},
+	configure: func(_ *server, c *node.Config) { c.Broker.Store.Retention.Reserved = retentionTime }, // the setting counts hours
+	start:     func(w *world, _ *rand.Rand) { w.headStart = retentionTime },
+	operation: expire,
+})
+
+// expire lets the brokers remove old log files. It first waits for the consumers, so that retention excuses no loss.
+func expire(w *world, _ *rand.Rand) {
+	w.eventually("consumers catch up", func() error { return w.model.unconsumed(time.Now().Add(cleaningTime - retentionTime)) })
+	w.logf("remove expired files: %v", errOf(w.admin().Clean(w.ctx, everywhere, admin.CleanExpiredLog)))
+	w.sleep(cleaningTime)
+	w.mayHaveExpired()
+}
+
+// mayHaveExpired records that brokers were allowed to remove expired files until now.
+func (w *world) mayHaveExpired() {
+	if w.has("expiry") {
+		w.model.locked(func() { w.model.expiredBefore = time.Now().Add(-retentionTime) })
+	}
+}

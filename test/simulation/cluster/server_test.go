@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// dataDir is the data directory on each simulated disk.
+var dataDir = filepath.Join(os.TempDir(), "simulated")
+
+// server is a machine that runs node.Run. One goroutine at a time may start and stop it: see world.faulting.
+type server struct {
+	w       *world
+	host    string
+	join    []string // --join
+	disk    *faultfs.Disk
+	boot    *environ.Boot
+	powerOn func() // if set, connects the machine to the network again
+	// mayExit is set while the process has a reason to end by itself. Otherwise that is a failure.
+	mayExit atomic.Bool
+
+	// Of the last process.
+	sockets *sockets
+	cancel  func()
+	exited  chan struct{}
+}
+
+// addServer returns a further machine with an empty disk. Its process is not started.
+func (w *world) addServer() *server {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.machines++
+	s := &server{w: w, host: fmt.Sprint("127.77.0.", w.machines), disk: faultfs.NewDisk(), boot: environ.NewBoot()}
+	w.members = append(w.members, s)
+	return s
+}
+
+// dropServer kills a server for good.
+func (w *world) dropServer(s *server) {
+	s.kill()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.members = slices.DeleteFunc(w.members, func(other *server) bool { return other == s })
+}
+
+func (w *world) servers() []*server {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.members)
+}
+
+func (w *world) nameServers() (addrs []string) {
+	for _, s := range w.servers() {
+		addrs = append(addrs, s.addr())
+	}
+	return addrs
+}
+
+func (s *server) String() string { return s.host }
+func (s *server) addr() string   { return s.host + ":9876" }
+
+// env returns the environment of a process.
+func (w *world) env(process *sockets) environ.Env {
+	return environ.Env{Network: process, Buckets: func(url string) archive.Bucket { return bucket{w.objects, url + "/", process} }}
+}
+
+// load returns the settings of a broker and a name server, with the layers that 'goddard server' uses.
+func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
+	c := node.Defaults(true, true)
+	c.Env, c.Broker.Replication.Controller, c.Broker.Identity.Name = env, len(s.join) > 0, "broker-a"
+	file, flags := config.Layer{Source: config.FromDefault, Only: c.Broker}, config.Layer{Source: config.FromFlag, Only: c.Broker}
+	if text, err := vfs.ReadFile(env.FS(), filepath.Join(dataDir, backup.SettingsFile)); err == nil {
+		restored, err := config.ParseProperties(text)
+		if err != nil {
+			return c, err
+		}
+		for _, p := range restored {
+			file.Add(backup.SettingsFile, p.Key, p.Value)
+		}
+	}
+	for key, value := range s.w.settings {
+		file.Add("file", key, value)
+	}
+	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.host}, {Key: "brokerIP1", Value: s.host}}, own...) {
+		flags.Add("flag", kv.Key, kv.Value)
+	}
+	if _, err := config.Load(c.Targets(), c.Layout(dataDir), file, flags); err != nil {
+		return c, err
+	}
+	kept, err := c.Kept()
+	if err == nil {
+		_, err = config.Load(c.Targets(), append(kept, flags)...)
+	}
+	c.NameServer.Listen.Bind = s.host
+	for _, f := range s.w.features {
+		if f.configure != nil {
+			f.configure(s, &c)
+		}
+	}
+	return c, err
+}
+
+// start starts the process, and does not wait until it serves.
+func (s *server) start() {
+	w := s.w
+	if s.powerOn != nil {
+		s.powerOn()
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	process, exited := &sockets{network: w.network, host: s.host}, make(chan struct{})
+	s.sockets, s.cancel, s.exited = process, cancel, exited
+	env := w.env(s.sockets)
+	env.Disk, env.Boot = s.disk, s.boot
+	s.disk.SetCapacity(w.diskBytes)
+	c, err := s.load(env, nil)
+	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
+	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.sockets)
+	if len(s.join) > 0 {
+		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Groups: w.shape.groups, Replicas: w.shape.replicas}
+	}
+	w.logf("%s starts", s)
+	go func() {
+		defer close(exited)
+		if err == nil {
+			err = node.Run(ctx, c)
+		}
+		switch {
+		case ctx.Err() != nil || process.dead():
+		case s.mayExit.Load():
+			w.logf("%s has exited: %v", s, err)
+		default:
+			w.failf("%s has exited: %v", s, err)
+		}
+	}()
+}
+
+var controllerDir = filepath.Join(dataDir, "controller")
+
+func (s *server) runs() bool {
+	select {
+	case <-s.exited:
+		return false
+	default:
+		return true
+	}
+}
+
+// stop is SIGTERM. It returns when the process has ended.
+func (s *server) stop() {
+	s.w.logf("%s is stopped", s)
+	s.cancel()
+	select {
+	case <-s.exited:
+	case <-time.After(patience):
+		s.w.failf("%s does not stop", s)
+	}
+	s.end((*faultfs.Disk).AfterKill)
+}
+
+// kill is SIGKILL.
+func (s *server) kill() {
+	s.w.logf("%s is killed", s)
+	s.end((*faultfs.Disk).AfterKill)
+}
+
+// end takes network and disk from the process. Its goroutines end later, without any effect.
+func (s *server) end(after func(*faultfs.Disk) *faultfs.Disk) {
+	if s.sockets != nil {
+		s.sockets.kill()
+		s.disk = after(s.disk)
+		s.cancel()
+	}
+}
+
+// healthy returns an error unless all servers run, and all replicas are in their places and in sync.
+func (w *world) healthy() error {
+	masters, err := w.admin().Masters(w.ctx, everywhere)
+	if err != nil || len(w.servers()) == 1 && len(masters) == w.shape.groups {
+		return err
+	}
+	p, err := w.admin().Placement(w.ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range w.servers() {
+		if placed := p.Server(s.addr()); placed == nil || !placed.Responds {
+			return fmt.Errorf("%s does not respond", s)
+		}
+	}
+	for _, g := range p.Groups {
+		inSync := slices.DeleteFunc(slices.Clone(g.Replicas), func(r protocol.PlacedReplica) bool { return !r.Runs || !r.InSync })
+		if g.Master() == nil || g.Moving() || len(inSync) < cmp.Or(int(p.Replicas), len(w.servers())) || !slices.Contains(masters, admin.MasterOf(&g)) {
+			return fmt.Errorf("group %+v; the routes have the masters %v", g, masters)
+		}
+	}
+	return nil
+}
+
+// awaitHealth waits until the cluster has been healthy for some seconds: controllers notice a failure only after a moment.
+func (w *world) awaitHealth() {
+	w.eventually("the cluster becomes healthy", func() error {
+		if err := w.healthy(); err != nil {
+			return err
+		}
+		w.sleep(2 * time.Second)
+		return w.healthy()
+	})
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 0, "first seed of TestSeeds; 0: a random one")
+	seedCount = flag.Uint64("seeds", 1, "number of seeds of TestSeeds")
+	duration  = flag.Duration("duration", 0, "TestSeeds tries further seeds for so long")
+	with      = flag.String("with", "", "features and a shape that TestSeeds always turns on, separated by commas")
+	without   = flag.String("without", "", "features and shapes that TestSeeds does not choose")
+	only      = flag.String("only", "", "like -with, and all other features are off")
+	logDir    = flag.String("logs", os.TempDir(), "directory for the logs of failed seeds")
+	stall     = flag.Duration("stall", 5*time.Minute, "real time after which a seed counts as stalled")
+	always    = flag.Bool("history", false, "print the history of seeds that pass, too")
+)
+
+// TestSeeds runs the seeds that the flags choose.
+func TestSeeds(t *testing.T) {
+	if *firstSeed == 0 && *seedCount == 1 && *duration == 0 && *with+*only == "" {
+		t.Skip("needs -seed, -seeds, -duration, -with or -only")
+	}
+	first, end := cmp.Or(*firstSeed, rand.Uint64N(1e9)+1), time.Now().Add(*duration)
+	for seed := first; seed < first+*seedCount || time.Now().Before(end) && !t.Failed(); seed++ {
+		p, err := newPlan(seed, split(*with+","+*only), split(*without), *only != "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Run(fmt.Sprint(seed), p.simulate)
+	}
+}
+
+func split(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
+}
+
+// simulate runs a plan in virtual time.
+func (p *plan) simulate(t *testing.T) {
+	// A channel or timer in a sync.Pool belongs to the bubble of the last run. Two collections empty all pools. For the same reason,
+	// runs cannot be parallel.
+	runtime.GC()
+	runtime.GC()
+	h := new(history)
+	defer func() { // also if synctest panics because goroutines are left
+		if t.Failed() || *always {
+			h.print(t, p.seed)
+		}
+	}()
+	// Virtual time stands still while a goroutine spins, or waits for a mutex whose holder sleeps.
+	watchdog := time.AfterFunc(*stall, func() {
+		h.print(t, p.seed)
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d (%s) has stalled: look for a goroutine that is not marked as durable", p.seed, p))
+	})
+	defer watchdog.Stop()
+	synctest.Test(t, func(t *testing.T) { newWorld(t, p, h).run() })
+}

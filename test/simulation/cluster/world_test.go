@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+)
+
+const (
+	// busyTime is how long operations and faults are begun.
+	busyTime = 45 * time.Second
+	// patience is how long anything may take. It covers busyTime, and then the longest timeouts of servers and clients.
+	patience = 4 * time.Minute
+
+	applicationHost = "127.77.1.1"
+	operatorHost    = "127.77.1.2"
+)
+
+// everywhere is the target of operations on the whole cluster.
+var everywhere admin.Target
+
+// operatorKey signs the requests of the operator, and with access control those of the servers.
+var operatorKey = signing.Credentials{AccessKey: "operator", SecretKey: "simulated-secret-key"}
+
+// world is one run: machines, clients, and the model that judges them.
+type world struct {
+	*plan
+	t       *testing.T
+	ctx     context.Context // ends with the run, or at its first failure
+	cancel  func()
+	history *history
+	model   *model
+
+	network   *network
+	objects   *objectStore
+	settings  map[string]string
+	diskBytes int64         // of each disk; negative: unlimited
+	headStart time.Duration // of the traffic, before operations and faults begin
+	applications
+	operator *sockets
+	session  atomic.Pointer[admin.Admin]
+	notices  atomic.Int64 // how many the operator has got
+
+	// Order of the locks: moving, faulting, mu.
+	moving   lock // held while replicas are moved, or one has lost data: both at once could lose the last copy
+	faulting lock // held during a fault, and by whoever else starts or stops a server
+
+	mu       sync.Mutex
+	members  []*server
+	machines int // how many were ever added
+}
+
+// lock is a mutex whose holder may sleep. Waiting for a sync.Mutex would stop the virtual time.
+type lock chan struct{}
+
+func (l lock) acquire() (release func()) {
+	l <- struct{}{}
+	return l.release
+}
+
+func (l lock) release() { <-l }
+
+func (l lock) try() bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func newWorld(t *testing.T, p *plan, h *history) *world {
+	w := &world{
+		plan: p, t: t, history: h, network: newNetwork(), objects: &objectStore{objects: map[string][]byte{}}, diskBytes: -1,
+		moving: make(lock, 1), faulting: make(lock, 1),
+		settings: map[string]string{ // small files, so that a minute of traffic fills many
+			"mappedFileSizeCommitLog": "65536", "maxMessageSize": "16384", "mappedFileSizeConsumeQueue": "2000", "mappedFileSizeTimerLog": "52000",
+			"maxHashSlotNum": "100", "maxIndexNum": "1000", "preallocateBytes": "4096", "tailCacheBytes": "65536",
+			"cleanFileForciblyEnable": "false", "autoCreateTopicEnable": "false", "messageDelayLevel": "1s 2s 3s 4s 5s 20s",
+			"deleteWhen": time.Now().Add(12 * time.Hour).Format("15"),
+		},
+	}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
+	w.model, w.operator = newModel(w.failf), &sockets{network: w.network, host: operatorHost}
+	for _, f := range p.features {
+		maps.Copy(w.settings, f.settings)
+	}
+	return w
+}
+
+func (w *world) run() {
+	w.logf("-seed %d -only %s", w.seed, w.plan)
+	together(w.story)
+	w.cancel()
+	w.stopClients()
+	for _, s := range w.servers() {
+		s.end((*faultfs.Disk).AfterKill)
+	}
+	if a := w.admin(); a != nil {
+		_ = a.Close()
+	}
+	time.Sleep(patience) // synctest reports the goroutines that are left then
+}
+
+// story is the course of each run.
+func (w *world) story() {
+	for range w.shape.servers {
+		w.addServer()
+	}
+	w.startCluster()
+	for _, f := range w.features {
+		if f.start != nil {
+			f.start(w, w.random("start "+f.name))
+		}
+	}
+	w.startClients()
+	w.sleep(w.headStart)
+	together(w.operate, w.injectFaults)
+	w.awaitHealth()
+	for _, f := range w.features {
+		if f.disaster != nil {
+			w.logf("disaster: %s", f.name)
+			w.model.disturbed(func() { f.disaster(w, w.random("disaster "+f.name)) })
+		}
+	}
+	w.logf("everything is repaired")
+	w.finishProducers()
+	w.eventually("all messages are consumed", func() error { return w.model.unconsumed(time.Now().Add(time.Hour)) })
+	w.audit()
+	for _, f := range w.features {
+		if f.check != nil {
+			f.check(w)
+		}
+	}
+	w.logf("passed: %s", w.model.summary())
+}
+
+// startCluster starts all servers as a new cluster.
+func (w *world) startCluster() {
+	for _, s := range w.servers() {
+		if len(w.servers()) > 1 || w.shape.groups > 1 {
+			s.join = w.nameServers()
+		}
+		s.start()
+	}
+	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
+		w.notices.Add(1)
+		w.logf("notice: %s", text)
+	}})
+	w.must(err)
+	if old := w.session.Swap(a); old != nil {
+		_ = old.Close()
+	}
+	w.awaitHealth()
+}
+
+func (w *world) admin() *admin.Admin { return w.session.Load() }
+
+// schedule yields features in random order and with random pauses: each at least once, and then until busyTime is over.
+func (w *world) schedule(rng *rand.Rand, wanted func(*feature) bool) iter.Seq[*feature] {
+	list := slices.DeleteFunc(slices.Clone(w.features), func(f *feature) bool { return !wanted(f) })
+	rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return func(yield func(*feature) bool) {
+		for i, end := 0, time.Now().Add(busyTime); i < len(list) || !passed(end); i++ {
+			w.sleep(upTo(rng, 6*time.Second))
+			if len(list) > 0 && !yield(list[i%len(list)]) {
+				return
+			}
+		}
+	}
+}
+
+func (w *world) operate() {
+	rng := w.random("operations")
+	for f := range w.schedule(w.random("order of operations"), func(f *feature) bool { return f.operation != nil }) {
+		f.operation(w, rng)
+	}
+}
+
+func (w *world) injectFaults() {
+	rng := w.random("faults")
+	for f := range w.schedule(w.random("order of faults"), func(f *feature) bool { return f.fault != nil }) {
+		w.inject(func() { f.fault(w, rng) })
+	}
+}
+
+// inject runs a fault when no other one runs.
+func (w *world) inject(fault func()) {
+	defer w.faulting.acquire()()
+	w.model.disturbed(fault)
+}
+
+// together runs functions in goroutines of their own, and waits for them.
+func together(functions ...func()) {
+	var running sync.WaitGroup
+	for _, f := range functions {
+		running.Go(f)
+	}
+	running.Wait()
+}
+
+// failf reports the first failure, and ends the run.
+func (w *world) failf(format string, args ...any) {
+	if w.ctx.Err() == nil {
+		w.cancel()
+		w.logf("FAILURE: "+format, args...)
+		w.t.Errorf(format, args...)
+	}
+}
+
+// must ends the run and the calling goroutine if there is an error.
+func (w *world) must(err error) {
+	if err != nil {
+		w.failf("%v", err)
+		runtime.Goexit()
+	}
+}
+
+// sleep lets time pass. If the run ends meanwhile, so does the calling goroutine.
+func (w *world) sleep(d time.Duration) {
+	sleep.For(w.ctx, d)
+	w.must(w.ctx.Err())
+}
+
+// eventually repeats try until it succeeds. The run fails if that takes longer than patience.
+func (w *world) eventually(what string, try func() error) {
+	for end := time.Now().Add(patience); ; w.sleep(time.Second) {
+		err := try()
+		if err == nil {
+			return
+		}
+		if passed(end) {
+			w.must(fmt.Errorf("timed out: %s: %w", what, err))
+		}
+	}
+}
+
+// do is eventually for a command of the operator, who repeats it until it reports success. The history has each result.
+func (w *world) do(what string, command func() error) {
+	w.logf("%s ...", what)
+	last := ""
+	w.eventually(what, func() error {
+		err := command()
+		if err != nil && err.Error() != last {
+			last = err.Error()
+			w.logf("%s: %.300s", what, last)
+		}
+		return err
+	})
+	w.logf("%s: done", what)
+}
+
+// errOf drops the result of a call.
+func errOf[T any](_ T, err error) error { return err }
