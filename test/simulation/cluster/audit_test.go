@@ -74,7 +74,7 @@ func (w *world) auditTopic(t *topic) error {
 	}
 	var problems []string
 	w.model.each(func(m *message) {
-		if m.topic != t || !m.owed() || w.model.expiredLocked(m) {
+		if m.topic != t || m.removed || !m.owed() || w.model.expiredLocked(m) {
 			return
 		}
 		found := slices.ContainsFunc(places[m], func(p admin.Place) bool {
@@ -90,8 +90,8 @@ func (w *world) auditTopic(t *topic) error {
 // leaveWithQueues records that queues were removed, which is allowed only when their messages are consumed.
 func (w *world) leaveWithQueues(removed func(*message) bool) {
 	w.model.each(func(m *message) {
-		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.handled[m].IsZero() }) {
-			m.excused = "consumed, and removed with its queue"
+		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return !g.received[m] }) {
+			m.removed = true
 		}
 	})
 }

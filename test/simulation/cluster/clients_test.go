@@ -76,7 +76,7 @@ func (w *world) createGroup(name string, t *topic, changes ...func(*protocol.Sub
 		change(c)
 	}
 	w.eventually("create group "+name, func() error { return errOf(w.admin().SetGroup(w.ctx, everywhere, c)) })
-	g := &group{name: name, topic: t, ordered: c.ConsumeMessageOrderly, handled: map[*message]time.Time{}, newest: map[[2]string]*message{}}
+	g := &group{name: name, topic: t, ordered: c.ConsumeMessageOrderly, received: map[*message]bool{}, handled: map[*message]time.Time{}, newest: map[[2]string]*message{}}
 	t.groups = append(t.groups, g)
 	return g
 }
@@ -128,7 +128,11 @@ func (m *message) forSDK() *client.Message {
 
 // send sends a message that is due at once.
 func (w *world) send(ctx context.Context, p *client.Producer, m *message) error {
-	r, err := p.Send(ctx, m.forSDK())
+	return w.sendAs(ctx, p, m, m.forSDK())
+}
+
+func (w *world) sendAs(ctx context.Context, p *client.Producer, m *message, out *client.Message) error {
+	r, err := p.Send(ctx, out)
 	if err == nil {
 		w.model.stored(m, r.Queue, r.Offset)
 	}
@@ -138,6 +142,9 @@ func (w *world) send(ctx context.Context, p *client.Producer, m *message) error 
 // plain returns a sendFunc for normal messages.
 func (w *world) plain(t *topic) sendFunc {
 	return func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
+		if w.paused(t) {
+			return nil
+		}
 		return w.send(ctx, p, w.model.newMessage(t, "", 0))
 	}
 }
@@ -155,6 +162,7 @@ func failSome(n int) handler {
 // deliver passes a message to the model and to a handler, and reports whether the consumer shall acknowledge it.
 func (w *world) deliver(g *group, handle handler, body []byte, queue string, attempt int) bool {
 	m := w.model.seen("group "+g.name, g.topic, body)
+	w.model.locked(func() { g.received[m] = true })
 	if m == nil || !handle(m, attempt) {
 		return false
 	}

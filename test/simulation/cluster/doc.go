@@ -24,5 +24,5 @@
 //	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
 //
 // To add a feature, write a file that calls register: see feature_test.go for the hooks, and traffic_basic_test.go for examples. Code that
-// runs in the simulation must not wait for time or for the network while another goroutine waits for its sync.Mutex.
+// runs in the simulation must not wait for time or for the network while another goroutine waits for its sync.Mutex: see sleep.Mutex.
 package cluster

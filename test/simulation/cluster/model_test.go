@@ -25,6 +25,7 @@ type model struct {
 	ends          map[client.Queue]*message // the acknowledged message with the highest offset
 	facts         map[string]fact
 	expiredBefore time.Time // retention may have removed older messages
+	notices       []string  // that the last command has given
 	faults        []period
 }
 
@@ -35,16 +36,18 @@ type topic struct {
 	queues     int32 // in each broker group, at the start; 0: 1
 	attributes map[string]string
 	recreated  bool // the operator deletes it and creates it again, so its offsets start again
+	paused     bool // producers send nothing
 	groups     []*group
 }
 
 // group is a consumer group in one topic.
 type group struct {
-	name    string
-	topic   *topic
-	ordered bool
-	handled map[*message]time.Time // when last
-	newest  map[[2]string]*message // that was handled, by key and queue
+	name     string
+	topic    *topic
+	ordered  bool
+	received map[*message]bool      // also if the handler has failed
+	handled  map[*message]time.Time // when last
+	newest   map[[2]string]*message // that was handled, by key and queue
 }
 
 type message struct {
@@ -55,6 +58,7 @@ type message struct {
 	due         time.Time    // before which no consumer may see it
 	queue       client.Queue // zero: not known
 	offset      int64
+	removed     bool   // with its queue, after all groups had received it. Retries are still owed
 	excused     string // the documented rule by which it may be missing
 	banned      string // why it must not be seen
 	bannedAt    time.Time

@@ -5,12 +5,14 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -55,40 +57,19 @@ type world struct {
 	applications
 	operator *sockets
 	session  atomic.Pointer[admin.Admin]
-	notices  atomic.Int64 // how many the operator has got
 
 	// Order of the locks: moving, faulting, mu.
-	moving   lock // held while replicas are moved, or one has lost data: both at once could lose the last copy
-	faulting lock // held during a fault, and by whoever else starts or stops a server
+	moving   sleep.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy
+	faulting sleep.Mutex // held during a fault, and by whoever else starts or stops a server
 
 	mu       sync.Mutex
 	members  []*server
 	machines int // how many were ever added
 }
 
-// lock is a mutex whose holder may sleep. Waiting for a sync.Mutex would stop the virtual time.
-type lock chan struct{}
-
-func (l lock) acquire() (release func()) {
-	l <- struct{}{}
-	return l.release
-}
-
-func (l lock) release() { <-l }
-
-func (l lock) try() bool {
-	select {
-	case l <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
 func newWorld(t *testing.T, p *plan, h *history) *world {
 	w := &world{
 		plan: p, t: t, history: h, network: newNetwork(), objects: &objectStore{objects: map[string][]byte{}}, diskBytes: -1,
-		moving: make(lock, 1), faulting: make(lock, 1),
 		settings: map[string]string{ // small files, so that a minute of traffic fills many
 			"mappedFileSizeCommitLog": "65536", "maxMessageSize": "16384", "mappedFileSizeConsumeQueue": "2000", "mappedFileSizeTimerLog": "52000",
 			"maxHashSlotNum": "100", "maxIndexNum": "1000", "preallocateBytes": "4096", "tailCacheBytes": "65536",
@@ -159,15 +140,20 @@ func (w *world) startCluster() {
 		}
 		s.start()
 	}
+	w.connectOperator()
+	w.awaitHealth()
+}
+
+// connectOperator gives the operator the addresses of the present servers.
+func (w *world) connectOperator() {
 	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
-		w.notices.Add(1)
+		w.model.locked(func() { w.model.notices = append(w.model.notices, text) })
 		w.logf("notice: %s", text)
 	}})
 	w.must(err)
 	if old := w.session.Swap(a); old != nil {
 		_ = old.Close()
 	}
-	w.awaitHealth()
 }
 
 func (w *world) admin() *admin.Admin { return w.session.Load() }
@@ -202,7 +188,8 @@ func (w *world) injectFaults() {
 
 // inject runs a fault when no other one runs.
 func (w *world) inject(fault func()) {
-	defer w.faulting.acquire()()
+	w.faulting.Lock()
+	defer w.faulting.Unlock()
 	w.model.disturbed(fault)
 }
 
@@ -265,6 +252,23 @@ func (w *world) do(what string, command func() error) {
 	})
 	w.logf("%s: done", what)
 }
+
+// heeding returns a command that also fails if it gives the operator a notice with a text.
+func (w *world) heeding(text string, command func() error) func() error {
+	return func() error {
+		w.model.locked(func() { w.model.notices = nil })
+		err := command()
+		w.model.locked(func() {
+			if err == nil && strings.Contains(strings.Join(w.model.notices, "\n"), text) && len(w.model.notices) > 0 {
+				err = errors.New("there was a notice")
+			}
+		})
+		return err
+	}
+}
+
+// doEverywhere is do for a command that leaves out brokers that do not run, and says so.
+func (w *world) doEverywhere(what string, command func() error) { w.do(what, w.heeding("", command)) }
 
 // errOf drops the result of a call.
 func errOf[T any](_ T, err error) error { return err }

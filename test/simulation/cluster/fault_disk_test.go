@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing/synctest"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/environ"
+)
+
+var _ = register(
+	feature{name: "lost-disk", share: 0.35, fits: replicated, fault: func(w *world, rng *rand.Rand) {
+		w.damage(rng, func(s *server) {
+			s.kill()
+			s.replaceDisk()
+		})
+	}},
+	feature{name: "lost-file", share: 0.3, fits: replicated, fault: func(w *world, rng *rand.Rand) {
+		w.damage(rng, func(s *server) {
+			pick(rng, []func(){s.kill, s.stop})()
+			name := s.anyFile(rng)
+			w.logf("%s loses %s", s, name)
+			w.must(s.disk.Remove(name))
+		})
+	}},
+	feature{name: "stale-file", share: 0.3, fits: replicated, fault: func(w *world, rng *rand.Rand) {
+		w.damage(rng, func(s *server) {
+			synctest.Wait() // no file is being written
+			name, at := s.anyFile(rng), time.Now()
+			old, err := vfs.ReadFile(s.disk, name)
+			w.sleep(upTo(rng, 2*faultTime))
+			w.awaitHealth()
+			pick(rng, []func(){s.kill, s.stop})()
+			w.logf("%s gets %s as it was at %s", s, name, clock(at))
+			w.must(errors.Join(err, vfs.CreateDir(s.disk, filepath.Dir(name)), vfs.ReplaceFile(s.disk, name, old)))
+		})
+	}},
+	feature{name: "full-disk", share: 0.2, fault: func(w *world, rng *rand.Rand) {
+		s, free := pick(rng, w.servers()), rng.Int64N(5)*4096
+		w.logf("the disk of %s has %d free bytes", s, free)
+		s.disk.SetCapacity(s.disk.UsedBytes() + free)
+		w.sleep(upTo(rng, faultTime))
+		s.disk.SetCapacity(w.diskBytes)
+		w.logf("the disk has space again")
+		w.sleep(2 * time.Second) // until the brokers have measured that
+		w.mayHaveExpired()
+	}},
+)
+
+func (s *server) replaceDisk() {
+	s.w.logf("%s gets an empty disk", s)
+	s.disk, s.boot = faultfs.NewDisk(), environ.NewBoot()
+}
+
+// damage lets harm stop one server of a healthy cluster and destroy data. The server is started again, and made the master, so that
+// clients notice what it lacks. If it refuses to start, it gets a new disk.
+func (w *world) damage(rng *rand.Rand, harm func(*server)) {
+	if !w.moving.TryLock() {
+		return
+	}
+	defer w.moving.Unlock()
+	w.awaitHealth()
+	s := pick(rng, w.servers())
+	harm(s)
+	w.sleep(upTo(rng, 3*time.Second))
+	s.mayExit.Store(s.disk.UsedBytes() > 0)
+	s.start()
+	w.sleep(3 * time.Second)
+	if s.mayExit.Store(false); !s.runs() {
+		s.kill()
+		s.replaceDisk()
+		s.start()
+	}
+	w.awaitHealth()
+	w.promote(s)
+}
+
+// anyFile returns a file of the server. Files of the log and of queues count as one each, because there are so many.
+func (s *server) anyFile(rng *rand.Rand) string {
+	byKind := map[string][]string{}
+	for _, name := range filesBelow(s.disk, dataDir) {
+		kind, _, _ := strings.Cut(strings.TrimRight(name, "0123456789"), "consumequeue")
+		byKind[kind] = append(byKind[kind], name)
+	}
+	return pick(rng, byKind[pick(rng, slices.Sorted(maps.Keys(byKind)))])
+}
+
+func filesBelow(fsys vfs.FS, dir string) (names []string) {
+	entries, _ := fsys.ReadDir(dir)
+	for _, e := range entries {
+		if name := filepath.Join(dir, e.Name()); e.IsDir() {
+			names = append(names, filesBelow(fsys, name)...)
+		} else {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var _ = register(
+	feature{name: "settings", share: 0.3, start: changeSettings, operation: changeSettings},
+	feature{name: "definitions", share: 0.2, start: changeDefinitions, operation: changeDefinitions},
+	feature{name: "users", share: 0.2, start: changeUsers, operation: changeUsers, configure: func(_ *server, c *node.Config) {
+		c.Access = &node.AccessConfig{Guard: auth.Config{LogOnly: true, Inner: operatorKey}, Stored: true, Initial: signing.Credentials{AccessKey: "first", SecretKey: operatorKey.SecretKey}}
+	}},
+)
+
+// set runs a command that gives something a value, and establishes that value.
+func (w *world) set(name, value string, command func() error, read func() ([]string, error)) {
+	w.verify(name)
+	w.do("set "+name+" to "+value, command)
+	w.establish(name, value, read)
+}
+
+// changeSettings changes a setting of all brokers, and a key-value setting of the name servers.
+func changeSettings(w *world, rng *rand.Rand) {
+	const key = "defaultQueryMaxNum"
+	value := strconv.Itoa(100 + rng.IntN(1e6))
+	w.set(key, value, w.heeding("majority", func() error {
+		return errOf(w.admin().SetBrokerSettings(w.ctx, everywhere, true, map[string]string{key: value}))
+	}), func() (values []string, err error) {
+		all, err := w.admin().BrokerSettings(w.ctx, everywhere)
+		for _, s := range all {
+			values = append(values, s.Values[key])
+		}
+		return values, err
+	})
+	w.set("the key-value setting", value, func() error { return w.admin().SetKeyValue(w.ctx, "simulation", "key", value) }, func() ([]string, error) {
+		got, _, err := w.admin().KeyValue(w.ctx, "simulation", "key")
+		return []string{got}, err
+	})
+}
+
+// changeDefinitions changes the retention time of a topic, and creates or deletes a consumer group.
+func changeDefinitions(w *world, rng *rand.Rand) {
+	hours := strconv.Itoa(1 + rng.IntN(1000))
+	t := topic{name: "defined", attributes: map[string]string{"reserve.time": hours}}
+	w.set("the retention time of topic defined", hours, func() error { return errOf(w.admin().SetTopic(w.ctx, everywhere, t.config())) },
+		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
+	w.toggle("group temporary", func() error {
+		return errOf(w.admin().SetGroup(w.ctx, everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
+	}, func() error {
+		return errOf(w.admin().DeleteGroup(w.ctx, everywhere, "temporary", true))
+	}, func() (bool, error) {
+		all, err := w.admin().Groups(w.ctx, everywhere)
+		return len(all["temporary"]) > 0, err
+	})
+}
+
+// changeUsers creates or deletes an administrator.
+func changeUsers(w *world, _ *rand.Rand) {
+	command := func(c auth.Command) func() error {
+		return func() error { return errOf(w.admin().ChangeUser(w.ctx, everywhere, c)) }
+	}
+	w.toggle("user deputy", command(auth.Command{Op: auth.OpCreate, Name: "deputy", Role: new(auth.Admin), Secret: operatorKey.SecretKey}),
+		command(auth.Command{Op: auth.OpDelete, Name: "deputy"}), func() (bool, error) {
+			listing, err := w.admin().Users(w.ctx, everywhere)
+			return slices.ContainsFunc(listing.Users, func(u auth.User) bool { return u.Name == "deputy" }), err
+		})
+}
+
+// toggle deletes something if it exists, and otherwise creates it.
+func (w *world) toggle(what string, create, remove func() error, exists func() (bool, error)) {
+	name, command, want := "the existence of "+what, create, true
+	w.model.locked(func() {
+		if w.model.facts[name].want == "true" {
+			command, want = remove, false
+		}
+	})
+	w.set(name, fmt.Sprint(want), func() error {
+		err := command()
+		if err != nil && w.healthy() == nil {
+			if got, unknown := exists(); unknown == nil && got == want {
+				return nil // an attempt whose response was lost has done it
+			}
+		}
+		return err
+	}, func() ([]string, error) {
+		got, err := exists()
+		return []string{fmt.Sprint(got)}, err
+	})
+}

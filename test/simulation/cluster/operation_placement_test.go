@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var _ = register(
+	feature{name: "elect", share: 0.3, fits: replicated, operation: func(w *world, rng *rand.Rand) { w.promote(pick(rng, w.servers())) }},
+	feature{name: "rebalance", share: 0.35, fits: placed, operation: func(w *world, rng *rand.Rand) {
+		w.moving.Lock()
+		defer w.moving.Unlock()
+		if len(w.servers()) == w.shape.servers {
+			w.grow(w.shape.groups + rng.IntN(2))
+		} else {
+			w.remove(pick(rng, w.servers()))
+		}
+	}},
+	feature{name: "drain", share: 0.15, fits: func(s shape) bool { return s.groups > 1 }, operation: drain},
+)
+
+// promote tries once to make the brokers of a server masters.
+func (w *world) promote(s *server) {
+	masters, _ := w.admin().Masters(w.ctx, everywhere)
+	for _, master := range masters {
+		states, _ := w.admin().SyncStates(w.ctx, []string{master.Name})
+		for _, r := range states[master.Name].InSync {
+			if hostOf(r.BrokerAddr) == s.host && r.BrokerAddr != master.Addr {
+				w.logf("elect %s in %s: %v", s, master.Name, errOf(w.admin().ElectMaster(w.ctx, master.Cluster, master.Name, r.BrokerID)))
+			}
+		}
+	}
+}
+
+func (w *world) changePlacement(q protocol.ChangePlacementRequest) error {
+	return errOf(w.admin().ChangePlacement(w.ctx, &q))
+}
+
+// withPlacement returns a command that passes the current placement to a function.
+func (w *world) withPlacement(use func(*protocol.Placement) error) func() error {
+	return func() error {
+		p, err := w.admin().Placement(w.ctx)
+		if err != nil {
+			return err
+		}
+		return use(p)
+	}
+}
+
+// grow adds a server, and takes the steps of 'goddard cluster rebalance'.
+func (w *world) grow(groups int) {
+	w.inject(func() {
+		others := w.nameServers()
+		s := w.addServer()
+		s.join = others
+		s.start()
+		w.awaitHealth()
+	})
+	w.do(fmt.Sprint("rebalance with ", groups, " groups"), w.withPlacement(func(p *protocol.Placement) error {
+		return w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementRebalance, Groups: int32(max(groups, len(p.Groups)))})
+	}))
+	w.do("move the replicas", w.healthy)
+	w.do("expand the topics", w.withPlacement(func(p *protocol.Placement) error {
+		expansion, err := w.admin().PlanExpansion(w.ctx, p, nil)
+		if err == nil {
+			err = w.admin().ExpandTopics(w.ctx, expansion)
+		}
+		for _, g := range p.Groups {
+			if err == nil && g.New {
+				err = w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementExpanded, Group: g.Name})
+			}
+		}
+		return err
+	}))
+}
+
+// remove takes the steps of 'goddard cluster remove'.
+func (w *world) remove(s *server) {
+	s.mayExit.Store(true)
+	w.do("empty "+s.host, func() error {
+		return w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementEmpty, Server: s.addr()})
+	})
+	w.do("remove "+s.host, w.withPlacement(func(p *protocol.Placement) error {
+		switch {
+		case p.Server(s.addr()) == nil:
+			return nil
+		case p.Uses(s.addr()):
+			return errors.New("it still has replicas")
+		}
+		return w.admin().RemoveEmptiedServer(w.ctx, s.addr())
+	}))
+	w.inject(func() {
+		w.dropServer(s)
+		for _, other := range w.servers() {
+			other.join = w.nameServers()
+		}
+		w.connectOperator()
+	})
+}
+
+// drain takes the steps of 'goddard broker drain', checks that the group has delivered everything, and undoes it.
+func drain(w *world, rng *rand.Rand) {
+	name := pick(rng, []string{"broker-a", "broker-b"})
+	atMaster := func(use func(admin.Broker) error) func() error {
+		return w.withPlacement(func(p *protocol.Placement) error {
+			if p.Group(name).Master() == nil {
+				return errors.New("it has no master")
+			}
+			return use(admin.MasterOf(p.Group(name)))
+		})
+	}
+	began := time.Now()
+	w.eventually("brokers know all consumer groups", func() error { return w.model.unconsumed(began) })
+	w.sleep(6 * time.Second) // they commit every 5 s
+	began = time.Now()
+	w.do("drain "+name, atMaster(func(master admin.Broker) error {
+		if err := w.admin().SetBrokerWritable(w.ctx, master, false); err != nil {
+			return err
+		}
+		left, err := w.admin().Remaining(w.ctx, master)
+		if err == nil && !left.Empty() {
+			return fmt.Errorf("it has %+v", *left)
+		}
+		return err
+	}))
+	w.model.each(func(m *message) {
+		for _, g := range m.topic.groups {
+			if m.queue.Broker == name && m.owed() && m.acked.Before(began) && !g.received[m] && !m.topic.recreated && !w.model.expiredLocked(m) {
+				w.failf("%s is drained, but group %s lacks %s", name, g.name, m)
+			}
+		}
+	})
+	w.doEverywhere("undo the drain of "+name, atMaster(func(master admin.Broker) error { return w.admin().SetBrokerWritable(w.ctx, master, true) }))
+}

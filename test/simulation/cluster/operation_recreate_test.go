@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var _ = register(
+	feature{name: "recreate", share: 0.35, operation: recreation("recreated"), start: func(w *world, _ *rand.Rand) {
+		t := w.createTopic(topic{name: "recreated", recreated: true})
+		w.produce(t.name, pace, w.plain(t))
+		w.produceWithOldRoute(t)
+		w.pop(w.createGroup("survivors", t), failSome(5), pace)
+	}},
+	feature{name: "recreate-lite", share: 0.15, configure: serveGRPC, settings: liteSettings, operation: recreation("recreated-lite"),
+		start: func(w *world, _ *rand.Rand) { w.liteTraffic(topic{name: "recreated-lite", recreated: true}, succeed) },
+	},
+	// For all three groups, RocketMQ's name of the retry topic is %RETRY%shop_order_paid.
+	feature{name: "colliding-names", share: 0.2, operation: recreation("order_paid"), start: func(w *world, rng *rand.Rand) {
+		kept, deleted := w.createTopic(topic{name: "paid"}), w.createTopic(topic{name: "order_paid", recreated: true})
+		w.produce(kept.name, pace, w.plain(kept))
+		w.produce(deleted.name, 2*pace, w.plain(deleted))
+		w.pop(w.createGroup("shop_order", kept), failSome(2), 4*time.Second)
+		w.pop(w.createGroup("shop", deleted), pick(rng, []handler{succeed, failSome(2)}), pace)
+		if rng.IntN(3) == 0 {
+			w.pull(w.createGroup("shop_order_paid", kept), failSome(3))
+		}
+	}},
+)
+
+// produceWithOldRoute adds a producer that never asks for the route again, and so goes on sending to a master that is cut off.
+func (w *world) produceWithOldRoute(t *topic) {
+	w.client(func(ctx context.Context) {
+		conns := remoting.NewClient(nil, w.process.dial, remoting.DefaultConfig())
+		defer func() { _ = conns.Close() }()
+		masters, _ := w.admin().Masters(ctx, everywhere)
+		for i := 0; len(masters) > 0 && sleep.For(ctx, pace) && !w.finishing.Load(); i++ {
+			if w.paused(t) {
+				continue
+			}
+			m := w.model.newMessage(t, "", 0)
+			call, cancel := context.WithTimeout(ctx, time.Second)
+			response, err := conns.Call(call, masters[i%len(masters)].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: m.body(), Header: SENDHEADER})
+			if cancel(); err == nil && response.Code == protocol.Success {
+				w.model.acknowledged(m)
+			}
+		}
+	})
+}
+
+// recreation returns an operation that deletes a topic and creates it again: during any faults, or with a fault that aims at it.
+func recreation(name string) func(*world, *rand.Rand) {
+	return func(w *world, rng *rand.Rand) {
+		t := w.model.topics[name]
+		w.eventually("topic "+name+" has its messages", func() error { return w.auditTopic(t) }) // the deletion would hide a loss
+		switch aimed := rng.IntN(3); {
+		case aimed == 0 && w.has("crash-point"):
+			w.inject(func() { w.recreateWithCrash(t, rng) })
+		case aimed == 1 && w.has("cut") && clustered(w.shape):
+			w.inject(func() { w.recreateWithout(t, pick(rng, w.servers())) })
+		default:
+			w.recreate(t, func() {})
+		}
+	}
+}
+
+// paused reports whether producers shall leave a topic alone.
+func (w *world) paused(t *topic) (paused bool) {
+	w.model.locked(func() { paused = t.paused })
+	return paused
+}
+
+func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
+	w.model.locked(func() { t.paused = true })
+	w.awaitHealth()
+	w.sleep(3 * time.Second)
+	armed, restarted := make(chan struct{}), make(chan struct{})
+	together(func() {
+		defer close(restarted)
+		w.crashAt(rng, faultfs.OpRemove, func() { close(armed) })
+	}, func() {
+		<-armed
+		w.recreate(t, func() { <-restarted; w.awaitHealth() })
+	})
+	w.model.locked(func() { t.paused = false })
+}
+
+// recreateWithout recreates a topic while only applications reach a server.
+func (w *world) recreateWithout(t *topic, s *server) {
+	w.awaitHealth()
+	w.logf("only applications reach %s", s)
+	heal := w.network.cut(func(from, to string) bool {
+		return (from == s.host || to == s.host) && from != applicationHost && to != applicationHost
+	})
+	time.AfterFunc(4*faultTime, heal) // commands may need the server
+	w.sleep(faultTime)
+	w.recreate(t, func() {})
+	w.sleep(faultTime / 2)
+	heal()
+	w.logf("the network is repaired")
+	w.awaitHealth()
+}
+
+// recreate deletes a topic, calls between, and creates the topic again.
+func (w *world) recreate(t *topic, between func()) {
+	began := time.Now()
+	w.do("delete topic "+t.name, func() error {
+		if _, err := w.admin().DeleteTopic(w.ctx, everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
+			return err
+		}
+		return w.healthy() // otherwise the answer may only mean that no broker has registered
+	})
+	between()
+	w.do("create topic "+t.name, func() error {
+		_, err := w.admin().CreateTopic(w.ctx, everywhere, t.config())
+		if _, exists := errors.AsType[*admin.ExistsError](err); exists { // from an attempt that has failed in part, or at a late group
+			return w.healthy()
+		}
+		return err
+	})
+	w.model.each(func(m *message) {
+		if m.topic != t || m.banned != "" {
+			return
+		}
+		// A group that learns of the deletion late, and has acknowledged messages meanwhile, keeps the topic.
+		late := clustered(w.shape) && !t.paused && !w.model.calmLocked(began.Add(-faultTime), time.Now())
+		if m.excused = "deleted"; !m.acked.IsZero() && m.acked.Before(began) && !late {
+			m.ban("deleted at " + clock(began))
+		}
+	})
+}

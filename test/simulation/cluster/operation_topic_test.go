@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var _ = register(
+	feature{name: "resize", share: 0.25, operation: resize, start: func(w *world, _ *rand.Rand) {
+		t := w.createTopic(topic{name: "resized", queues: 2})
+		w.produce(t.name, pace, w.plain(t))
+		w.pull(w.createGroup("resized-pullers", t), succeed)
+		w.pop(w.createGroup("resized-poppers", t), failSome(10), pace)
+		for _, g := range t.groups { // a removal waits only for groups that brokers know as consumers
+			w.startAtFirst(g)
+		}
+	}},
+	feature{name: "reset", share: 0.25, operation: reset, start: func(w *world, _ *rand.Rand) {
+		t := w.createTopic(topic{name: "replayed"})
+		w.produce(t.name, 2*pace, w.plain(t))
+		w.pull(w.createGroup("replaying-pullers", t), succeed)
+		w.pop(w.createGroup("replaying-poppers", t), succeed, pace)
+	}},
+)
+
+// settleTime is how long a queue must get no messages before it is removed.
+const settleTime = 3 * time.Second
+
+// resize is 'goddard topic expand' or 'goddard topic shrink'.
+func resize(w *world, rng *rand.Rand) {
+	t, a := w.model.topics["resized"], w.admin()
+	const name = "the number of queues of topic resized"
+	w.verify(name)
+	if t.queues == 1 || rng.IntN(2) == 0 {
+		t.queues++
+		w.do(fmt.Sprint("expand to ", t.queues, " queues"), func() error {
+			changes, err := a.PlanExpand(w.ctx, everywhere, t.name, t.queues)
+			if err != nil {
+				return err
+			}
+			return errOf(a.Expand(w.ctx, t.name, changes))
+		})
+	} else {
+		t.queues--
+		w.do(fmt.Sprint("shrink to ", t.queues, " queues"), func() error { return w.shrink(t) })
+		w.leaveWithQueues(func(m *message) bool { return m.topic == t && m.queue.ID >= int(t.queues) })
+	}
+	w.establish(name, fmt.Sprint(t.queues, t.queues), w.topicValues(t.name, func(c *protocol.TopicConfig) string { return fmt.Sprint(c.ReadQueueNums, c.WriteQueueNums) }))
+}
+
+func (w *world) shrink(t *topic) error {
+	changes, err := w.admin().PlanShrink(w.ctx, everywhere, t.name, t.queues)
+	if err == nil {
+		err = w.admin().StopWrites(w.ctx, t.name, changes)
+	}
+	if err != nil {
+		return err
+	}
+	w.sleep(settleTime)
+	return w.admin().RemoveQueues(w.ctx, t.name, changes, settleTime)
+}
+
+// topicValues returns a function that reads a setting of a topic at all masters.
+func (w *world) topicValues(name string, value func(*protocol.TopicConfig) string) func() ([]string, error) {
+	return func() (values []string, err error) {
+		configs, err := w.admin().TopicConfigs(w.ctx, everywhere, name)
+		for _, c := range configs {
+			values = append(values, value(c))
+		}
+		return values, err
+	}
+}
+
+// reset moves a running group back to the first messages, which it then has to get again.
+func reset(w *world, rng *rand.Rand) {
+	g, began := pick(rng, w.model.topics["replayed"].groups), time.Now()
+	w.resetOffsets(g)
+	w.model.locked(func() { maps.DeleteFunc(g.handled, func(_ *message, at time.Time) bool { return at.Before(began) }) })
+}
+
+func (w *world) resetOffsets(g *group) {
+	w.doEverywhere("reset group "+g.name, func() error {
+		plan, err := w.admin().PlanReset(w.ctx, everywhere, g.name, g.topic.name, nil, admin.Position{})
+		if err != nil {
+			return err
+		}
+		return errOf(w.admin().SetOffsets(w.ctx, plan))
+	})
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world, _ *rand.Rand) {
+	few := func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 1 }
+	pulled, popped := w.createTopic(topic{name: "poison"}), w.createTopic(topic{name: "popped-poison"})
+	w.produce(pulled.name, 2*pace, w.plain(pulled))
+	w.produce(popped.name, 2*pace, w.plain(popped))
+	pulling, popping := w.createGroup("poisoned", pulled, few), w.createGroup("poisoned-poppers", popped, few)
+	w.pull(pulling, w.failUntilResent(pulling, false))
+	w.pop(popping, w.failUntilResent(popping, true), pace)
+}})
+
+// failUntilResent returns a handler that fails some messages until they are dead letters, and adds a program that resends each dead letter
+// once. So the group gets all messages only if retries, dead letters and resending all work.
+func (w *world) failUntilResent(g *group, toTopic bool) handler {
+	var cured sync.Map
+	w.client(func(ctx context.Context) {
+		for resent := (map[admin.Place]bool{}); sleep.For(ctx, 3*time.Second); {
+			dead, _ := w.admin().DeadLetters(ctx, everywhere, g.name) // the next round repeats what fails
+			if dead == nil {
+				continue
+			}
+			job := &admin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p admin.Place) bool { return resent[p] }}
+			_, _ = w.admin().Resend(ctx, job, func(r admin.Resent) error {
+				cured.Store(w.model.seen("the dead letters of "+g.name, g.topic, r.Body), true)
+				resent[r.Place()] = r.Err == nil && r.Code == protocol.Success
+				return nil
+			})
+		}
+	})
+	return func(m *message, _ int) bool {
+		_, isCured := cured.Load(m)
+		return m.id%5 != 0 || isCured
+	}
+}
