@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -70,7 +71,7 @@ type Consumer struct {
 
 	// locking is held while an orderly consumer locks or unlocks queues. Otherwise a renewal could lock a queue again that has
 	// just been unlocked for another member. It is locked before mu.
-	locking sync.Mutex
+	locking sleep.Mutex
 
 	// mu guards the fields below.
 	mu            sync.Mutex

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // reopening describes how a broker is closed and opened again.
@@ -38,8 +39,8 @@ type Server struct {
 	ctx     context.Context // ends when the server stops
 	stop    context.CancelFunc
 
-	opening  sync.Mutex // held while the broker is closed and opened again
-	reopened time.Time  // when that was done last
+	opening  sleep.Mutex // held while the broker is closed and opened again
+	reopened time.Time   // when that was done last
 	unopened faultlog.Fault
 
 	mu        sync.Mutex

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // Member is another broker of the replica group.
@@ -49,7 +50,7 @@ type Gate struct {
 	o      Options
 	stored atomic.Int64
 
-	asking  sync.Mutex // held by Require, before mu
+	asking  sleep.Mutex // held by Require, before mu
 	refusal refusal
 
 	mu    sync.Mutex     // held while the format rises, so that no older peer connects meanwhile

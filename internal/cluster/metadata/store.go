@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // Options configures a Store.
@@ -35,7 +36,7 @@ type Store struct {
 	log     *slog.Logger
 	changes atomic.Int64 // see Revision
 
-	writing sync.Mutex // held from the decision on an update until it is applied; before mu
+	writing sleep.Mutex // held from the decision on an update until it is applied; before mu
 	file    file
 
 	mu       sync.RWMutex

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -63,6 +64,7 @@ func (w *world) readTopic(ctx context.Context, name string) (all []*admin.Stored
 
 // auditTopic checks that each message is at the place that its producer was told, and with a deduplication window nowhere else.
 func (w *world) auditTopic(t *topic) error {
+	began := time.Now()
 	all, err := w.readTopic(w.ctx, t.name)
 	if err != nil {
 		return err
@@ -74,7 +76,7 @@ func (w *world) auditTopic(t *topic) error {
 	}
 	var problems []string
 	w.model.each(func(m *message) {
-		if m.topic != t || m.removed || !m.owed() || w.model.expiredLocked(m) {
+		if m.topic != t || m.removed || !m.owed() || !m.acked.Before(began) || w.model.expiredLocked(m) {
 			return
 		}
 		found := slices.ContainsFunc(places[m], func(p admin.Place) bool {

@@ -196,7 +196,7 @@ func (w *world) pull(g *group, handle handler) {
 
 const invisibleTime = 3 * time.Second
 
-// pop adds a member to a group that pops. It pauses after each batch.
+// pop adds a member to a group that pops. It makes a pause from time to time.
 func (w *world) pop(g *group, handle handler, pause time.Duration) {
 	w.client(func(ctx context.Context) {
 		options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(client.Beginning())}
@@ -206,7 +206,10 @@ func (w *world) pop(g *group, handle handler, pause time.Duration) {
 		c, err := client.NewSimpleConsumer(g.name, g.topic.name, options...)
 		w.must(err)
 		defer func() { _ = c.Close() }()
-		for sleep.For(ctx, pause) {
+		for i := 1; sleep.For(ctx, pace/2); i++ {
+			if i%6 == 0 {
+				sleep.For(ctx, pause)
+			}
 			batch, _ := c.Receive(ctx, 32, invisibleTime)
 			var done []*client.Received
 			for _, r := range batch {

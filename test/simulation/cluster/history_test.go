@@ -10,12 +10,15 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
 // history is what has happened in one run. It is printed after a failure.
 type history struct {
+	seconds atomic.Int64 // of virtual time
+
 	mu     sync.Mutex
 	events bytes.Buffer // operations, faults and failures
 	log    bytes.Buffer // the same, with the logs of servers and clients

@@ -51,7 +51,9 @@ func (w *world) produceWithOldRoute(t *topic) {
 			}
 			m := w.model.newMessage(t, "", 0)
 			call, cancel := context.WithTimeout(ctx, time.Second)
-			response, err := conns.Call(call, masters[i%len(masters)].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: m.body(), Header: SENDHEADER})
+			response, err := conns.Call(call, masters[i%len(masters)].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: m.body(), Header: &protocol.SendRequest{
+				ProducerGroup: []byte("old"), Topic: []byte(t.name), DefaultTopic: []byte{},
+			}})
 			if cancel(); err == nil && response.Code == protocol.Success {
 				w.model.acknowledged(m)
 			}

@@ -25,7 +25,7 @@ var (
 	without   = flag.String("without", "", "features and shapes that TestSeeds does not choose")
 	only      = flag.String("only", "", "like -with, and all other features are off")
 	logDir    = flag.String("logs", os.TempDir(), "directory for the logs of failed seeds")
-	stall     = flag.Duration("stall", 5*time.Minute, "real time after which a seed counts as stalled")
+	stall     = flag.Duration("stall", time.Minute, "real time that one virtual second may take")
 	always    = flag.Bool("history", false, "print the history of seeds that pass, too")
 )
 
@@ -60,12 +60,23 @@ func (p *plan) simulate(t *testing.T) {
 			h.print(t, p.seed)
 		}
 	}()
-	// Virtual time stands still while a goroutine spins, or waits for a mutex whose holder sleeps.
-	watchdog := time.AfterFunc(*stall, func() {
-		h.print(t, p.seed)
-		debug.SetTraceback("all")
-		panic(fmt.Sprintf("seed %d (%s) has stalled: look for a goroutine that is not marked as durable", p.seed, p))
-	})
-	defer watchdog.Stop()
+	ended := make(chan struct{})
+	defer close(ended)
+	go p.watch(t, h, ended)
 	synctest.Test(t, func(t *testing.T) { newWorld(t, p, h).run() })
+}
+
+// watch ends the process if virtual time stands still: a goroutine spins, or waits for a sync.Mutex whose holder sleeps.
+func (p *plan) watch(t *testing.T, h *history, ended chan struct{}) {
+	for last := int64(-1); last != h.seconds.Load(); {
+		last = h.seconds.Load()
+		select {
+		case <-ended:
+			return
+		case <-time.After(*stall):
+		}
+	}
+	h.print(t, p.seed)
+	debug.SetTraceback("all")
+	panic(fmt.Sprintf("seed %d (%s) has stalled: look for a goroutine in the bubble that is not marked as durable", p.seed, p))
 }

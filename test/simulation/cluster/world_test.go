@@ -87,6 +87,11 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 
 func (w *world) run() {
 	w.logf("-seed %d -only %s", w.seed, w.plan)
+	go func() {
+		for sleep.For(w.ctx, time.Second) {
+			w.history.seconds.Add(1)
+		}
+	}()
 	together(w.story)
 	w.cancel()
 	w.stopClients()
