@@ -7,18 +7,17 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
 const (
 	retentionTime = 20 * time.Second // stands for three days
-	cleaningTime  = 6 * time.Second  // 'goddard broker clean' has an effect for 20 rounds
+	cleaningTime  = 6 * time.Second  // that expire takes without faults
 )
 
 var _ = register(feature{
 	name: "expiry", share: 0.4, needs: []string{"normal"},
-	settings:  map[string]string{"cleanResourceInterval": "250", "deleteCommitLogFilesInterval": "0", "mappedFileSizeCommitLog": "32768"},
+	settings:  map[string]string{"cleanResourceInterval": "1000", "deleteCommitLogFilesInterval": "0", "mappedFileSizeCommitLog": "32768"},
 	configure: func(_ *server, c *node.Config) { c.Broker.Store.Retention.Reserved = retentionTime }, // the setting counts hours
 	start:     func(w *world, _ *rand.Rand) { w.headStart = retentionTime },
 	operation: expire,
@@ -27,8 +26,12 @@ var _ = register(feature{
 // expire lets the brokers remove old log files. It first waits for the consumers, so that retention excuses no loss.
 func expire(w *world, _ *rand.Rand) {
 	w.eventually("consumers catch up", func() error { return w.model.unconsumed(time.Now().Add(cleaningTime - retentionTime)) })
-	w.logf("remove expired files: %v", errOf(w.admin().Clean(w.ctx, everywhere, admin.CleanExpiredLog)))
-	w.sleep(cleaningTime)
+	w.setBrokers("deleteWhen", time.Now().Format("15"))
+	w.sleep(cleaningTime / 2)
+	w.setBrokers("deleteWhen", w.settings["deleteWhen"])
+	w.eventually("all brokers stop removing files", w.healthy)
+	w.verify("deleteWhen")
+	w.sleep(time.Second)
 	w.mayHaveExpired()
 }
 

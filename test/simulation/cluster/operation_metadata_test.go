@@ -30,10 +30,8 @@ func (w *world) set(name, value string, command func() error, read func() ([]str
 	w.establish(name, value, read)
 }
 
-// changeSettings changes a setting of all brokers, and a key-value setting of the name servers.
-func changeSettings(w *world, rng *rand.Rand) {
-	const key = "defaultQueryMaxNum"
-	value := strconv.Itoa(100 + rng.IntN(1e6))
+// setBrokers is 'goddard config set'.
+func (w *world) setBrokers(key, value string) {
 	w.set(key, value, w.heeding("majority", func() error {
 		return errOf(w.admin().SetBrokerSettings(w.ctx, everywhere, true, map[string]string{key: value}))
 	}), func() (values []string, err error) {
@@ -43,6 +41,12 @@ func changeSettings(w *world, rng *rand.Rand) {
 		}
 		return values, err
 	})
+}
+
+// changeSettings changes a setting of all brokers, and a key-value setting of the name servers.
+func changeSettings(w *world, rng *rand.Rand) {
+	value := strconv.Itoa(100 + rng.IntN(1e6))
+	w.setBrokers("defaultQueryMaxNum", value)
 	w.set("the key-value setting", value, func() error { return w.admin().SetKeyValue(w.ctx, "simulation", "key", value) }, func() ([]string, error) {
 		got, _, err := w.admin().KeyValue(w.ctx, "simulation", "key")
 		return []string{got}, err

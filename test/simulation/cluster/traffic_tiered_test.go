@@ -18,7 +18,7 @@ const tierURL = "s3://simulated/tier"
 var _ = register(
 	feature{
 		name: "tiered", share: 0.3,
-		settings: map[string]string{"tieredStoreURL": tierURL, "tieredUploadDelay": "3000", "tieredObjectBytes": "65536", "cleanResourceInterval": "250"},
+		settings: map[string]string{"tieredStoreURL": tierURL, "tieredUploadDelay": "3000", "tieredObjectBytes": "65536", "cleanResourceInterval": "1000"},
 		start: func(w *world, _ *rand.Rand) {
 			t := w.createTiered("tiered")
 			w.produce(t.name, pace, w.plain(t))
