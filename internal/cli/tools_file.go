@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/text/yamllimit"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -30,12 +31,21 @@ func credentialsOfRocketMQ(warnings io.Writer) (signing.Credentials, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return signing.Credentials{}, nil
 	}
+	if yamllimit.CheckText(text, maxToolsElements) != nil || len(text) > maxToolsBytes {
+		return signing.Credentials{}, fmt.Errorf("%s is too large: want the lines 'accessKey: NAME' and 'secretKey: SECRET'", name)
+	}
 	c := parseToolsFile(text)
 	if err == nil && (c.AccessKey == "" || c.SecretKey == "") {
 		_, _ = fmt.Fprintf(warnings, "goddard: %s lacks a key: want the lines 'accessKey: NAME' and 'secretKey: SECRET'\n", name)
 	}
 	return c, err
 }
+
+// Limits of tools.yml.
+const (
+	maxToolsBytes    = 64 << 10
+	maxToolsElements = 1000
+)
 
 // spaceAfterKey also matches the spaces that YAML takes for text, as they are in lines copied from a web page.
 var spaceAfterKey = regexp.MustCompile(`(?m)^(\s*\w+Key:)\p{Zs}+`)

@@ -50,7 +50,7 @@ func File(name string) (Layer, error) {
 				return Layer{}, fmt.Errorf("%s: %w", where, err)
 			}
 			for _, note := range notes {
-				layer.Warnings = append(layer.Warnings, where+": "+note)
+				layer.Warnings = append(layer.Warnings, where+": "+Excerpt(note))
 			}
 		}
 		layer.Add(where, p.Key, p.Value)
@@ -66,6 +66,9 @@ func withoutMarkup(properties []Property) []Property {
 		end := -1
 		if strings.HasPrefix(properties[0].Key, "<!--") {
 			end = slices.IndexFunc(properties, func(p Property) bool { return strings.Contains(p.Key+p.Value, "-->") })
+			if end < 0 {
+				return append(kept, properties...)
+			}
 		}
 		for _, p := range properties[:max(end, 0)+1] {
 			if end < 0 || Known(p.Key) {

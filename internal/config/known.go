@@ -24,8 +24,11 @@ type knownKey struct {
 // unsupported reports whether the value enables a safety or security feature that Goddard does not
 // have yet.
 func (k *knownKey) unsupported(value string) bool {
+	if !k.protects {
+		return false
+	}
 	value = strings.ToLower(withoutComment(value))
-	return k.protects && value != "" && !slices.Contains(k.harmless, value)
+	return value != "" && !slices.Contains(k.harmless, value)
 }
 
 // parseNote parses the text after a key in keys.txt.
@@ -88,8 +91,9 @@ func (k *knownKey) noEffect(key string) string {
 // nearest returns the known name that is most similar to key, "" if none is similar.
 func nearest(key string, names []string) string {
 	best, bestDistance := "", len(key)/2+1
+	key = strings.ToLower(key)
 	for _, name := range names {
-		d := Distance(strings.ToLower(key), strings.ToLower(name))
+		d := distanceUpTo(key, strings.ToLower(name), bestDistance)
 		if d < bestDistance || d == bestDistance && best != "" && name < best {
 			best, bestDistance = name, d
 		}

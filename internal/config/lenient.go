@@ -126,14 +126,17 @@ func isPositive(text string) bool {
 	return err == nil && n > 0
 }
 
-// unknown returns a warning or an error for a key that neither the targets nor RocketMQ have.
-func unknown(source Source, s Setting, targets []Target) (warning string, err error) {
+// unknown returns a warning or an error for a key that neither the targets nor RocketMQ have. With suggest, it names a similar key.
+func unknown(source Source, s Setting, targets []Target, suggest bool) (warning string, err error) {
 	text := "unknown key " + shownKey(s.Key)
 	if strict := nearStrict(s.KV); strict != "" && source != FromRequest {
 		return "", errors.New(text + ", did you mean " + strict + "?")
 	}
 	lenient := source == FromFile || source == FromRequest
-	near := nearest(s.Key, allNames(keysOf(targets)))
+	var near string
+	if suggest {
+		near = nearest(s.Key, allNames(keysOf(targets)))
+	}
 	switch {
 	case near == "":
 	case isFileSize(targets, near):
@@ -165,7 +168,7 @@ func nearStrict(kv KV) string {
 	}
 	names := slices.Concat(strictValues, strictNames)
 	for name, k := range knownKeys() {
-		if k.unsupported(value) {
+		if k.unsupported(value[:min(len(value), maxKey)]) {
 			names = append(names, name)
 		}
 	}
@@ -175,7 +178,7 @@ func nearStrict(kv KV) string {
 		limit = 1
 	}
 	for _, name := range names {
-		if d := Distance(typed, letters(name)); d <= limit {
+		if d := distanceUpTo(typed, letters(name), limit); d <= limit {
 			best, limit = name, d-1
 		}
 	}

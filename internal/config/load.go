@@ -146,7 +146,7 @@ func (l *Loaded) Unsupported() []string {
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(l.unsupported)) {
 		s := l.unsupported[key]
-		out = append(out, fmt.Sprintf("%s: %s=%s has no effect: %s", s.Where, key, s.Value, knownKeys()[key].note))
+		out = append(out, fmt.Sprintf("%s: %s=%s has no effect: %s", s.Where, key, Excerpt(s.Value), knownKeys()[key].note))
 	}
 	return out
 }
@@ -182,7 +182,7 @@ func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 
 // misread adds a warning about a setting that is not used as it is written.
 func (l *Loaded) misread(s Setting, why string) {
-	warning := s.Where + ": " + why
+	warning := s.Where + ": " + Excerpt(why)
 	if l.Misread[s.KV] == "" {
 		l.Misread[s.KV] = warning
 		l.Warnings = append(l.Warnings, warning)
@@ -195,7 +195,7 @@ func (l *Loaded) notApplied(source Source, s Setting) error {
 		l.Warnings = append(l.Warnings, s.Where+": "+known.noEffect(s.Key))
 		return nil
 	}
-	warning, err := unknown(source, s, l.targets)
+	warning, err := unknown(source, s, l.targets, len(l.Misread) < maxSuggested)
 	if err == nil {
 		l.misread(s, warning)
 	}
@@ -212,7 +212,7 @@ func (l *Loaded) validate() []error {
 			}
 		}
 		if err != nil {
-			faults = append(faults, l.NameChangesFile(l.nameMisread(err)))
+			faults = append(faults, l.NameChangesFile(l.nameMisread(excerpted{err})))
 		}
 	}
 	return faults
@@ -238,8 +238,9 @@ func (l *Loaded) discard(at place, faults error) error {
 // nameMisread adds the warnings about the settings that an error mentions, because they may be its cause.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
+	keys := keysOf(l.targets)
 	for kv, warning := range l.Misread {
-		if keysOf(l.targets)[kv.Key] && strings.Contains(err.Error(), kv.Key) {
+		if keys[kv.Key] && strings.Contains(err.Error(), kv.Key) {
 			causes = append(causes, warning)
 		}
 	}
@@ -263,7 +264,7 @@ func (l *Loaded) Unused() []string {
 			at := place{t.Config, key}
 			value, _ := Get(t.Config, key)
 			if o := l.origins[at]; o.where != "" && o.source != FromDefault && value != l.defaults[at] {
-				warnings = append(warnings, fmt.Sprintf("%s: %s=%s %s", o.where, key, Shown(key, value), why))
+				warnings = append(warnings, fmt.Sprintf("%s: %s=%s %s", o.where, key, Excerpt(Shown(key, value)), why))
 			}
 		}
 	}

@@ -25,9 +25,15 @@ type Property struct {
 //
 // Bytes that are not UTF-8 are read as ISO 8859-1, as Java reads every file.
 func ParseProperties(text []byte) ([]Property, error) {
+	if len(text) > maxTextBytes {
+		return nil, fmt.Errorf("the text has more than %d MiB: want settings, one KEY=VALUE per line", maxTextBytes>>20)
+	}
 	var out []Property
 	lines := readLines(text)
 	for lines.next() {
+		if len(out) == maxProperties {
+			return out, fmt.Errorf("line %d: there are more than %d settings: remove unknown and repeated keys", lines.begin, maxProperties)
+		}
 		key, value, err := splitProperty(lines.logical)
 		if err != nil {
 			return out, fmt.Errorf("line %d: %w", lines.begin, err)

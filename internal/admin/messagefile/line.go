@@ -63,7 +63,7 @@ func parse(line []byte) (*Message, error) {
 		m.Topic, m.Broker, m.Queue = cmp.Or(original, m.Topic), "", -1
 	}
 	if fault := f.text("fault"); fault != "" {
-		f.fail("the export could not decompress the body (%s): remove the field fault to import the compressed bytes", fault)
+		f.fail("the export could not decompress the body (%.200s): remove the field fault to import the compressed bytes", fault)
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.values)) {
 		if !slices.Contains(ignored, name) { // before other errors, because a misspelled field causes them
@@ -76,6 +76,9 @@ func parse(line []byte) (*Message, error) {
 	return m, nil
 }
 
+// maxValues limits the fields of an object. More do not fit into the properties of a message.
+const maxValues = message.MaxProperties / 2
+
 // object returns the values of a JSON object, without those that are null. Unlike json.Unmarshal, it refuses a name that occurs twice.
 func object(text []byte) (map[string]json.RawMessage, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -84,6 +87,9 @@ func object(text []byte) (map[string]json.RawMessage, error) {
 	}
 	values := map[string]json.RawMessage{}
 	for d.More() {
+		if len(values) == maxValues {
+			return nil, fmt.Errorf("the object has more than %d fields", maxValues)
+		}
 		token, err := d.Token()
 		var value json.RawMessage
 		if err == nil {
@@ -121,10 +127,17 @@ func (f *fields) fail(format string, args ...any) {
 	}
 }
 
+// maxField limits the JSON of a field other than the body before it is decoded, in bytes. It leaves room for escapes and spaces.
+const maxField = 16 * message.MaxProperties
+
 // take returns the value of a field and marks it as read. It returns nil if the line has no such field.
 func (f *fields) take(name string) json.RawMessage {
 	value := f.values[name]
 	delete(f.values, name)
+	if len(value) > maxField && name != "body" && name != "bodyBase64" {
+		f.fail("%s has %d bytes: the limit for properties, tag and keys together is %d", name, len(value), message.MaxProperties)
+		return nil
+	}
 	return value
 }
 

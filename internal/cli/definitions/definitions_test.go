@@ -141,7 +141,7 @@ func TestFaultsNameTheirLine(t *testing.T) {
 		"groups:\n- name: a\n- name: a":       "line 3: group a is also in line 2",
 		"groups:\n- name: a\n  enable: maybe": "line 3: enable",
 		"settings:\n  fileReserveTime: 1":     "line 2: a has no setting fileReserveTime: did you mean fileReservedTime?",
-		"groups:\n- &x {<<: *x}":              "line 2: the group has no name",
+		"groups:\n- &x {<<: *x}":              "line 2: a group: << includes itself",
 	} {
 		if _, err := apply(emptyCluster(), file); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", file, err, want)

@@ -69,7 +69,7 @@ func jsonText[C, V any](key string, at func(*C) *V) field[C] {
 		return ""
 	}, func(c *C, text string) error {
 		var v V
-		if err := javajson.Unmarshal([]byte(text), &v); err != nil {
+		if err := javajson.UnmarshalUntrusted([]byte(text), &v); err != nil {
 			return fmt.Errorf("want JSON in quotes, as 'goddard cluster export' writes it: %w", err)
 		}
 		*at(c) = v

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/text/yamllimit"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -43,6 +44,9 @@ const (
 	maxEntries  = 100_000 // of each list
 	maxInner    = 1000    // brokers or attributes of an entry
 	maxExpanded = 5 << 20 // values, with those that aliases repeat
+	maxElements = 1 << 20 // keys and list elements, see yamllimit.CheckText
+	maxIncluded = 10      // levels of <<
+	maxFound    = 10_000  // faults after which the rest of a file is not read
 	maxFaults   = 20      // in an error
 )
 
@@ -68,14 +72,16 @@ func (f Faults) In(name string) string {
 		}
 		lines = append(lines, strings.TrimPrefix(where+": "+one.Text, ": "))
 	}
-	if len(f) > maxFaults {
+	if len(f) >= maxFound {
+		lines = append(lines, "and thousands of further faults")
+	} else if len(f) > maxFaults {
 		lines = append(lines, fmt.Sprintf("and %d further faults", len(f)-maxFaults))
 	}
 	return strings.Join(lines, "\n")
 }
 
 func (f *Faults) add(line int, format string, args ...any) {
-	*f = append(*f, Fault{line, fmt.Sprintf(format, args...)})
+	*f = append(*f, Fault{line, config.Excerpt(fmt.Sprintf(format, args...))})
 }
 
 // orNil returns the faults sorted by line, or nil if there are none.
@@ -98,6 +104,9 @@ type parser struct {
 func Parse(text []byte) (*File, error) {
 	if len(text) > MaxBytes {
 		return nil, Faults{{Text: fmt.Sprintf("the file has more than %d MiB: divide it", MaxBytes>>20)}}
+	}
+	if err := yamllimit.CheckText(text, maxElements); err != nil {
+		return nil, Faults{{Text: err.Error()}}
 	}
 	var p parser
 	f := new(File)
@@ -129,7 +138,7 @@ func syntaxFault(err error, file []byte) Faults {
 			return Faults{{number, "not valid YAML: the line is indented with a tab: use spaces"}}
 		}
 	}
-	return Faults{{line, "not valid YAML here or just below: " + text}}
+	return Faults{{line, "not valid YAML here or just below: " + config.Excerpt(text)}}
 }
 
 func (p *parser) document(f *File, root *yaml.Node) {
@@ -169,7 +178,7 @@ func (p *parser) resolve(n *yaml.Node) *yaml.Node {
 	if p.expanded += 1 + len(n.Content); p.expanded > maxExpanded && before <= maxExpanded {
 		p.faults.add(n.Line, "with its aliases, the file has more than %d values", maxExpanded)
 	}
-	if n.Tag == "!!null" || p.expanded > maxExpanded {
+	if n.Tag == "!!null" || p.expanded > maxExpanded || len(p.faults) >= maxFound {
 		return nil
 	}
 	return n
@@ -178,33 +187,48 @@ func (p *parser) resolve(n *yaml.Node) *yaml.Node {
 // pairs returns the keys and values of a mapping. Those that << includes follow, unless the mapping has the key itself.
 func (p *parser) pairs(n *yaml.Node, what string) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(key, value *yaml.Node) bool) {
-		seen := map[string]bool{}
-		for depth := 0; n != nil && depth < 10; depth++ {
-			if n = p.resolve(n); n == nil {
-				return
+		p.yieldPairs(n, what, 0, map[string]bool{}, yield)
+	}
+}
+
+// yieldPairs yields the pairs whose keys were not seen yet, and reports whether to continue. Of a list after <<, earlier mappings take precedence.
+func (p *parser) yieldPairs(n *yaml.Node, what string, depth int, seen map[string]bool, yield func(key, value *yaml.Node) bool) bool {
+	switch n = p.resolve(n); {
+	case n == nil:
+		return true
+	case n.Kind != yaml.MappingNode:
+		p.faults.add(n.Line, "%s: want lines of the form KEY: VALUE", what)
+		return false
+	case depth > maxIncluded:
+		p.faults.add(n.Line, "%s: << includes itself, or has more than %d levels", what, maxIncluded)
+		return false
+	case len(n.Content) > 2*maxFound:
+		p.faults.add(n.Line, "%s: %d keys are too many", what, len(n.Content)/2)
+		return false
+	}
+	var included []*yaml.Node
+	for pair := range slices.Chunk(n.Content, 2) {
+		switch key, value := pair[0], pair[1]; {
+		case key.Tag == "!!merge" && value.Kind == yaml.SequenceNode:
+			included = append(included, p.list(value, "<<", maxInner)...)
+		case key.Tag == "!!merge":
+			included = slices.Insert(included, 0, value) // of several <<, the last takes precedence
+		case key.Kind != yaml.ScalarNode:
+			p.faults.add(key.Line, "%s: a key must be a plain text", what)
+		case seen[key.Value] && depth == 0:
+			p.faults.add(key.Line, "%s: %.100s occurs twice", what, key.Value)
+		case !seen[key.Value]:
+			if seen[key.Value] = true; !yield(key, value) {
+				return false
 			}
-			if n.Kind != yaml.MappingNode {
-				p.faults.add(n.Line, "%s: want lines of the form KEY: VALUE", what)
-				return
-			}
-			var included *yaml.Node
-			for pair := range slices.Chunk(n.Content, 2) {
-				switch key := pair[0]; {
-				case key.Tag == "!!merge":
-					included = pair[1]
-				case key.Kind != yaml.ScalarNode:
-					p.faults.add(key.Line, "%s: a key must be a plain text", what)
-				case seen[key.Value] && depth == 0:
-					p.faults.add(key.Line, "%s: %.100s occurs twice", what, key.Value)
-				case !seen[key.Value]:
-					if seen[key.Value] = true; !yield(key, pair[1]) {
-						return
-					}
-				}
-			}
-			n = included
 		}
 	}
+	for _, other := range included {
+		if !p.yieldPairs(other, what, depth+1, seen, yield) {
+			return false
+		}
+	}
+	return true
 }
 
 // list returns the elements of a sequence.

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -31,8 +32,15 @@ func Write(d *admin.Defined) ([]byte, error) {
 
 // name returns a text that other programs must not take for a number or a truth value.
 func name(text string) *yaml.Node {
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	if typedInYAML11.MatchString(text) {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	return n
 }
+
+// typedInYAML11 matches what is no string in YAML 1.1, which Ansible, Helm and Java read. The library quotes by the rules of YAML 1.2.
+var typedInYAML11 = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|<<|[-+]?(\d[\d_:]*(\.[\d_]*)?|0[xb][\da-f_]+)|\d{4}-\d\d-\d\d)$`)
 
 // value returns a text that may look like a number or a truth value.
 func value(text string) *yaml.Node {

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package config
+
+import "strings"
+
+// Limits of a text with properties. RocketMQ has fewer than 1,000 keys.
+const (
+	maxTextBytes  = 4 << 20
+	maxProperties = 10_000
+	maxSuggested  = 100 // unknown keys for which a similar key is searched
+)
+
+// Excerpt returns a message that quotes input, without its middle if it is long. The beginning and the end have the place and the remedy.
+func Excerpt(text string) string {
+	const kept = 400 // bytes at each end
+	if len(text) <= 2*kept+len("...") {
+		return text
+	}
+	return strings.ToValidUTF8(text[:kept]+"..."+text[len(text)-kept:], "")
+}
+
+// excerpted is an error whose lines may quote long values.
+type excerpted struct{ error }
+
+// Error returns the Excerpt of each line.
+func (e excerpted) Error() string {
+	const most = 100 // lines; the last one has the rest
+	lines := strings.SplitN(e.error.Error(), "\n", most)
+	for i := range lines {
+		lines[i] = Excerpt(lines[i])
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Unwrap returns the whole error.
+func (e excerpted) Unwrap() error { return e.error }
+
+// distanceUpTo is Distance if that is at most limit. Otherwise it returns some higher number.
+func distanceUpTo(a, b string, limit int) int {
+	if max(len(a)-len(b), len(b)-len(a)) > limit {
+		return limit + 1
+	}
+	return Distance(a, b)
+}
