@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -101,10 +102,14 @@ func (c *connection) useDefault(nameServers []string) error {
 func (c *connection) tlsRemedy(err error) string {
 	const orContext = " (see 'goddard context --help')"
 	has := func(text string) bool { return strings.Contains(err.Error(), text) }
+	mismatch, isMismatch := errors.AsType[x509.HostnameError](err)
 	switch {
+	case isMismatch && len(mismatch.Certificate.DNSNames)+len(mismatch.Certificate.IPAddresses) == 0, has("legacy Common Name"):
+		return "the certificate of the server has no alternative names, so no name can match: sign it again with 'openssl x509 -req ... -extfile FILE', " +
+			"where FILE has the line subjectAltName=DNS:HOST,IP:ADDRESS. Until then, " + tlsInsecureVariable + "=true encrypts without verifying the server"
 	case has("certificate signed by unknown authority"):
 		return "set " + tlsCAVariable + " to the file of the authority that has signed the certificate of the server" + orContext
-	case has("certificate is valid for"), has("cannot validate certificate for"), has("certificate is not valid for any names"), has("legacy Common Name"):
+	case has("certificate is valid for"), has("cannot validate certificate for"), has("certificate is not valid for any names"):
 		return "set " + tlsServerNameVariable + " to one of the alternative names in the certificate of the server" + orContext
 	case has("certificate has expired or is not yet valid"):
 		return "renew the certificate of the server or of its authority, or correct the clock of this machine"

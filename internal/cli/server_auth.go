@@ -142,9 +142,7 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 		s.node.Notices = append(s.node.Notices, strings.Join(switches, "=true, ")+"=true is not enforced, because of --allow-unsupported")
 	}
 	home := cmp.Or(a.Home, variable(environ, "ROCKETMQ_HOME"), f.homeOfConfig())
-	if a.Plain || a.PlainOfProxy || a.Migrate {
-		c.Plain = new(auth.PlainFilesOf(home))
-	}
+	f.setPlainFiles(s, auth.PlainFilesOf(home))
 	faults := []error{
 		credentialsIn("initAuthenticationUser", a.Initial, "username", "password", &c.Initial),
 		credentialsIn("innerClientAuthenticationCredentials", a.Inner, "accessKey", "secretKey", &c.Guard.Inner),
@@ -166,6 +164,24 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 		s.warnings = append(s.warnings, strings.Split(err.Error(), "\n")...)
 	} else if err != nil {
 		s.accessFault = err
+	}
+}
+
+// setPlainFiles decides whether the files of ACL 1 are read. With ACL 2, RocketMQ admits nobody because of these files unless it migrates them.
+// A leftover file is often RocketMQ's example, whose administrator has a published key.
+func (f *serverFlags) setPlainFiles(s *settings, files auth.PlainFiles) {
+	a, c := &s.extras.access, s.node.Access
+	asked, acl2 := a.Plain || a.PlainOfProxy, a.Authentication || a.Authorization
+	switch {
+	case !asked && !a.Migrate:
+	case acl2 && files.Missing():
+		c.Guard.NoAuthorization = f.auth == "" && !a.Authorization
+		s.warnings = append(s.warnings, "aclEnable and migrateAuthFromV1Enabled have no effect, because there is no "+files.Main+": the users of ACL 2 are checked")
+	case acl2 && !a.Migrate:
+		s.warnings = append(s.warnings, "aclEnable has no effect with ACL 2, as in RocketMQ: the accounts in "+files.Main+" need migrateAuthFromV1Enabled=true")
+	default:
+		files.NoWhiteLists = acl2 || !asked
+		c.Plain = &files
 	}
 }
 

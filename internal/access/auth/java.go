@@ -36,7 +36,7 @@ type JavaEntry struct {
 	Actions  []string     `json:"actions"`
 	Decision string       `json:"decision"` // Allow or Deny
 	Resource JavaResource `json:"resource"`
-	Sources  []string     `json:"sourceIps,omitempty"`
+	Sources  []string     `json:"sourceIps,omitzero"` // RocketMQ's dashboard needs a list, also an empty one
 }
 
 // JavaResource is the text of a Resource. RocketMQ also reads a list of one text.
@@ -81,7 +81,7 @@ func (u *User) JavaACL() JavaACL {
 		p := JavaPolicy{Type: kind}
 		for _, e := range u.Entries {
 			if e.Default == (kind == "Default") {
-				p.Entries = append(p.Entries, JavaEntry{e.Actions.Names(), e.Decision(), JavaResource(e.Resource.String()), e.Sources})
+				p.Entries = append(p.Entries, JavaEntry{e.Actions.Names(), e.Decision(), JavaResource(e.Resource.String()), append([]string{}, e.Sources...)})
 			}
 		}
 		if len(p.Entries) > 0 {

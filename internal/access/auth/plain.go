@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/text/yamllimit"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -51,6 +52,8 @@ type plainAccount struct {
 // MaxPlainBytes is the size of the largest file.
 const MaxPlainBytes = 4 << 20
 
+const maxPlainElements = 400_000 // see yamllimit.CheckText
+
 // quoted matches the parts of the YAML library's errors that repeat the input, which may be a secret key, or name Go types.
 var quoted = regexp.MustCompile("(?s) `.*`| '.*'| into .*")
 
@@ -70,7 +73,7 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 		} else {
 			why += syntaxHint(text)
 		}
-		return Plain{}, fmt.Errorf("%s is not a valid ACL file: %s", name, strings.TrimPrefix(why, "yaml: "))
+		return Plain{}, fmt.Errorf("%s is not a valid ACL file: %s", name, config.Excerpt(strings.TrimPrefix(why, "yaml: ")))
 	}
 	r := plainReader{name: name}
 	r.unknown(f.Unknown)
@@ -114,8 +117,20 @@ func hasOddSpace(text string) bool {
 
 // decodeOnly decodes the only document of a text. An empty text changes nothing.
 func decodeOnly(text []byte, f *plainFile) error {
+	if err := yamllimit.CheckText(text, maxPlainElements); err != nil {
+		return err
+	}
 	d := yaml.NewDecoder(bytes.NewReader(text))
-	if err := d.Decode(f); err != nil && err != io.EOF {
+	var root yaml.Node
+	if err := d.Decode(&root); err == io.EOF {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if err := yamllimit.CheckKeys(&root); err != nil {
+		return err
+	}
+	if err := root.Decode(f); err != nil {
 		return err
 	}
 	for {
@@ -140,7 +155,7 @@ type plainReader struct {
 
 func (r *plainReader) fail(n *yaml.Node, format string, args ...any) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%s:%d: %s", r.name, n.Line, fmt.Sprintf(format, args...))
+		r.err = fmt.Errorf("%s:%d: %s", r.name, n.Line, config.Excerpt(fmt.Sprintf(format, args...)))
 	}
 }
 

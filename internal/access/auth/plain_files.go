@@ -24,6 +24,15 @@ import (
 type PlainFiles struct {
 	Main string // plain_acl.yml
 	Dir  string // with further files, which end in .yml or .yaml; it need not exist. "": none
+	// NoWhiteLists is set if only the accounts and their permissions are used, as when RocketMQ migrates them to ACL 2.
+	NoWhiteLists bool
+}
+
+// Missing reports whether there is no file at all.
+func (p PlainFiles) Missing() bool {
+	paths, err := p.paths()
+	_, mainErr := os.Stat(p.Main)
+	return err == nil && paths[0] == p.Main && errors.Is(mainErr, fs.ErrNotExist)
 }
 
 // PlainFilesOf returns the files in RocketMQ's home directory.
@@ -98,15 +107,18 @@ func (p PlainFiles) Read() (Plain, error) {
 	if err != nil {
 		return Plain{}, err
 	}
-	return parseAll(texts)
+	return p.parseAll(texts)
 }
 
-func parseAll(texts []plainText) (all Plain, err error) {
+func (p PlainFiles) parseAll(texts []plainText) (all Plain, err error) {
 	defined := map[string]string{}
 	for _, t := range texts {
 		one, err := ParsePlain(t.path, []byte(t.text))
 		if err != nil {
 			return Plain{}, err
+		}
+		if p.NoWhiteLists && one.dropWhiteLists() {
+			one.Warnings = append(one.Warnings, t.path+": white lists of addresses have no effect with ACL 2, as in RocketMQ: give these clients keys")
 		}
 		all.Trusted, all.Warnings = append(all.Trusted, one.Trusted...), append(all.Warnings, one.Warnings...)
 		for _, u := range one.Users {
@@ -118,6 +130,17 @@ func parseAll(texts []plainText) (all Plain, err error) {
 		}
 	}
 	return all, nil
+}
+
+// dropWhiteLists removes the trusted addresses, and reports whether there were any.
+func (p *Plain) dropWhiteLists() bool {
+	found := len(p.Trusted) > 0
+	p.Trusted = nil
+	for i := range p.Users {
+		found = found || p.Users[i].Trusted != ""
+		p.Users[i].Trusted = ""
+	}
+	return found
 }
 
 // Follow reads the files at intervals until ctx ends, and passes changes to g. A change counts when two reads agree, because an editor may
@@ -136,7 +159,7 @@ func (p PlainFiles) Follow(ctx context.Context, g *Guard, interval time.Duration
 		texts, err := p.readTexts()
 		stable := slices.Equal(texts, last)
 		if last = texts; err == nil && stable && !slices.Equal(texts, used) {
-			if err = g.reloadPlain(texts); err == nil {
+			if err = p.reload(g, texts); err == nil {
 				used = texts
 			}
 		}
@@ -152,8 +175,8 @@ func (p PlainFiles) Follow(ctx context.Context, g *Guard, interval time.Duration
 	}
 }
 
-func (g *Guard) reloadPlain(texts []plainText) error {
-	next, err := parseAll(texts)
+func (p PlainFiles) reload(g *Guard, texts []plainText) error {
+	next, err := p.parseAll(texts)
 	if err != nil {
 		return err
 	}

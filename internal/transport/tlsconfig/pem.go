@@ -10,6 +10,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -20,7 +21,20 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-const convertKey = "'openssl pkcs8 -topk8 -v2 aes-256-cbc -in OLD -out NEW' converts a key"
+// convertKey names the legacy provider, without which OpenSSL 3 reads neither RC4 nor DES.
+const convertKey = "'openssl pkcs8 -topk8 -v2 aes-256-cbc -provider legacy -provider default -in OLD -out NEW' converts the key (before OpenSSL 3, without both -provider)"
+
+var oidPBES2 = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 13}
+
+// hasOldScheme reports whether an encrypted PKCS #8 key has a scheme from before PBES2.
+func hasOldScheme(der []byte) bool {
+	var key struct {
+		Scheme pkix.AlgorithmIdentifier
+		Data   []byte
+	}
+	_, err := asn1.Unmarshal(der, &key)
+	return err == nil && !key.Scheme.Algorithm.Equal(oidPBES2)
+}
 
 // parsePair parses a certificate with its chain, and its key.
 func parsePair(certText, keyText []byte, password string) (*tls.Certificate, error) {
@@ -45,12 +59,14 @@ func decryptKey(text []byte, password string) ([]byte, error) {
 		case strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED"):
 			return nil, errors.New("the key has OpenSSL's old encryption; " + convertKey)
 		case block.Type != "ENCRYPTED PRIVATE KEY":
+		case hasOldScheme(block.Bytes):
+			return nil, errors.New("the key has an encryption from before PBES2, such as PBE-SHA1-RC4-128 or PBE-SHA1-3DES; " + convertKey)
 		case password == "":
 			return nil, errors.New("the key is encrypted, and there is no password for it; 'openssl pkey -in OLD -out NEW' decrypts a key")
 		default:
 			der, err := decryptPKCS8(block.Bytes, password)
 			if err != nil {
-				return nil, fmt.Errorf("cannot decrypt the key (%w): check the password. The encryption must be PBES2; %s", err, convertKey)
+				return nil, fmt.Errorf("cannot decrypt the key (%w): check the password. If it is right, %s", err, convertKey)
 			}
 			return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 		}
