@@ -4,10 +4,10 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -98,6 +98,9 @@ func (c *checkpointer) work() time.Duration {
 		err = c.checkpointLocked(false)
 	} else if err == nil {
 		err = c.recordFlushedLocked()
+	}
+	if err == nil {
+		err = c.sets[consumequeue.Simple].Compact()
 	}
 	if err != nil && c.sets.unsavedBytes() >= refuseUnsavedBytes {
 		c.refuse(fmt.Errorf("consume queues cannot be saved: %w", err))
@@ -272,24 +275,27 @@ func (c *checkpointer) syncFileSystems() error {
 		if !used[layout] {
 			continue
 		}
-		for _, dir := range []string{set.Dir(), set.ExtDir()} {
-			if dir == "" {
-				continue
-			}
-			if err := c.fs.SyncAll(dir); err != nil && !errors.Is(err, fs.ErrNotExist) { // no queue in it was saved yet
-				return err
-			}
+		if err := set.SyncAll(); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// removeExpired removes files of a queue whose messages are no longer in the log, and subtracts their units from the
+// removeExpired removes files of queues of one set whose messages are no longer in the log, and subtracts their units from the
 // totals in the checkpoint file: otherwise the next start would find units missing and rebuild all queues.
-func (c *checkpointer) removeExpired(q *queue, logMin int64) (removed int64, err error) {
+func (c *checkpointer) removeExpired(logMin int64, queues ...*queue) (removed int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if removed, err = q.RemoveExpired(logMin); removed == 0 || c.file.mark.Number == 0 {
+	for _, q := range queues {
+		n, failed := q.RemoveExpired(logMin)
+		removed, err = removed+n, cmp.Or(err, failed)
+	}
+	if removed > 0 && queues[0].Packed() {
+		err = errors.Join(err, c.sets[consumequeue.Simple].SyncAll())
+		c.wakeup.notify() // for the compaction
+	}
+	if removed == 0 || c.file.mark.Number == 0 {
 		return removed, err
 	}
 	m := c.file.mark

@@ -42,6 +42,7 @@ type Config struct {
 	CommitLogDir    string        `rmq:"storePathCommitLog,restart,fixed"`          // "": Root/commitlog. Several directories, separated by commas, are used in turns
 	OldLogDirs      string        `rmq:"readOnlyCommitLogStorePaths,restart,fixed"` // directories, separated by commas, with log files, in which no new files are created
 	LogFileBytes    int64         `rmq:"mappedFileSizeCommitLog,min=4096,restart,fixed"`
+	QueueIndex      string        `rmq:"queueIndex,oneof=files|packed,restart"`                // Goddard's own key
 	QueueFileBytes  int64         `rmq:"mappedFileSizeConsumeQueue,min=20,restart,fixed"`      // rounded up to a multiple of 20
 	BatchFileBytes  int64         `rmq:"mapperFileSizeBatchConsumeQueue,min=46,restart,fixed"` // rounded up to a multiple of 46
 	Flush           FlushDiskType `rmq:"flushDiskType,oneof=SYNC_FLUSH|ASYNC_FLUSH,restart"`
@@ -115,6 +116,7 @@ func DefaultConfig() Config {
 	return Config{
 		Root:            "store",
 		LogFileBytes:    1 << 30,
+		QueueIndex:      QueueFiles,
 		QueueFileBytes:  300_000 * 20,
 		BatchFileBytes:  300_000 * 46,
 		Flush:           SyncFlush,

@@ -253,6 +253,7 @@ func powerCuts(t *testing.T, flush FlushDiskType, seed uint64) *world {
 	cfg := crashConfig(flush)
 	disk := faultfs.NewDisk()
 	for life := range lives {
+		cfg.QueueIndex = queueIndexes[(seed+uint64(life)*(seed/2))%2] // half of the seeds convert the index in each life
 		if w.rng.IntN(8) > 0 {
 			disk.CutPowerAt(disk.Ops() + 1 + w.rng.IntN(400))
 		}

@@ -180,6 +180,7 @@ func TestExtModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		cfg := lit(extended(crashConfig(SyncFlush)))
+		cfg.QueueIndex = rapid.SampledFrom(queueIndexes).Draw(rt, "index")
 		disk := faultfs.NewDisk()
 		reopen := func() *Store {
 			s, err := tryOpen(t, cfg, on(disk), withBits)

@@ -359,6 +359,7 @@ func TestLMQModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		cfg := lit(crashConfig(SyncFlush))
+		cfg.QueueIndex = rapid.SampledFrom(queueIndexes).Draw(rt, "index")
 		cfg.Recovery.AppendSeal = rapid.Bool().Draw(rt, "seal")
 		disk := faultfs.NewDisk()
 		reopen := func() *Store {

@@ -43,6 +43,7 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := &model{t: t, cfg: crashConfig(rapid.SampledFrom([]FlushDiskType{SyncFlush, AsyncFlush}).Draw(rt, "flush")),
 			disk: faultfs.NewDisk(), queues: map[QueueName][]modelMessage{}, deleted: map[string]bool{}}
+		m.cfg.QueueIndex = rapid.SampledFrom(queueIndexes).Draw(rt, "index")
 		m.open(rt)
 		defer func() { m.s.Close() }()
 		rt.Repeat(map[string]func(*rapid.T){

@@ -75,11 +75,19 @@ func (s *Store) recover(ctx context.Context, crashed bool) (readable, end int64,
 
 func (r *recovery) run() (readable, logEnd int64, err error) {
 	s, began := r.s, time.Now()
-	if err := r.checkFiles(); err != nil {
+	index, err := r.openQueueIndex()
+	if err != nil {
+		return 0, 0, err
+	}
+	defer index.close()
+	if err := r.checkFiles(index); err != nil {
 		return 0, 0, err
 	}
 	if r.crashed {
 		s.logger.Warn("the previous run of this broker did not stop properly, recovering", "checkpoint", r.mark.Dispatched, "scan_from", r.mark.ScanFrom, "has_checkpoint", r.mark.Number > 0)
+	}
+	if err := index.apply(); err != nil {
+		return 0, 0, err
 	}
 	if err := r.loadQueues(); err != nil {
 		return 0, 0, err
@@ -126,7 +134,7 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 }
 
 // checkFiles checks which files exist, and whether the mark can be used.
-func (r *recovery) checkFiles() error {
+func (r *recovery) checkFiles(index *queueIndex) error {
 	s := r.s
 	if holes := s.log.Files().Gaps(); len(holes) > 0 {
 		return fmt.Errorf("commit log file %s is missing: restore it, or move the files before it to another directory to continue without them", s.log.Files().Path(holes[0]))
@@ -158,13 +166,13 @@ func (r *recovery) checkFiles() error {
 		return nil
 	}
 	if !ok {
-		for _, set := range s.sets {
+		for _, set := range append(s.sets[:], index.packed) {
 			names, err := set.List()
 			if err != nil {
 				return err
 			}
 			if len(names) > 0 {
-				return fmt.Errorf("commit log %v is empty, but there are %d consume queues in %s: is a disk missing? To start with an empty store, remove consumequeue, batchconsumequeue and index",
+				return fmt.Errorf("commit log %v is empty, but there are %d consume queues in %s: is a disk missing? To start with an empty store, remove packedqueue, consumequeue, batchconsumequeue and index",
 					s.config().logDirs(), len(names), set.Dir())
 			}
 		}
@@ -188,15 +196,7 @@ func (r *recovery) loadQueues() error {
 	}
 	batches := len(lists[consumequeue.Batch])
 	names := append(lists[consumequeue.Batch], lists[consumequeue.Simple]...)
-	limit, trust := int64(math.MaxInt64), consumequeue.CleanShutdown
-	switch {
-	case r.crashed && r.mark.Number > 0:
-		limit, trust = r.mark.Dispatched, consumequeue.DurableBelowLimit
-	case r.mark.Number > 0:
-		limit = r.mark.Dispatched // units of later messages are damaged
-	case r.crashed:
-		limit, trust = r.logEnd, consumequeue.Unknown
-	}
+	limit, trust := r.queueTrust()
 	err := r.parallel(len(names), func(i int) error {
 		layout := consumequeue.Simple
 		if i < batches {
@@ -213,6 +213,20 @@ func (r *recovery) loadQueues() error {
 		r.rebuild = true
 	}
 	return nil
+}
+
+// queueTrust returns the arguments for consumequeue.Queue.Load.
+func (r *recovery) queueTrust() (int64, consumequeue.Trust) {
+	limit, trust := int64(math.MaxInt64), consumequeue.CleanShutdown
+	switch {
+	case r.crashed && r.mark.Number > 0:
+		limit, trust = r.mark.Dispatched, consumequeue.DurableBelowLimit
+	case r.mark.Number > 0:
+		limit = r.mark.Dispatched // units of later messages are damaged
+	case r.crashed:
+		limit, trust = r.logEnd, consumequeue.Unknown
+	}
+	return limit, trust
 }
 
 // removeOtherTypes removes queues, also from lists, whose type is not that of their topic. They are built again from the log. A slave can

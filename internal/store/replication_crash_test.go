@@ -32,6 +32,7 @@ func TestPowerCutsOfFollowers(t *testing.T) {
 func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 2))
 	cfg := crashConfig(flush)
+	cfg.QueueIndex = queueIndexes[seed%2]
 	cfg.LMQ.Enable, cfg.LMQ.Dispatch = true, true
 	master := open(t, cfg, on(faultfs.NewDisk()))
 	defer master.Close()

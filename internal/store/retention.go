@@ -85,16 +85,23 @@ func (l retentionQueues) RemoveExpired(ctx context.Context) error {
 	s := l.s
 	logMin := s.log.Min()
 	var errs []error
+	var packed []*queue // they share one sync, and need no pauses
 	for _, q := range s.queues.all() {
 		if q.Files() < 2 {
 			continue
 		}
-		removed, err := s.checkpoints.removeExpired(q, logMin)
+		if q.Packed() {
+			packed = append(packed, q)
+			continue
+		}
+		removed, err := s.checkpoints.removeExpired(logMin, q)
 		errs = append(errs, err)
 		if removed > 0 && !sleep.For(ctx, s.config().Retention.QueuePause) {
 			break
 		}
 	}
+	_, err := s.checkpoints.removeExpired(logMin, packed...)
+	errs = append(errs, err)
 	if s.index != nil {
 		_, err := s.index.x.RemoveExpired(logMin)
 		errs = append(errs, err)

@@ -16,7 +16,7 @@ import (
 // are renamed instead: it is added to their names. The next Open begins with an empty log.
 func SetAside(fsys vfs.FS, cfg *Config, suffix string) error {
 	paths := append(cfg.logDirs(), cfg.oldLogDirs()...)
-	paths = append(paths, cfg.queueDir(), cfg.batchQueueDir(), cfg.extDir(), cfg.indexDir(), cfg.checkpointPath())
+	paths = append(paths, cfg.queueDir(), cfg.packedDir(), cfg.batchQueueDir(), cfg.extDir(), cfg.indexDir(), cfg.checkpointPath())
 	for _, name := range []string{"timerwheel", "timerlog", "config/timercheck"} { // see package timer
 		paths = append(paths, filepath.Join(cfg.Root, name))
 	}

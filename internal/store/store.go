@@ -233,6 +233,6 @@ func (s *Store) release() error {
 	if s.checkpoints.file != nil {
 		errs = append(errs, s.checkpoints.file.close())
 	}
-	errs = append(errs, s.handles.Close())
+	errs = append(errs, s.sets[consumequeue.Simple].Close(), s.handles.Close())
 	return errors.Join(errs...)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
@@ -21,7 +22,7 @@ type extFiles struct {
 func (q *Queue) extDir() string {
 	topic := filepath.Dir(q.Dir)
 	queues := filepath.Dir(topic)
-	if q.Batch() || filepath.Base(queues) != queuesName {
+	if q.Batch() || filepath.Base(queues) != queuesName && filepath.Base(queues) != store.PackedDir {
 		return ""
 	}
 	return filepath.Join(filepath.Dir(queues), extName, filepath.Base(topic), filepath.Base(q.Dir))

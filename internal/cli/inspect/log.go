@@ -51,7 +51,7 @@ func logFiles(path string) ([]RunFile, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s is not a commit log file: the name must be the offset of its first byte, with 20 digits", path)
 	}
-	return []RunFile{{path, start, info.Size()}}, nil
+	return []RunFile{{path, start, info.Size(), nil}}, nil
 }
 
 // Close closes open files.

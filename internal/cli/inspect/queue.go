@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
@@ -36,13 +38,13 @@ func FindQueues(path string) ([]*Queue, error) {
 	if !info.IsDir() {
 		return queueOfFile(path, info.Size())
 	}
-	dirs := []string{path}
-	if s, err := FindStore(path); err == nil {
-		dirs = []string{s.path(queuesName), s.path(batchQueuesName)}
+	dirs, find := []string{path}, findQueues
+	if s, err := FindStore(strings.TrimSuffix(filepath.Clean(path), string(filepath.Separator)+store.PackedDir)); err == nil {
+		dirs, find = []string{queuesName, batchQueuesName}, s.findQueues
 	}
 	var queues []*Queue
 	for _, dir := range dirs {
-		found, err := findQueues(dir)
+		found, err := find(dir)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +68,7 @@ func queueOfFile(path string, size int64) ([]*Queue, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s is not in a directory <topic>/<queue id>", path)
 	}
-	q.Run = Run{[]RunFile{{path, start, size}}, size}
+	q.Run = Run{[]RunFile{{path, start, size, nil}}, size}
 	return []*Queue{q}, nil
 }
 

@@ -93,7 +93,7 @@ func (w *queueWalk) file(ctx context.Context, file *RunFile, next, from, to int6
 const unitsBlock = 1024
 
 func (w *queueWalk) units(ctx context.Context, file *RunFile, from, to int64) error {
-	src, err := openSource(file.Path)
+	src, err := file.open()
 	if err != nil {
 		return err
 	}

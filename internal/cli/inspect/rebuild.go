@@ -84,7 +84,9 @@ func (n *rebuildNeeds) config(o *Options, cfg store.Config) (store.Config, error
 	case n.logFiles == 1 && n.logFile != cfg.LogFileBytes:
 		return cfg, fmt.Errorf("the only file of the log has %d bytes, but mappedFileSizeCommitLog is %d: set the right size with --set or --config, or restore the file if it was truncated", n.logFile, cfg.LogFileBytes)
 	}
-	if n.queueFile > 0 {
+	if cfg.QueueIndex = store.QueueFiles; o.Store.packed() {
+		cfg.QueueIndex = store.QueuePacked
+	} else if n.queueFile > 0 {
 		cfg.QueueFileBytes = n.queueFile
 	}
 	if n.batchFile > 0 {
@@ -141,6 +143,11 @@ func (res *Rebuilt) putAside(s *Store, all bool) error {
 	}
 	if !repairable {
 		return fmt.Errorf("nothing can be rebuilt: the log has no messages of %s", strings.Join(res.Left, ", "))
+	}
+	if s.packed() && (needs.any || all) { // only as a whole. The broker has the ends of the queues without messages
+		if err := res.move(s, store.PackedDir); err != nil {
+			return err
+		}
 	}
 	if needs.index || all || !needs.mark {
 		if err := res.move(s, indexName); err != nil {

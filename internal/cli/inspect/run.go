@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/disk/pack"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 )
 
@@ -27,6 +28,8 @@ type RunFile struct {
 	Path  string
 	Start int64 // offset of its first byte in the run
 	Size  int64 // bytes
+
+	packed *pack.Stream // if set, this is a page of the stream, and Path only names it
 }
 
 func (f *RunFile) end() int64 { return f.Start + f.Size }
@@ -73,7 +76,7 @@ func listRun(dir string) ([]RunFile, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, RunFile{filepath.Join(dir, e.Name()), start, info.Size()})
+		files = append(files, RunFile{filepath.Join(dir, e.Name()), start, info.Size(), nil})
 	}
 	return files, nil
 }
@@ -115,7 +118,7 @@ func (b *runReader) read(run *Run, off int64, n, blockSize int) ([]byte, error) 
 	if f == nil {
 		return nil, nil
 	}
-	src, err := openSource(f.Path)
+	src, err := f.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

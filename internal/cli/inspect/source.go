@@ -11,9 +11,10 @@ import (
 
 // source is a file that is open for reading.
 type source struct {
-	f    *os.File
-	path string
-	size int64 // bytes
+	content io.ReaderAt
+	f       *os.File // nil for a page of a packed index
+	path    string
+	size    int64 // bytes
 }
 
 func openSource(path string) (*source, error) {
@@ -26,14 +27,14 @@ func openSource(path string) (*source, error) {
 		f.Close()
 		return nil, err
 	}
-	return &source{f: f, path: path, size: info.Size()}, nil
+	return &source{content: f, f: f, path: path, size: info.Size()}, nil
 }
 
 func (s *source) close() { s.f.Close() }
 
 // read reads len(b) bytes at off, or fewer at the end of the file.
 func (s *source) read(b []byte, off int64) (n int, err error) {
-	n, err = s.f.ReadAt(b, off)
+	n, err = s.content.ReadAt(b, off)
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
@@ -49,7 +50,9 @@ func (s *source) used(off, end int64) (int64, error) {
 	end = min(end, s.size)
 	var block []byte
 	for off < end {
-		off = max(off, s.data(off))
+		if s.f != nil {
+			off = max(off, s.data(off))
+		}
 		if off >= end {
 			break
 		}

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/disk/pack"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -57,8 +59,11 @@ func (v *verifier) findQueues() error {
 	v.queues = make(map[string]map[int32]*queueCheck)
 	needs := &v.r.rebuild
 	for dir, size := range map[string]*int64{queuesName: &needs.queueFile, batchQueuesName: &needs.batchFile} {
-		found, err := findQueues(v.o.Store.path(dir))
-		if err != nil {
+		found, err := v.o.Store.findQueues(dir)
+		if errors.Is(err, pack.ErrDamaged) {
+			v.add(Finding{Severity: Derived, Part: PartQueue, File: v.o.Store.path(store.PackedDir), What: err.Error(), Remedy: remedyRebuild})
+			needs.any, needs.lmq = true, true // it is not known whether the index had LMQs
+		} else if err != nil {
 			return fmt.Errorf("list the queues in %s: %w", dir, err)
 		}
 		sizes := sizeCounts{}
@@ -144,7 +149,7 @@ func (v *verifier) queueFiles(c *queueCheck) error {
 
 // lastMessage returns the end of the message that the last valid unit of a file points at, 0 if there is none.
 func lastMessage(q *Queue, f *RunFile) (int64, error) {
-	src, err := openSource(f.Path)
+	src, err := f.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}

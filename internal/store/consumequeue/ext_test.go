@@ -267,7 +267,7 @@ func TestExtrasNowAndThen(t *testing.T) {
 		t.Errorf("read from files of another size: %v", err)
 	}
 	other.EnableExt(filepath.Join(dir, "ext"), 4096, true)
-	if _, err := other.New(Name{"T", 0}); err == nil {
+	if _, err := other.New(Name{Topic: "T", ID: 0}); err == nil {
 		t.Error("files of another size are written to")
 	}
 }

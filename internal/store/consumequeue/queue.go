@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
-	"strconv"
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
@@ -21,7 +19,7 @@ import (
 type Queue struct {
 	name  Name
 	set   *Set
-	files *segment.Files
+	files unitFiles
 	ext   *extFiles // nil: no ext units
 
 	mu       sync.Mutex
@@ -44,13 +42,9 @@ type Queue struct {
 
 // New returns a queue without units. Load reads existing units from its files.
 func (s *Set) New(name Name) (*Queue, error) {
-	topic, err := TopicDir(s.dir, name.Topic)
+	files, err := s.openFiles(name)
 	if err != nil {
 		return nil, err
-	}
-	files, err := segment.OpenDerived(s.handles, s.fileSize, filepath.Join(topic, strconv.Itoa(int(name.ID))))
-	if err != nil {
-		return nil, fmt.Errorf("open queue %d of topic %s: %w", name.ID, name.Topic, err)
 	}
 	extras, err := s.openExt(name)
 	if err == nil && files.Len() == 0 {

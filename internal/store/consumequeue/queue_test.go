@@ -30,7 +30,7 @@ func newSet(t testing.TB, fs vfs.FS, dir string) *Set {
 
 func newQueue(t testing.TB, s *Set) *Queue {
 	t.Helper()
-	q, err := s.New(Name{"T", 0})
+	q, err := s.New(Name{Topic: "T", ID: 0})
 	if err != nil {
 		t.Fatal(err)
 	}

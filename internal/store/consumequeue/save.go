@@ -164,6 +164,9 @@ func (q *Queue) syncFiles(from, to int64, names bool) error {
 			return err
 		}
 	}
+	if q.Packed() {
+		return q.files.SyncDirs()
+	}
 	if !names {
 		return nil
 	}
@@ -227,7 +230,7 @@ func (q *Queue) forgetLocked() {
 }
 
 // RemoveExpired durably removes the files whose messages are all before logMin, the start of the log. It keeps the last
-// file. It returns the number of removed units.
+// file. It returns the number of removed units. In a pack, the removal is durable only after Set.SyncAll.
 func (q *Queue) RemoveExpired(logMin int64) (removed int64, err error) {
 	starts := q.files.Starts()
 	per := q.set.UnitsPerFile()
@@ -257,7 +260,9 @@ func (q *Queue) RemoveExpired(logMin int64) (removed int64, err error) {
 		}
 	}
 	if removed > 0 {
-		err := q.files.SyncDirs()
+		if !q.Packed() {
+			err = q.files.SyncDirs()
+		}
 		if err == nil {
 			q.mu.Lock()
 			first := q.first

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/disk/pack"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -23,7 +24,9 @@ type Set struct {
 	dir      string
 	layout   Layout
 	unitSize int64
-	fileSize int64
+	fileSize int64      // or that of a page
+	timeSpan int64      // units of a file of the configured size, see Queue.OffsetByTime
+	pack     *pack.Pack // nil: each queue has files in dir
 	unsaved  atomic.Int64
 	buffers  bufferPool
 
@@ -38,20 +41,20 @@ type Set struct {
 func NewSet(handles *segment.Handles, layout Layout, dir string, fileSize int64) *Set {
 	unitSize := int64(layout.UnitSize())
 	fileSize = max((fileSize+unitSize-1)/unitSize, 1) * unitSize
-	return &Set{handles: handles, dir: dir, layout: layout, unitSize: unitSize, fileSize: fileSize}
+	return &Set{handles: handles, dir: dir, layout: layout, unitSize: unitSize, fileSize: fileSize, timeSpan: fileSize / unitSize}
 }
 
 // Layout returns the layout of the queues.
 func (s *Set) Layout() Layout { return s.layout }
 
 // Name identifies a queue.
-type Name struct {
-	Topic string
-	ID    int32
-}
+type Name = pack.Name
 
 // List returns the names of all queues that have a directory. It ignores directories with other names.
 func (s *Set) List() ([]Name, error) {
+	if s.pack != nil {
+		return s.pack.Names(), nil
+	}
 	topics, err := s.handles.FS().ReadDir(s.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -77,7 +80,7 @@ func (s *Set) List() ([]Name, error) {
 		}
 		for _, q := range queues {
 			if id, err := strconv.ParseInt(q.Name(), 10, 32); err == nil && q.IsDir() && id >= 0 {
-				names = append(names, Name{topic.Name(), int32(id)})
+				names = append(names, Name{Topic: topic.Name(), ID: int32(id)})
 			}
 		}
 	}
@@ -108,6 +111,11 @@ func (s *Set) UnsavedBytes() int64 { return s.unsaved.Load() }
 
 // RemoveTopic durably removes the directory of a topic and everything in it.
 func (s *Set) RemoveTopic(topic string) error {
+	if s.pack != nil {
+		if err := errors.Join(s.pack.RemoveTopic(topic), s.pack.Sync()); err != nil {
+			return fmt.Errorf("remove the consume queues of topic %s: %w", topic, err)
+		}
+	}
 	for _, dir := range []string{s.dir, s.extDir} {
 		if dir == "" {
 			continue

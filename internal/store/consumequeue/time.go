@@ -47,7 +47,7 @@ type timeAt func(n int64) (ms int64, ok bool)
 
 // fileOfTime selects the file to search. It returns the range of its units whose messages are in the log.
 func (q *Queue) fileOfTime(ms int64, upper bool, low, end int64, at timeAt) (from, to int64) {
-	per := q.set.UnitsPerFile()
+	per := q.set.timeSpan
 	limits := func(file int64) (int64, int64) { return max(file*per, low), min((file+1)*per, end) }
 	first, last := low/per, (end-1)/per
 	if upper {

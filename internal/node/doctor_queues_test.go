@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestDoctorRecommendsPackedIndex(t *testing.T) {
+	t.Parallel()
+	cfg := Defaults(true, true)
+	cfg.Broker.Store.Root = filepath.Join(t.TempDir(), "store")
+	for want, topic := range []string{"a", "b"} {
+		if err := os.MkdirAll(filepath.Join(cfg.Broker.Store.Root+"-broker-b", "consumequeue", topic), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		d := diagnosis{cfg: &cfg}
+		if d.checkQueueIndex(2); len(d.findings) != want {
+			t.Errorf("with %d topics: %+v", want+1, d.findings)
+		}
+	}
+}
