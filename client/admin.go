@@ -10,6 +10,9 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -21,7 +24,7 @@ import (
 // concurrently (RocketMQ: DefaultMQAdminExt).
 type Admin struct {
 	cfg    adminConfig
-	a      *admin.Admin
+	a      *admin.Conn
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 }
@@ -94,19 +97,19 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error
 	}
 	cfg := protocol.NewTopicConfig(a.cfg.cluster.fullName(topic))
 	cfg.ReadQueueNums, cfg.WriteQueueNums = int32(queues), int32(queues)
-	return a.failure(op, a.a.AddTopic(ctx, a.some(), cfg))
+	return a.failure(op, topicadmin.AddTopic(ctx, a.a, a.some(), cfg))
 }
 
 // DeleteTopic deletes a topic with its messages. If it does not exist, the error has [CodeTopicNotExist].
 func (a *Admin) DeleteTopic(ctx context.Context, topic string) error {
-	_, err := a.a.DeleteTopic(ctx, a.some(), a.cfg.cluster.fullName(topic))
+	_, err := topicadmin.DeleteTopic(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))
 	return a.failure("delete topic "+topic, err)
 }
 
 // Topics returns the sorted names of all topics, except those of the system and the retry and dead-letter topics of groups.
 // With [Namespace], it returns the topics of the namespace.
 func (a *Admin) Topics(ctx context.Context) ([]string, error) {
-	all, err := a.a.OwnTopics(ctx, a.cfg.target)
+	all, err := topicadmin.OwnTopics(ctx, a.a, a.cfg.target)
 	if err != nil {
 		return nil, a.failure("list topics", err)
 	}
@@ -125,9 +128,9 @@ func (a *Admin) Topics(ctx context.Context) ([]string, error) {
 // A delayed message is found when it has been delivered.
 func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error) {
 	op := "find message " + id + " in topic " + topic
-	found, err := a.a.ByID(ctx, a.any(), admin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: id, Unique: true})
+	found, err := messageadmin.ByID(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: id, Unique: true})
 	if len(found) == 0 && err == nil {
-		err = admin.ErrNoMessage
+		err = messageadmin.ErrNoMessage
 	}
 	if len(found) == 0 {
 		return nil, a.failure(op, err)
@@ -139,7 +142,7 @@ func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error
 // MessagesByKey returns the messages of a topic with a key, see [Message.Keys], sorted by the time when they were stored:
 // at most the newest 64 of each broker. If some brokers fail, it returns the messages of the others and an error.
 func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Received, error) {
-	found, err := a.a.ByKey(ctx, a.any(), admin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
+	found, err := messageadmin.ByKey(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
 	errs := []error{err}
 	var messages []*Received
 	for _, s := range found {
@@ -154,7 +157,7 @@ func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Receiv
 }
 
 // received returns a stored message as a Reader would.
-func (a *Admin) received(s *admin.Stored) (*Received, error) {
+func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 	m, err := readRecord(&s.Record, string(s.Topic), s.Broker).unpacked(a.cfg.maxBody)
 	if err != nil {
 		return nil, err
@@ -178,9 +181,9 @@ func (p Progress) Lag() int64 { return max(p.End-p.Committed, 0) }
 func (a *Admin) Progress(ctx context.Context, group string) ([]Progress, error) {
 	op := "progress of group " + group
 	group = a.cfg.cluster.fullName(group)
-	offsets, err := a.a.Progress(ctx, a.any(), group)
+	offsets, err := groupadmin.Progress(ctx, a.a, a.any(), group)
 	if len(offsets) == 0 && err == nil {
-		_, err = a.a.Group(ctx, a.any(), group)
+		_, err = groupadmin.Group(ctx, a.a, a.any(), group)
 	}
 	var all []Progress
 	for q, p := range offsets {
@@ -206,9 +209,9 @@ func adminCode(err error) Code {
 	switch {
 	case errors.Is(err, admin.ErrNoTopic):
 		return CodeTopicNotExist
-	case errors.Is(err, admin.ErrNoGroup):
+	case errors.Is(err, groupadmin.ErrNoGroup):
 		return CodeGroupNotExist
-	case errors.Is(err, admin.ErrNoMessage):
+	case errors.Is(err, messageadmin.ErrNoMessage):
 		return CodeNotFound
 	case errors.As(err, &answer):
 		return Code(answer.Code)

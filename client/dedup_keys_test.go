@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -100,7 +101,7 @@ func TestDuplicateWithinABatch(t *testing.T) {
 	for _, topic := range []string{"SimpleCQ", "BatchCQ"} {
 		cfg := protocol.NewTopicConfig(topic)
 		cfg.ReadQueueNums, cfg.WriteQueueNums, cfg.Attributes = 1, 1, map[string]string{"+dedup.window": "1h", "+dedup.by": "key", "+queue.type": topic}
-		if _, err := newAdmin(t, c).SetTopic(t.Context(), admin.Target{}, cfg); err != nil {
+		if _, err := topicadmin.SetTopic(t.Context(), newAdmin(t, c), admin.Target{}, cfg); err != nil {
 			t.Fatal(err)
 		}
 		var batch []*client.Message

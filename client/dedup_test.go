@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -27,7 +28,7 @@ func windowOnThreeGroups(t *testing.T) *testcluster.Cluster {
 	defer func() { _ = a.Close() }()
 	cfg := protocol.NewTopicConfig("T")
 	cfg.ReadQueueNums, cfg.WriteQueueNums, cfg.Attributes = 2, 2, map[string]string{"+dedup.window": "1h", "+dedup.by": "key"}
-	if _, err := a.SetTopic(t.Context(), admin.Target{}, cfg); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), a, admin.Target{}, cfg); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -15,12 +15,14 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func newAdmin(t *testing.T, c *testcluster.Cluster) *admin.Admin {
+func newAdmin(t *testing.T, c *testcluster.Cluster) *admin.Conn {
 	t.Helper()
 	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}})
 	if err != nil {
@@ -30,11 +32,11 @@ func newAdmin(t *testing.T, c *testcluster.Cluster) *admin.Admin {
 	return a
 }
 
-func setTopic(t *testing.T, a *admin.Admin, at admin.Target, topic string, queues int32) {
+func setTopic(t *testing.T, a *admin.Conn, at admin.Target, topic string, queues int32) {
 	t.Helper()
 	cfg := protocol.NewTopicConfig(topic)
 	cfg.ReadQueueNums, cfg.WriteQueueNums = queues, queues
-	if _, err := a.SetTopic(t.Context(), at, cfg); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), a, at, cfg); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -59,7 +61,7 @@ func TestMaxAttempts(t *testing.T) {
 			t.Parallel()
 			cfg := protocol.NewSubscriptionGroupConfig(test.group)
 			cfg.RetryMaxTimes = test.retryMax
-			if _, err := a.SetGroup(t.Context(), admin.Target{}, cfg); err != nil {
+			if _, err := groupadmin.SetGroup(t.Context(), a, admin.Target{}, cfg); err != nil {
 				t.Fatal(err)
 			}
 			send(t, p, &client.Message{Topic: test.group, Body: []byte("m")})
@@ -68,7 +70,7 @@ func TestMaxAttempts(t *testing.T) {
 			var log lines
 			consumer(t, c, test.group, test.group, s.handler(""), append(test.options, client.Logger(slog.New(slog.NewTextHandler(&log, nil))))...)
 			await(t, "the dead letter", func() bool {
-				dead, err := a.DeadLetters(t.Context(), admin.Target{}, test.group)
+				dead, err := groupadmin.ReadDeadLetters(t.Context(), a, admin.Target{}, test.group)
 				return err == nil && dead.Count() == 1
 			})
 			if n := s.counts()["m"]; n != test.want {
@@ -153,7 +155,7 @@ func TestMembersRegisterAfterBrokerRestart(t *testing.T) {
 		consumer(t, c, "CG", "T", newSeen().handler(""), client.HeartbeatInterval(time.Hour))
 	}
 	registered := func() bool {
-		clients, err := a.Clients(t.Context(), admin.Target{})
+		clients, err := groupadmin.Clients(t.Context(), a, admin.Target{})
 		return err == nil && len(clients) == 3
 	}
 	await(t, "three members", registered)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -112,7 +113,7 @@ func TestOrderlyHandlerFails(t *testing.T) {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 			await(t, "the dead letters", func() bool {
-				dead, err := a.DeadLetters(t.Context(), admin.Target{}, topic)
+				dead, err := groupadmin.ReadDeadLetters(t.Context(), a, admin.Target{}, topic)
 				return err == nil && int(dead.Count()) == test.dead
 			})
 		})

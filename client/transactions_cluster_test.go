@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
@@ -76,7 +77,7 @@ func TestTransactionsOfAnEndedProducer(t *testing.T) {
 	await(t, "all committed messages are received once", func() bool { return maps.Equal(s.counts(), want) })
 	a := newAdmin(t, c)
 	await(t, "no transaction is pending", func() bool {
-		pending, err := a.Transactions(t.Context(), admin.Target{}, admin.TransactionQuery{})
+		pending, err := messageadmin.Transactions(t.Context(), a, admin.Target{}, messageadmin.TransactionQuery{})
 		return err == nil && len(pending) == 0
 	})
 	if got := s.counts(); !maps.Equal(got, want) {

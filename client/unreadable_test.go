@@ -13,6 +13,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -30,14 +32,14 @@ func TestDecompressedBodyTooLarge(t *testing.T) {
 
 	s := newSeen()
 	consumer(t, c, "G", "Z", s.handler(""), client.MaxMessageBytes(1<<20))
-	var dead *admin.DeadLetters
+	var dead *groupadmin.DeadLetters
 	await(t, "the dead letter", func() bool {
 		var err error
-		dead, err = a.DeadLetters(t.Context(), admin.Target{}, "G")
+		dead, err = groupadmin.ReadDeadLetters(t.Context(), a, admin.Target{}, "G")
 		return err == nil && dead.Count() == 1
 	})
 	await(t, "progress behind all three", func() bool {
-		progress, err := a.Progress(t.Context(), admin.Target{}, "G")
+		progress, err := groupadmin.Progress(t.Context(), a, admin.Target{}, "G")
 		for q, o := range progress {
 			if q.Topic == "Z" && err == nil && o.ConsumerOffset == 3 {
 				return true
@@ -48,7 +50,7 @@ func TestDecompressedBodyTooLarge(t *testing.T) {
 	if got := s.counts(); got["before"] != 1 || got["behind"] != 1 || len(got) != 2 {
 		t.Errorf("%d messages were handled, want the two small ones", len(got))
 	}
-	for m, err := range a.Messages(t.Context(), dead.Spans[0]) {
+	for m, err := range messageadmin.Messages(t.Context(), a, dead.Spans[0]) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -70,7 +71,7 @@ func (c *Cluster) CreateTopic(name string, queues int) {
 	defer func() { _ = a.Close() }()
 	cfg := protocol.NewTopicConfig(name)
 	cfg.ReadQueueNums, cfg.WriteQueueNums = int32(queues), int32(queues)
-	if _, err := a.SetTopic(c.t.Context(), admin.Target{}, cfg); err != nil {
+	if _, err := topicadmin.SetTopic(c.t.Context(), a, admin.Target{}, cfg); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -17,7 +17,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/goddard-mq/goddard/client"
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -31,9 +33,9 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func open(t *testing.T, nameServers ...string) *Admin {
+func open(t *testing.T, nameServers ...string) *admin.Conn {
 	t.Helper()
-	a, err := New(Config{NameServers: nameServers, Timeout: time.Minute})
+	a, err := admin.New(admin.Config{NameServers: nameServers, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +43,7 @@ func open(t *testing.T, nameServers ...string) *Admin {
 	return a
 }
 
-func names(brokers []Broker) []string {
+func names(brokers []admin.Broker) []string {
 	var all []string
 	for _, b := range brokers {
 		all = append(all, b.Name)
@@ -55,11 +57,11 @@ func TestTopics(t *testing.T) {
 	a, ctx := open(t, c.NameServerText()), t.Context()
 	cfg := protocol.NewTopicConfig("T")
 	cfg.ReadQueueNums, cfg.WriteQueueNums, cfg.Attributes = 3, 2, map[string]string{"+message.type": "FIFO"}
-	done, err := a.SetTopic(ctx, Target{}, cfg)
+	done, err := topicadmin.SetTopic(ctx, a, admin.Target{}, cfg)
 	if err != nil || !slices.Equal(names(done), []string{"broker-a", "broker-b"}) {
 		t.Fatalf("done at %v, %v", done, err)
 	}
-	configs, err := a.TopicConfigs(ctx, Target{}, "T")
+	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{}, "T")
 	if err != nil || len(configs) != 2 {
 		t.Fatalf("%v, %v", configs, err)
 	}
@@ -68,29 +70,29 @@ func TestTopics(t *testing.T) {
 	if got := configs["broker-b"]; !got.Equal(want) {
 		t.Errorf("settings %+v, want %+v", got, want)
 	}
-	stats, err := a.TopicStats(ctx, Target{}, "T")
+	stats, err := topicadmin.TopicStats(ctx, a, admin.Target{}, "T")
 	if err != nil || len(stats) != 6 {
 		t.Errorf("%d queues, %v; want 3 at each broker", len(stats), err)
 	}
 	for _, list := range []func() ([]string, error){
-		func() ([]string, error) { return a.Topics(ctx) },
-		func() ([]string, error) { return a.TopicsOf(ctx, "DefaultCluster") },
+		func() ([]string, error) { return topicadmin.Topics(ctx, a) },
+		func() ([]string, error) { return topicadmin.TopicsOf(ctx, a, "DefaultCluster") },
 	} {
 		if topics, err := list(); err != nil || !slices.Contains(topics, "T") || !slices.IsSorted(topics) {
 			t.Errorf("topics %v, %v", topics, err)
 		}
 	}
-	if done, err := a.DeleteTopic(ctx, Target{}, "T"); err != nil || len(done) != 2 {
+	if done, err := topicadmin.DeleteTopic(ctx, a, admin.Target{}, "T"); err != nil || len(done) != 2 {
 		t.Errorf("deleted at %v, %v", done, err)
 	}
 	for what, ask := range map[string]func() error{
 		"TopicRoute":   func() error { _, err := a.TopicRoute(ctx, "T"); return err },
-		"TopicConfigs": func() error { _, err := a.TopicConfigs(ctx, Target{}, "T"); return err },
-		"TopicStats":   func() error { _, err := a.TopicStats(ctx, Target{}, "T"); return err },
-		"TopicGroups":  func() error { _, err := a.TopicGroups(ctx, Target{}, "T"); return err },
-		"DeleteTopic":  func() error { _, err := a.DeleteTopic(ctx, Target{}, "T"); return err },
+		"TopicConfigs": func() error { _, err := topicadmin.TopicConfigs(ctx, a, admin.Target{}, "T"); return err },
+		"TopicStats":   func() error { _, err := topicadmin.TopicStats(ctx, a, admin.Target{}, "T"); return err },
+		"TopicGroups":  func() error { _, err := topicadmin.TopicGroups(ctx, a, admin.Target{}, "T"); return err },
+		"DeleteTopic":  func() error { _, err := topicadmin.DeleteTopic(ctx, a, admin.Target{}, "T"); return err },
 	} {
-		if err := ask(); !errors.Is(err, ErrNoTopic) {
+		if err := ask(); !errors.Is(err, admin.ErrNoTopic) {
 			t.Errorf("%s of a topic that is gone: %v, want ErrNoTopic", what, err)
 		}
 	}
@@ -100,10 +102,10 @@ func TestTopicIsDeletedAtOneBrokerOnly(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	a, ctx := open(t, c.NameServerText()), t.Context()
-	if _, err := a.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T")); err != nil {
+	if _, err := topicadmin.SetTopic(ctx, a, admin.Target{}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
-	if done, err := a.DeleteTopic(ctx, Target{Broker: "broker-a"}, "T"); err != nil || !slices.Equal(names(done), []string{"broker-a"}) {
+	if done, err := topicadmin.DeleteTopic(ctx, a, admin.Target{Broker: "broker-a"}, "T"); err != nil || !slices.Equal(names(done), []string{"broker-a"}) {
 		t.Errorf("deleted at %v, %v", done, err)
 	}
 	if _, err := a.TopicRoute(ctx, "T"); err != nil {
@@ -117,23 +119,23 @@ func TestGroups(t *testing.T) {
 	a, ctx := open(t, c.NameServerText()), t.Context()
 	cfg := protocol.NewSubscriptionGroupConfig("G")
 	cfg.RetryMaxTimes = 5
-	if done, err := a.SetGroup(ctx, Target{}, cfg); err != nil || len(done) != 1 {
+	if done, err := groupadmin.SetGroup(ctx, a, admin.Target{}, cfg); err != nil || len(done) != 1 {
 		t.Fatalf("done at %v, %v", done, err)
 	}
-	got, err := a.Group(ctx, Target{}, "G")
+	got, err := groupadmin.Group(ctx, a, admin.Target{}, "G")
 	if err != nil || got["broker-a"].RetryMaxTimes != 5 {
 		t.Fatalf("%v, %v", got, err)
 	}
-	if _, err := a.Group(ctx, Target{}, "nobody"); !errors.Is(err, ErrNoGroup) {
+	if _, err := groupadmin.Group(ctx, a, admin.Target{}, "nobody"); !errors.Is(err, groupadmin.ErrNoGroup) {
 		t.Errorf("a group that is not there: %v", err)
 	}
 
 	consumeOne(t, c, "G")
-	members, err := a.Members(ctx, Target{}, "G")
+	members, err := groupadmin.ReadMembers(ctx, a, admin.Target{}, "G")
 	if err != nil || len(members.Clients) != 0 {
 		t.Errorf("members %v, %v; want none any more", members, err)
 	}
-	progress, err := a.Progress(ctx, Target{}, "G")
+	progress, err := groupadmin.Progress(ctx, a, admin.Target{}, "G")
 	var done int64
 	for q, p := range progress {
 		if q.Topic == "T" {
@@ -143,17 +145,17 @@ func TestGroups(t *testing.T) {
 	if err != nil || done != 1 {
 		t.Errorf("progress %v, %v; want one message done", progress, err)
 	}
-	if groups, err := a.TopicGroups(ctx, Target{}, "T"); err != nil || !slices.Equal(groups, []string{"G"}) {
+	if groups, err := topicadmin.TopicGroups(ctx, a, admin.Target{}, "T"); err != nil || !slices.Equal(groups, []string{"G"}) {
 		t.Errorf("groups of the topic %v, %v", groups, err)
 	}
 
-	if done, err := a.DeleteGroup(ctx, Target{}, "G", true); err != nil || len(done) != 1 {
+	if done, err := groupadmin.DeleteGroup(ctx, a, admin.Target{}, "G", true); err != nil || len(done) != 1 {
 		t.Errorf("deleted at %v, %v", done, err)
 	}
-	if topics, err := a.Topics(ctx); err != nil || slices.Contains(topics, "%RETRY%G") {
+	if topics, err := topicadmin.Topics(ctx, a); err != nil || slices.Contains(topics, "%RETRY%G") {
 		t.Errorf("topics %v, %v; want no retry topic any more", topics, err)
 	}
-	if _, err := a.DeleteGroup(ctx, Target{}, "G", true); !errors.Is(err, ErrNoGroup) {
+	if _, err := groupadmin.DeleteGroup(ctx, a, admin.Target{}, "G", true); !errors.Is(err, groupadmin.ErrNoGroup) {
 		t.Errorf("deleted again: %v", err)
 	}
 }
@@ -275,7 +277,7 @@ func (m *manyGroups) ServeCommand(x *remoting.Exchange) {
 func TestGroupsThatDoNotFitIntoOneResponse(t *testing.T) {
 	t.Parallel()
 	a := open(t, serve(t, func(r refusing) remoting.Handler { return &manyGroups{refusing: r} }))
-	groups, err := a.Groups(t.Context(), Target{})
+	groups, err := groupadmin.Groups(t.Context(), a, admin.Target{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -288,22 +290,25 @@ func TestRefusalsAreErrorsAndNeverEmptyAnswers(t *testing.T) {
 	t.Parallel()
 	a, ctx := open(t, serve(t, func(r refusing) remoting.Handler { return &r })), t.Context()
 	asks := map[string]func() error{
-		"Topics":       func() error { _, err := a.Topics(ctx); return err },
-		"TopicsOf":     func() error { _, err := a.TopicsOf(ctx, "C"); return err },
-		"TopicConfigs": func() error { _, err := a.TopicConfigs(ctx, Target{}, "T"); return err },
-		"TopicStats":   func() error { _, err := a.TopicStats(ctx, Target{}, "T"); return err },
-		"TopicGroups":  func() error { _, err := a.TopicGroups(ctx, Target{}, "T"); return err },
-		"SetTopic":     func() error { _, err := a.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T")); return err },
-		"DeleteTopic":  func() error { _, err := a.DeleteTopic(ctx, Target{}, "T"); return err },
-		"Groups":       func() error { _, err := a.Groups(ctx, Target{}); return err },
-		"Group":        func() error { _, err := a.Group(ctx, Target{}, "G"); return err },
-		"SetGroup": func() error {
-			_, err := a.SetGroup(ctx, Target{}, protocol.NewSubscriptionGroupConfig("G"))
+		"Topics":       func() error { _, err := topicadmin.Topics(ctx, a); return err },
+		"TopicsOf":     func() error { _, err := topicadmin.TopicsOf(ctx, a, "C"); return err },
+		"TopicConfigs": func() error { _, err := topicadmin.TopicConfigs(ctx, a, admin.Target{}, "T"); return err },
+		"TopicStats":   func() error { _, err := topicadmin.TopicStats(ctx, a, admin.Target{}, "T"); return err },
+		"TopicGroups":  func() error { _, err := topicadmin.TopicGroups(ctx, a, admin.Target{}, "T"); return err },
+		"SetTopic": func() error {
+			_, err := topicadmin.SetTopic(ctx, a, admin.Target{}, protocol.NewTopicConfig("T"))
 			return err
 		},
-		"DeleteGroup": func() error { _, err := a.DeleteGroup(ctx, Target{}, "G", true); return err },
-		"Progress":    func() error { _, err := a.Progress(ctx, Target{}, "G"); return err },
-		"Members":     func() error { _, err := a.Members(ctx, Target{}, "G"); return err },
+		"DeleteTopic": func() error { _, err := topicadmin.DeleteTopic(ctx, a, admin.Target{}, "T"); return err },
+		"Groups":      func() error { _, err := groupadmin.Groups(ctx, a, admin.Target{}); return err },
+		"Group":       func() error { _, err := groupadmin.Group(ctx, a, admin.Target{}, "G"); return err },
+		"SetGroup": func() error {
+			_, err := groupadmin.SetGroup(ctx, a, admin.Target{}, protocol.NewSubscriptionGroupConfig("G"))
+			return err
+		},
+		"DeleteGroup": func() error { _, err := groupadmin.DeleteGroup(ctx, a, admin.Target{}, "G", true); return err },
+		"Progress":    func() error { _, err := groupadmin.Progress(ctx, a, admin.Target{}, "G"); return err },
+		"Members":     func() error { _, err := groupadmin.ReadMembers(ctx, a, admin.Target{}, "G"); return err },
 	}
 	for _, what := range slices.Sorted(maps.Keys(asks)) {
 		err := asks[what]()
@@ -311,7 +316,7 @@ func TestRefusalsAreErrorsAndNeverEmptyAnswers(t *testing.T) {
 			t.Errorf("%s: %v, want the refusal", what, err)
 		}
 	}
-	if checks, err := a.CheckGroups(ctx, Target{}, ""); !errors.Is(err, ErrNoCheck) || len(checks) != 0 {
+	if checks, err := groupadmin.CheckGroups(ctx, a, admin.Target{}, ""); !errors.Is(err, groupadmin.ErrNoCheck) || len(checks) != 0 {
 		t.Errorf("CheckGroups: %v, %v", checks, err)
 	}
 }
@@ -319,7 +324,7 @@ func TestRefusalsAreErrorsAndNeverEmptyAnswers(t *testing.T) {
 func TestCheckGroups(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
-	checks, err := open(t, c.NameServerText()).CheckGroups(t.Context(), Target{}, "")
+	checks, err := groupadmin.CheckGroups(t.Context(), open(t, c.NameServerText()), admin.Target{}, "")
 	if err != nil || len(checks) != 2 || checks["broker-b"] == nil || len(checks["broker-b"].Faults) != 0 {
 		t.Errorf("%v, %v", checks, err)
 	}
@@ -335,14 +340,14 @@ func TestBadSettingsAreRefusedBeforeAnythingIsSent(t *testing.T) {
 	} {
 		cfg := protocol.NewTopicConfig("T")
 		change(cfg)
-		if _, err := a.SetTopic(t.Context(), Target{}, cfg); err == nil || strings.Contains(err.Error(), "name server") {
+		if _, err := topicadmin.SetTopic(t.Context(), a, admin.Target{}, cfg); err == nil || strings.Contains(err.Error(), "name server") {
 			t.Errorf("%s: %v", situation, err)
 		}
 	}
-	if _, err := a.SetGroup(t.Context(), Target{}, protocol.NewSubscriptionGroupConfig("a b")); err == nil {
+	if _, err := groupadmin.SetGroup(t.Context(), a, admin.Target{}, protocol.NewSubscriptionGroupConfig("a b")); err == nil {
 		t.Error("a bad group name was taken")
 	}
-	if _, err := New(Config{NameServers: []string{"h:x"}}); err == nil {
+	if _, err := admin.New(admin.Config{NameServers: []string{"h:x"}}); err == nil {
 		t.Error("a bad address was taken")
 	}
 }
@@ -352,24 +357,24 @@ func TestTopicIsDeletedWithoutANameServer(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{NameServers: 2})
 	var notices []string
-	a, err := New(Config{NameServers: []string{c.NameServerText()}, Timeout: time.Minute, Notice: func(text string) { notices = append(notices, text) }})
+	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Timeout: time.Minute, Notice: func(text string) { notices = append(notices, text) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
-	if _, err := a.SetTopic(t.Context(), Target{}, protocol.NewTopicConfig("T")); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), a, admin.Target{}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
 	stopped := c.NameServers[1]
 	stopped.Stop()
-	if done, err := a.DeleteTopic(t.Context(), Target{}, "T"); err != nil || len(done) != 1 {
+	if done, err := topicadmin.DeleteTopic(t.Context(), a, admin.Target{}, "T"); err != nil || len(done) != 1 {
 		t.Errorf("deleted at %v, %v", done, err)
 	}
 	if len(notices) != 1 || !strings.Contains(notices[0], stopped.Addr) {
 		t.Errorf("notices %q, want one about %s", notices, stopped.Addr)
 	}
 	stopped.Start()
-	if _, err := open(t, stopped.Addr).TopicRoute(t.Context(), "T"); !errors.Is(err, ErrNoTopic) {
+	if _, err := open(t, stopped.Addr).TopicRoute(t.Context(), "T"); !errors.Is(err, admin.ErrNoTopic) {
 		t.Errorf("route at the restarted name server: %v, want ErrNoTopic", err)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -44,7 +45,7 @@ func TestControllersOfTheCluster(t *testing.T) {
 		addrs []string
 		want  int // number of controllers; 0: an error
 	}{{[]string{waits, lost, leads}, 2}, {[]string{waits, lost}, 1}, {[]string{waits}, 0}, {[]string{frozen.Addr, lost, leads}, 2}} {
-		c, err := open(t, waits).Controllers(ctx, tt.addrs...)
+		c, err := clusteradmin.ReadControllers(ctx, open(t, waits), tt.addrs...)
 		if (err != nil) != (tt.want == 0) || err == nil && len(c.Addrs) != tt.want {
 			t.Errorf("%d servers are asked: %+v, %v; want %d controllers", len(tt.addrs), c, err, tt.want)
 		}
@@ -66,17 +67,17 @@ func TestControllerDoesNotRespond(t *testing.T) {
 	t.Parallel()
 	cfg := remoting.DefaultConfig()
 	handler := func(refusing) remoting.Handler { return routesOnly{} }
-	a, err := New(Config{NameServers: []string{serveWith(t, cfg, handler)}, Timeout: time.Second})
+	a, err := admin.New(admin.Config{NameServers: []string{serveWith(t, cfg, handler)}, Timeout: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = a.Close() }()
-	if _, err := a.Controllers(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := clusteradmin.ReadControllers(t.Context(), a); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got error %v, want a timeout", err)
 	}
 	cfg.Version = protocol.V5_0_0 - 1
-	if _, err := open(t, serveWith(t, cfg, handler)).Controllers(t.Context()); !errors.Is(err, ErrNoController) {
-		t.Errorf("RocketMQ 4: got error %v, want %v", err, ErrNoController)
+	if _, err := clusteradmin.ReadControllers(t.Context(), open(t, serveWith(t, cfg, handler))); !errors.Is(err, clusteradmin.ErrNoController) {
+		t.Errorf("RocketMQ 4: got error %v, want %v", err, clusteradmin.ErrNoController)
 	}
 }
 
@@ -97,7 +98,7 @@ func (s *changingLeader) ServeCommand(x *remoting.Exchange) {
 func TestLeaderChangesDuringRequest(t *testing.T) {
 	t.Parallel()
 	addr := serve(t, func(r refusing) remoting.Handler { return &changingLeader{addr: r.addr} })
-	if _, err := open(t, addr).SyncStates(t.Context(), []string{"a"}); err != nil {
+	if _, err := clusteradmin.SyncStates(t.Context(), open(t, addr), []string{"a"}); err != nil {
 		t.Error(err)
 	}
 }

@@ -16,7 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/goddard-mq/goddard/client"
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -29,7 +32,7 @@ import (
 // graves is a cluster with a topic T and a group G that has dead letters.
 type graves struct {
 	*testing.T
-	*Admin
+	*admin.Conn
 	cluster *testcluster.Cluster
 }
 
@@ -40,13 +43,13 @@ func newGraves(t *testing.T, brokers int, change ...func(*broker.Config)) *grave
 		cluster.Broker = change[0]
 	}
 	c := testcluster.Start(t, cluster)
-	g := &graves{T: t, Admin: open(t, c.NameServerText()), cluster: c}
+	g := &graves{T: t, Conn: open(t, c.NameServerText()), cluster: c}
 	cfg := protocol.NewTopicConfig("T")
 	cfg.ReadQueueNums, cfg.WriteQueueNums = 2, 2
-	if _, err := g.SetTopic(t.Context(), Target{}, cfg); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), g.Conn, admin.Target{}, cfg); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := g.SetGroup(t.Context(), Target{}, protocol.NewSubscriptionGroupConfig("G")); err != nil {
+	if _, err := groupadmin.SetGroup(t.Context(), g.Conn, admin.Target{}, protocol.NewSubscriptionGroupConfig("G")); err != nil {
 		t.Fatal(err)
 	}
 	return g
@@ -82,10 +85,10 @@ func (g *graves) bury(at int, body string, properties map[string]string) {
 }
 
 // dead returns the dead letters of G once there are so many.
-func (g *graves) dead(n int64) *DeadLetters {
+func (g *graves) dead(n int64) *groupadmin.DeadLetters {
 	g.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(2 * time.Millisecond) {
-		d, err := g.DeadLetters(g.Context(), Target{}, "G")
+		d, err := groupadmin.ReadDeadLetters(g.Context(), g.Conn, admin.Target{}, "G")
 		switch {
 		case err == nil && d.Count() == n:
 			return d
@@ -95,17 +98,17 @@ func (g *graves) dead(n int64) *DeadLetters {
 	}
 }
 
-func (g *graves) job(d *DeadLetters, sel Selection) *ResendJob {
+func (g *graves) job(d *groupadmin.DeadLetters, sel messageadmin.Selection) *messageadmin.ResendJob {
 	g.Helper()
-	spans, err := g.Narrow(g.Context(), d, &sel)
+	spans, err := messageadmin.Narrow(g.Context(), g.Conn, d, &sel)
 	if err != nil {
 		g.Fatal(err)
 	}
-	return &ResendJob{Group: "G", Spans: spans, Choice: sel}
+	return &messageadmin.ResendJob{Group: "G", Spans: spans, Choice: sel}
 }
 
 // all reads a whole topic, which all brokers have.
-func (g *graves) all(topic string) []*Stored {
+func (g *graves) all(topic string) []*messageadmin.Stored {
 	g.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(2 * time.Millisecond) { // name servers are told beside the use of a topic
 		route, err := g.TopicRoute(g.Context(), topic)
@@ -116,13 +119,13 @@ func (g *graves) all(topic string) []*Stored {
 			g.Fatalf("topic %s is at %+v, %v; want all brokers", topic, route, err)
 		}
 	}
-	spans, err := g.Spans(g.Context(), Target{}, topic)
+	spans, err := topicadmin.Spans(g.Context(), g.Conn, admin.Target{}, topic)
 	if err != nil {
 		g.Fatal(err)
 	}
-	var all []*Stored
+	var all []*messageadmin.Stored
 	for _, s := range spans {
-		for m, err := range g.Messages(g.Context(), s) {
+		for m, err := range messageadmin.Messages(g.Context(), g.Conn, s) {
 			if err != nil {
 				g.Fatal(err)
 			}
@@ -132,7 +135,7 @@ func (g *graves) all(topic string) []*Stored {
 	return all
 }
 
-func contents(all []*Stored) []string {
+func contents(all []*messageadmin.Stored) []string {
 	var texts []string
 	for _, m := range all {
 		body, err := m.Content()
@@ -151,10 +154,10 @@ func TestDeadLettersAreCounted(t *testing.T) {
 	if d := g.dead(0); len(d.Spans) != 0 {
 		t.Errorf("%+v", d)
 	}
-	if all, err := g.AllDeadLetters(t.Context(), Target{}); err != nil || len(all) != 0 {
+	if all, err := groupadmin.AllDeadLetters(t.Context(), g.Conn, admin.Target{}); err != nil || len(all) != 0 {
 		t.Errorf("%v, %v; want none", all, err)
 	}
-	if _, err := g.DeadLetters(t.Context(), Target{}, "nobody"); !errors.Is(err, ErrNoGroup) {
+	if _, err := groupadmin.ReadDeadLetters(t.Context(), g.Conn, admin.Target{}, "nobody"); !errors.Is(err, groupadmin.ErrNoGroup) {
 		t.Errorf("a group that is not there: %v", err)
 	}
 	before := time.Now().Add(-time.Second)
@@ -162,7 +165,7 @@ func TestDeadLettersAreCounted(t *testing.T) {
 	g.bury(0, "two", nil)
 	g.bury(1, "three", nil)
 	g.dead(3)
-	all, err := g.AllDeadLetters(t.Context(), Target{})
+	all, err := groupadmin.AllDeadLetters(t.Context(), g.Conn, admin.Target{})
 	if err != nil || len(all) != 1 || all[0].Group != "G" || all[0].Count() != 3 {
 		t.Fatalf("%+v, %v", all, err)
 	}
@@ -176,7 +179,7 @@ func TestDeadLettersAreCounted(t *testing.T) {
 	if want := []string{"broker-a:0@0 2", "broker-b:0@0 1"}; !slices.Equal(counts, want) {
 		t.Errorf("%v, want %v", counts, want)
 	}
-	if one, err := g.AllDeadLetters(t.Context(), Target{Broker: "broker-b"}); err != nil || len(one) != 1 || one[0].Count() != 1 {
+	if one, err := groupadmin.AllDeadLetters(t.Context(), g.Conn, admin.Target{Broker: "broker-b"}); err != nil || len(one) != 1 || one[0].Count() != 1 {
 		t.Errorf("at one broker %+v, %v", one, err)
 	}
 }
@@ -192,29 +195,29 @@ func TestDeadLettersAreChosen(t *testing.T) {
 	middle := g.all("%DLQ%G")[35]
 	for _, test := range []struct {
 		situation   string
-		sel         Selection
+		sel         messageadmin.Selection
 		first, last string
 		count       int
 		err         string
 	}{
-		{"all", Selection{}, "a00", "b00", 71, ""},
-		{"single ones", Selection{Only: []Place{{"broker-b", 0, 0}, {"broker-a", 0, 69}}}, "b00", "a69", 2, ""},
-		{"from a place on", Selection{From: []Place{{"broker-a", 0, 60}}}, "a60", "a69", 10, ""},
-		{"from the end on", Selection{From: []Place{{"broker-a", 0, 70}}}, "", "", 0, ""},
-		{"by id", Selection{ID: "id-a07"}, "a07", "a07", 1, ""},
-		{"by the id of its place", Selection{ID: middle.OffsetID()}, "a35", "a35", 1, ""},
-		{"by the id of its first place", Selection{ID: "origin-8"}, "a08", "a08", 1, ""},
-		{"by an id that is not there", Selection{ID: "x"}, "", "", 0, ""},
-		{"since long ago", Selection{Since: middle.StoredAt().Add(-time.Hour)}, "a00", "b00", 71, ""},
-		{"since tomorrow", Selection{Since: middle.StoredAt().Add(24 * time.Hour)}, "", "", 0, ""},
-		{"until an hour ago", Selection{Until: middle.StoredAt().Add(-time.Hour)}, "", "", 0, ""},
-		{"until tomorrow", Selection{Until: middle.StoredAt().Add(24 * time.Hour)}, "a00", "b00", 71, ""},
-		{"a place that is not there", Selection{Only: []Place{{"broker-a", 0, 70}}}, "", "", 0, "there is no dead letter broker-a:0@70: queue broker-a:0 has 0 to 69"},
-		{"a queue that is not there", Selection{From: []Place{{"broker-a", 1, 0}}}, "", "", 0, "broker-a:1@0: group G has no such queue of dead letters: there are broker-a:0, broker-b:0"},
-		{"a place without its broker", Selection{Only: []Place{{"", 0, 3}}}, "", "", 0, "several brokers have dead letters of group G"},
+		{"all", messageadmin.Selection{}, "a00", "b00", 71, ""},
+		{"single ones", messageadmin.Selection{Only: []topicadmin.Place{{"broker-b", 0, 0}, {"broker-a", 0, 69}}}, "b00", "a69", 2, ""},
+		{"from a place on", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 0, 60}}}, "a60", "a69", 10, ""},
+		{"from the end on", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 0, 70}}}, "", "", 0, ""},
+		{"by id", messageadmin.Selection{ID: "id-a07"}, "a07", "a07", 1, ""},
+		{"by the id of its place", messageadmin.Selection{ID: middle.OffsetID()}, "a35", "a35", 1, ""},
+		{"by the id of its first place", messageadmin.Selection{ID: "origin-8"}, "a08", "a08", 1, ""},
+		{"by an id that is not there", messageadmin.Selection{ID: "x"}, "", "", 0, ""},
+		{"since long ago", messageadmin.Selection{Since: middle.StoredAt().Add(-time.Hour)}, "a00", "b00", 71, ""},
+		{"since tomorrow", messageadmin.Selection{Since: middle.StoredAt().Add(24 * time.Hour)}, "", "", 0, ""},
+		{"until an hour ago", messageadmin.Selection{Until: middle.StoredAt().Add(-time.Hour)}, "", "", 0, ""},
+		{"until tomorrow", messageadmin.Selection{Until: middle.StoredAt().Add(24 * time.Hour)}, "a00", "b00", 71, ""},
+		{"a place that is not there", messageadmin.Selection{Only: []topicadmin.Place{{"broker-a", 0, 70}}}, "", "", 0, "there is no dead letter broker-a:0@70: queue broker-a:0 has 0 to 69"},
+		{"a queue that is not there", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 1, 0}}}, "", "", 0, "broker-a:1@0: group G has no such queue of dead letters: there are broker-a:0, broker-b:0"},
+		{"a place without its broker", messageadmin.Selection{Only: []topicadmin.Place{{"", 0, 3}}}, "", "", 0, "several brokers have dead letters of group G"},
 	} {
 		t.Run(test.situation, func(t *testing.T) {
-			spans, err := g.Narrow(t.Context(), d, &test.sel)
+			spans, err := messageadmin.Narrow(t.Context(), g.Conn, d, &test.sel)
 			if test.err != "" {
 				if err == nil || !strings.Contains(err.Error(), test.err) {
 					t.Errorf("%v, want %q", err, test.err)
@@ -224,9 +227,9 @@ func TestDeadLettersAreChosen(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var found []*Stored
+			var found []*messageadmin.Stored
 			for _, s := range spans {
-				for m, err := range g.Chosen(t.Context(), s, &test.sel) {
+				for m, err := range messageadmin.Chosen(t.Context(), g.Conn, s, &test.sel) {
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -251,7 +254,7 @@ func TestDeadLettersThatMayNotBePulledAreRead(t *testing.T) {
 	g.dead(40)
 	cfg := protocol.NewTopicConfig("%DLQ%G")
 	cfg.ReadQueueNums, cfg.WriteQueueNums, cfg.Perm = 1, 1, protocol.PermWrite
-	if _, err := g.SetTopic(t.Context(), Target{}, cfg); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), g.Conn, admin.Target{}, cfg); err != nil {
 		t.Fatal(err)
 	}
 	if got := contents(g.all("%DLQ%G")); len(got) != 40 || got[0] != "00" || got[39] != "39" {
@@ -273,10 +276,10 @@ func TestResentCopy(t *testing.T) {
 		t.Run(way.situation, func(t *testing.T) {
 			g := newGraves(t, 1)
 			g.bury(0, "packed and sealed", map[string]string{"__SHARDINGKEY": "key", "CORRELATION_ID": "c"})
-			job := g.job(g.dead(1), Selection{})
+			job := g.job(g.dead(1), messageadmin.Selection{})
 			job.ToTopic = way.toTopic
-			var reports []Resent
-			summary, err := g.Resend(t.Context(), job, func(r Resent) error { reports = append(reports, r); return nil })
+			var reports []messageadmin.Resent
+			summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(r messageadmin.Resent) error { reports = append(reports, r); return nil })
 			if err != nil || summary.Sent != 1 || summary.Failed != 0 || len(summary.Next) != 0 || len(reports) != 1 {
 				t.Fatalf("%+v, %v, %v", summary, reports, err)
 			}
@@ -285,7 +288,7 @@ func TestResentCopy(t *testing.T) {
 				t.Fatalf("%d copies", len(copies))
 			}
 			m, r := copies[0], reports[0]
-			if r.To != m.Place() || r.Topic != "T" || r.Place() != (Place{"broker-a", 0, 0}) || r.Err != nil {
+			if r.To != m.Place() || r.Topic != "T" || r.Place() != (topicadmin.Place{"broker-a", 0, 0}) || r.Err != nil {
 				t.Errorf("reported %+v, the copy is at %s", r, m.Place())
 			}
 			want := map[string]string{
@@ -341,9 +344,9 @@ func TestResentIsConsumed(t *testing.T) {
 				t.Errorf("reason %q, id %s of topic %s, first at %s, tried %d times", m.FailureReason(), m.ID(), m.OriginalTopic(), m.OriginID(), m.ReconsumeTimes)
 			}
 			again := g.consume("G", nil)
-			job := g.job(d, Selection{ID: sent.ID})
+			job := g.job(d, messageadmin.Selection{ID: sent.ID})
 			job.ToTopic = way.toTopic
-			if s, err := g.Resend(t.Context(), job, func(Resent) error { return nil }); err != nil || s.Sent != 1 {
+			if s, err := messageadmin.Resend(t.Context(), g.Conn, job, func(messageadmin.Resent) error { return nil }); err != nil || s.Sent != 1 {
 				t.Fatalf("%+v, %v", s, err)
 			}
 			r := g.next(again)
@@ -411,18 +414,18 @@ func TestResendGoesOn(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	count := 0
-	summary, err := g.Resend(ctx, g.job(d, Selection{}), func(Resent) error {
+	summary, err := messageadmin.Resend(ctx, g.Conn, g.job(d, messageadmin.Selection{}), func(messageadmin.Resent) error {
 		if count++; count == 2 {
 			cancel()
 		}
 		return nil
 	})
-	want := ResendSummary{Sent: 2, Next: []Place{{"broker-a", 0, 2}, {"broker-b", 0, 0}}}
+	want := messageadmin.ResendSummary{Sent: 2, Next: []topicadmin.Place{{"broker-a", 0, 2}, {"broker-b", 0, 0}}}
 	if diff := cmp.Diff(want, summary); diff != "" || !errors.Is(err, context.Canceled) {
 		t.Fatalf("%v (-want +got):\n%s", err, diff)
 	}
-	summary, err = g.Resend(t.Context(), g.job(d, Selection{From: summary.Next}), func(Resent) error { return nil })
-	if diff := cmp.Diff(ResendSummary{Sent: 3, Behind: []Place{{"broker-a", 0, 4}, {"broker-b", 0, 1}}}, summary); diff != "" || err != nil {
+	summary, err = messageadmin.Resend(t.Context(), g.Conn, g.job(d, messageadmin.Selection{From: summary.Next}), func(messageadmin.Resent) error { return nil })
+	if diff := cmp.Diff(messageadmin.ResendSummary{Sent: 3, Behind: []topicadmin.Place{{"broker-a", 0, 4}, {"broker-b", 0, 1}}}, summary); diff != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 	got := contents(g.all("%RETRY%G"))
@@ -436,11 +439,11 @@ func TestDryRunSendsNothing(t *testing.T) {
 	t.Parallel()
 	g := newGraves(t, 1)
 	g.bury(0, "x", nil)
-	job := g.job(g.dead(1), Selection{})
+	job := g.job(g.dead(1), messageadmin.Selection{})
 	job.DryRun = true
-	var reports []Resent
-	summary, err := g.Resend(t.Context(), job, func(r Resent) error { reports = append(reports, r); return nil })
-	if err != nil || summary.Sent != 1 || len(reports) != 1 || reports[0].Topic != "T" || reports[0].To != (Place{}) {
+	var reports []messageadmin.Resent
+	summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(r messageadmin.Resent) error { reports = append(reports, r); return nil })
+	if err != nil || summary.Sent != 1 || len(reports) != 1 || reports[0].Topic != "T" || reports[0].To != (topicadmin.Place{}) {
 		t.Errorf("%+v, %v, %v", summary, reports, err)
 	}
 	if copies := g.all("%RETRY%G"); len(copies) != 0 {
@@ -455,18 +458,18 @@ func TestResendFailures(t *testing.T) {
 		g.bury(0, "gone", map[string]string{"RETRY_TOPIC": "Gone"})
 		g.bury(0, "lost", map[string]string{"RETRY_TOPIC": ""})
 		g.bury(0, "good", nil)
-		job := g.job(g.dead(3), Selection{})
+		job := g.job(g.dead(3), messageadmin.Selection{})
 		job.ToTopic = true
 		var outcome []string
-		summary, err := g.Resend(t.Context(), job, func(r Resent) error {
-			outcome = append(outcome, fmt.Sprintf("%s: %v", contents([]*Stored{r.Stored})[0], r.Err))
+		summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(r messageadmin.Resent) error {
+			outcome = append(outcome, fmt.Sprintf("%s: %v", contents([]*messageadmin.Stored{r.Stored})[0], r.Err))
 			return nil
 		})
 		want := []string{"gone: topic Gone: the topic does not exist", "lost: its original topic is unknown", "good: <nil>"}
 		if diff := cmp.Diff(want, outcome); diff != "" || err != nil || summary.Sent != 1 || summary.Failed != 2 {
 			t.Errorf("%+v, %v (-want +got):\n%s", summary, err, diff)
 		}
-		if topics, err := g.Topics(t.Context()); err != nil || slices.Contains(topics, "Gone") {
+		if topics, err := topicadmin.Topics(t.Context(), g.Conn); err != nil || slices.Contains(topics, "Gone") {
 			t.Errorf("topics %v, %v: a topic that has gone came back", topics, err)
 		}
 	})
@@ -474,23 +477,23 @@ func TestResendFailures(t *testing.T) {
 		g := newGraves(t, 1, func(c *broker.Config) { c.Groups.AutoCreate = false })
 		g.bury(0, "a", nil)
 		g.bury(0, "b", nil)
-		job := g.job(g.dead(2), Selection{})
+		job := g.job(g.dead(2), messageadmin.Selection{})
 		_, err := g.Ask(t.Context(), g.cluster.Brokers[0].Addr, &remoting.Command{
 			Code: protocol.DeleteSubscriptionGroup, Header: header.Of(&protocol.DeleteGroupHeader{GroupName: "G"}),
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		summary, err := g.Resend(t.Context(), job, func(Resent) error { return nil })
-		want := ResendSummary{Next: []Place{{"broker-a", 0, 0}}}
-		if diff := cmp.Diff(want, summary); diff != "" || !errors.Is(err, ErrNoGroup) {
+		summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(messageadmin.Resent) error { return nil })
+		want := messageadmin.ResendSummary{Next: []topicadmin.Place{{"broker-a", 0, 0}}}
+		if diff := cmp.Diff(want, summary); diff != "" || !errors.Is(err, groupadmin.ErrNoGroup) {
 			t.Errorf("%v (-want +got):\n%s", err, diff)
 		}
 	})
 	t.Run("ordered members end it", func(t *testing.T) {
 		g := newGraves(t, 1)
 		g.bury(0, "a", nil)
-		job := g.job(g.dead(1), Selection{})
+		job := g.job(g.dead(1), messageadmin.Selection{})
 		for code, body := range map[int32]any{
 			protocol.HeartBeat: &protocol.HeartbeatData{ClientID: "c", ConsumerDataSet: []protocol.ConsumerData{{GroupName: "G"}}},
 			protocol.LockBatchMQ: &protocol.LockBatchBody{
@@ -501,8 +504,8 @@ func TestResendFailures(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		summary, err := g.Resend(t.Context(), job, func(Resent) error { return nil })
-		if !errors.Is(err, ErrOrdered) || len(summary.Next) != 1 || summary.Sent != 0 || summary.Unknown {
+		summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(messageadmin.Resent) error { return nil })
+		if !errors.Is(err, messageadmin.ErrOrdered) || len(summary.Next) != 1 || summary.Sent != 0 || summary.Unknown {
 			t.Errorf("%+v, %v", summary, err)
 		}
 	})
@@ -513,13 +516,13 @@ func TestDeletedGroupKeepsItsDeadLetters(t *testing.T) {
 	t.Parallel()
 	g := newGraves(t, 1)
 	g.bury(0, "x", nil)
-	if _, err := g.DeleteGroup(t.Context(), Target{}, "G", true); err != nil {
+	if _, err := groupadmin.DeleteGroup(t.Context(), g.Conn, admin.Target{}, "G", true); err != nil {
 		t.Fatal(err)
 	}
-	if d, err := g.DeadLetters(t.Context(), Target{}, "G"); err != nil || d.Count() != 1 {
+	if d, err := groupadmin.ReadDeadLetters(t.Context(), g.Conn, admin.Target{}, "G"); err != nil || d.Count() != 1 {
 		t.Errorf("%+v, %v; want the dead letter", d, err)
 	}
-	if topics, err := g.Topics(t.Context()); err != nil || slices.Contains(topics, "%RETRY%G") {
+	if topics, err := topicadmin.Topics(t.Context(), g.Conn); err != nil || slices.Contains(topics, "%RETRY%G") {
 		t.Errorf("topics %v, %v; want no retry topic", topics, err)
 	}
 }

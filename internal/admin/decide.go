@@ -3,9 +3,6 @@
 
 package admin
 
-// Changes that the controllers decide once for several brokers, see protocol.Scope. Brokers without shared metadata execute the same requests
-// one by one.
-
 import (
 	"context"
 	"fmt"
@@ -18,15 +15,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// decision is the outcome of asking brokers to have a change decided.
-type decision struct {
-	position string                       // "": the change is not decided
-	groups   []string                     // broker groups that apply it by themselves
-	executed map[string]*remoting.Command // the responses of brokers that have made the change instead, by address
+// Decision is the outcome of asking brokers to have a change decided.
+type Decision struct {
+	Position string                       // "": the change is not decided
+	Groups   []string                     // broker groups that apply it by themselves
+	Executed map[string]*remoting.Command // the responses of brokers that have made the change instead, by address
 }
 
-// covers reports whether a broker group gets the change without a further request.
-func (d *decision) covers(group string) bool { return slices.Contains(d.groups, group) }
+// Covers reports whether a broker group gets the change without a further request.
+func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
 // withScope returns a copy of a request with the fields of a scope.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
@@ -37,19 +34,19 @@ func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	return &remoting.Command{Code: req.Code, Fields: fields, Body: req.Body}
 }
 
-// request returns the request for a broker after the decision.
-func (d *decision) request(req *remoting.Command) *remoting.Command {
-	if d.position == "" {
+// Request returns the request for a broker after the decision.
+func (d *Decision) Request(req *remoting.Command) *remoting.Command {
+	if d.Position == "" {
 		return req
 	}
-	return withScope(req, &protocol.Scope{Decided: d.position})
+	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// decide sends a request to one broker after the other until the change is decided for all of them. With all, it is also decided for broker
+// Decide sends a request to one broker after the other until the change is decided for all of them. With all, it is also decided for broker
 // groups that are not registered. With required, it is an error if the controllers do not answer. Another error means that a broker has refused
 // the change. The name servers must have been asked for the brokers before.
-func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command) (*decision, error) {
-	d := &decision{executed: map[string]*remoting.Command{}}
+func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command) (*Decision, error) {
+	d := &Decision{Executed: map[string]*remoting.Command{}}
 	if !a.shared.Load() {
 		return d, nil
 	}
@@ -67,8 +64,8 @@ func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool
 		}
 	}
 	for _, b := range brokers {
-		resp, err := a.ask(ctx, b.Addr, scoped)
-		if err != nil && (needsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
+		resp, err := a.Ask(ctx, b.Addr, scoped)
+		if err != nil && (NeedsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
 			continue
 		}
 		var answer protocol.Decision
@@ -79,11 +76,11 @@ func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool
 		case err != nil:
 			return d, err
 		case answer.Decided != "":
-			d.position, d.groups = answer.Decided, strings.Split(answer.Groups, ",")
+			d.Position, d.Groups = answer.Decided, strings.Split(answer.Groups, ",")
 			return d, nil
 		}
-		if d.executed[b.Addr] = resp; answer.Unavailable {
-			a.tell("the controllers do not answer, so the brokers are changed one by one")
+		if d.Executed[b.Addr] = resp; answer.Unavailable {
+			a.Notice("the controllers do not answer, so the brokers are changed one by one")
 			break
 		}
 	}
@@ -91,11 +88,12 @@ func (a *Admin) decide(ctx context.Context, brokers []Broker, all, required bool
 }
 
 // isNoLongerMaster reports whether a broker may have refused a request because it is a slave now.
-func (a *Admin) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
+func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
 
-func (a *Admin) tell(format string, args ...any) {
+// Notice passes a text to Config.Notice, if that is set.
+func (a *Conn) Notice(format string, args ...any) {
 	if a.notice != nil {
 		a.notice(fmt.Sprintf(format, args...))
 	}
@@ -104,47 +102,50 @@ func (a *Admin) tell(format string, args ...any) {
 // applyWait is how long a tool waits for a master that is applying a decision.
 const applyWait = 2 * time.Minute
 
-// changeAll makes a change on masters, and returns those that have it. If the controllers decide it, a group without a master is no error: its
+// applyGap is the pause between two requests to such a master.
+const applyGap = 10 * time.Millisecond
+
+// ChangeAll makes a change on masters, and returns those that have it. If the controllers decide it, a group without a master is no error: its
 // next master applies the change. all is that of decide.
-func (a *Admin) changeAll(ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command) ([]Broker, *decision, error) {
+func (a *Conn) ChangeAll(ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command) ([]Broker, *Decision, error) {
 	// Without a decision, a deletion would stay half done.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) || all && len(a.Absent(AllClusters)) > 0
-	d, err := a.decide(ctx, masters, all, deletes && incomplete, req)
+	d, err := a.Decide(ctx, masters, all, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {
-			if d.executed[b.Addr] != nil {
+			if d.Executed[b.Addr] != nil {
 				return nil
 			}
 			return err
 		})
 		return done, d, err
 	}
-	done, err := a.confirm(ctx, op, masters, d, func(b *Broker) error {
-		_, err := a.changeMaster(ctx, b, d.request(req))
+	done, err := a.Confirm(ctx, op, masters, d, func(b *Broker) error {
+		_, err := a.ChangeMaster(ctx, b, d.Request(req))
 		return err
 	})
 	return done, d, err
 }
 
-// confirm calls send for the masters that do not have a change yet, and returns all that have it then.
-func (a *Admin) confirm(ctx context.Context, op string, masters []Broker, d *decision, send func(*Broker) error) ([]Broker, error) {
+// Confirm calls send for the masters that do not have a change yet, and returns all that have it then.
+func (a *Conn) Confirm(ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error) ([]Broker, error) {
 	later := make(chan string, len(masters))
 	end := time.Now().Add(applyWait)
 	done, err := changeMasters(op, masters, func(b *Broker) error {
-		if d.executed[b.Addr] != nil {
+		if d.Executed[b.Addr] != nil {
 			return nil
 		}
 		err := send(b)
-		for d.covers(b.Name) && isCode(err, protocol.SystemBusy) && time.Now().Before(end) {
+		for d.Covers(b.Name) && IsCode(err, protocol.SystemBusy) && time.Now().Before(end) {
 			select {
 			case <-ctx.Done():
 				return err
-			case <-time.After(routeGap):
+			case <-time.After(applyGap):
 			}
 			err = send(b)
 		}
-		if err != nil && ctx.Err() == nil && d.covers(b.Name) && needsOtherMaster(err) {
+		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
 			b.Name = "" // see changeMasters
 			return nil
@@ -152,13 +153,13 @@ func (a *Admin) confirm(ctx context.Context, op string, masters []Broker, d *dec
 		return err
 	})
 	for range len(later) {
-		a.tell("%s has no master now: the change is decided, and its next master applies it", <-later)
+		a.Notice("%s has no master now: the change is decided, and its next master applies it", <-later)
 	}
 	return done, err
 }
 
 // Shared reports whether the cluster had shared metadata at the last call that asked for the brokers.
-func (a *Admin) Shared() bool { return a.shared.Load() }
+func (a *Conn) Shared() bool { return a.shared.Load() }
 
-// isWhole reports whether a target is a whole cluster.
-func (t Target) isWhole() bool { return t.Broker == "" }
+// IsWhole reports whether a target is a whole cluster.
+func (t Target) IsWhole() bool { return t.Broker == "" }

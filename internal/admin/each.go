@@ -4,7 +4,10 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -44,9 +47,9 @@ func (e *PartialError) Unwrap() []error { return e.Errs }
 // maxParallel limits the number of concurrent requests.
 const maxParallel = 16
 
-// each calls f for all servers, several at a time. A failure does not stop the others. Results have the order of
+// Each calls f for all servers, several at a time. A failure does not stop the others. Results have the order of
 // servers. If any call failed, the error is a *PartialError.
-func each[S fmt.Stringer, R any](op string, servers []S, f func(S) (R, error)) ([]R, error) {
+func Each[S fmt.Stringer, R any](op string, servers []S, f func(S) (R, error)) ([]R, error) {
 	results := make([]R, len(servers))
 	errs := make([]error, len(servers))
 	slots := make(chan struct{}, maxParallel)
@@ -74,9 +77,9 @@ func each[S fmt.Stringer, R any](op string, servers []S, f func(S) (R, error)) (
 	return results, nil
 }
 
-// change is each for calls without a result. It returns the servers that succeeded.
-func change[S fmt.Stringer](op string, servers []S, f func(S) error) (done []S, err error) {
-	results, err := each(op, servers, func(s S) (bool, error) {
+// Change is each for calls without a result. It returns the servers that succeeded.
+func Change[S fmt.Stringer](op string, servers []S, f func(S) error) (done []S, err error) {
+	results, err := Each(op, servers, func(s S) (bool, error) {
 		err := f(s)
 		return err == nil, err
 	})
@@ -87,3 +90,5 @@ func change[S fmt.Stringer](op string, servers []S, f func(S) error) (done []S, 
 	}
 	return done, err
 }
+
+func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

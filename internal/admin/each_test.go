@@ -11,8 +11,8 @@ import (
 
 func TestSomeFail(t *testing.T) {
 	t.Parallel()
-	servers := []nameServer{"one", "two", "three", "four", "five"}
-	done, err := change("do it", servers, func(n nameServer) error {
+	servers := []NameServer{"one", "two", "three", "four", "five"}
+	done, err := Change("do it", servers, func(n NameServer) error {
 		if n == "two" || n == "four" {
 			return errors.New("cannot")
 		}
@@ -21,7 +21,7 @@ func TestSomeFail(t *testing.T) {
 		}
 		return nil
 	})
-	if !slices.Equal(done, []nameServer{"one", "three"}) {
+	if !slices.Equal(done, []NameServer{"one", "three"}) {
 		t.Errorf("done at %v", done)
 	}
 	want := "do it: done at name server one, name server three, but not at all servers: name server two, name server four: cannot; name server five: other"

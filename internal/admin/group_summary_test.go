@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -29,11 +32,11 @@ func TestRateOfAGroupCountsCommitsAndNotPulls(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	check(a.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T")))
-	brokers, err := a.SetGroup(ctx, Target{}, protocol.NewSubscriptionGroupConfig("G"))
+	check(topicadmin.SetTopic(ctx, a, admin.Target{}, protocol.NewTopicConfig("T")))
+	brokers, err := groupadmin.SetGroup(ctx, a, admin.Target{}, protocol.NewSubscriptionGroupConfig("G"))
 	check(nil, err)
 	for range 50 {
-		check(a.Send(ctx, &Note{Topic: "T", Body: []byte("x"), Queue: &QueueRef{Broker: brokers[0].Name}}))
+		check(messageadmin.Send(ctx, a, &messageadmin.Note{Topic: "T", Body: []byte("x"), Queue: &groupadmin.QueueRef{Broker: brokers[0].Name}}))
 	}
 	check(conns.Call(ctx, brokers[0].Addr, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
 		Group: []byte("G"), Topic: []byte("T"), MaxMessages: 32, SysFlag: protocol.PullSubscription, Subscription: []byte("*"), RequestSource: -1,
@@ -44,9 +47,9 @@ func TestRateOfAGroupCountsCommitsAndNotPulls(t *testing.T) {
 		}}))
 	}
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		groups, err := a.GroupSummaries(ctx, Target{})
+		groups, err := groupadmin.GroupSummaries(ctx, a, admin.Target{})
 		check(nil, err)
-		if rate := groups[slices.IndexFunc(groups, func(g GroupSummary) bool { return g.Name == "G" })].Rate; rate > 1 {
+		if rate := groups[slices.IndexFunc(groups, func(g groupadmin.GroupSummary) bool { return g.Name == "G" })].Rate; rate > 1 {
 			t.Fatalf("%g a second, want at most 10 messages in 10 s", rate)
 		} else if rate > 0 {
 			return

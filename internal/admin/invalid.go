@@ -22,10 +22,10 @@ type kindError struct {
 
 func (e kindError) Unwrap() []error { return []error{e.error, e.kind} }
 
-func invalid(format string, args ...any) error {
+func Invalid(format string, args ...any) error {
 	return kindError{fmt.Errorf(format, args...), ErrInvalid}
 }
 
-func unknownName(format string, args ...any) error {
+func UnknownName(format string, args ...any) error {
 	return kindError{fmt.Errorf(format, args...), ErrUnknownName}
 }

@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -59,7 +60,7 @@ func TestLongResultsOfBrokersThatContinueOnlyByTime(t *testing.T) {
 	} {
 		a := open(t, serve(t, func(r refusing) remoting.Handler { return &byTimeOnly{r, tt.stored} }))
 		var gap atomic.Bool
-		found, err := a.ByKey(t.Context(), Target{}, KeyQuery{Topic: "T", Key: "k", Max: tt.max, Gap: func(Broker) { gap.Store(true) }})
+		found, err := messageadmin.ByKey(t.Context(), a, admin.Target{}, messageadmin.KeyQuery{Topic: "T", Key: "k", Max: tt.max, Gap: func(admin.Broker) { gap.Store(true) }})
 		if err != nil || len(found) != tt.want || gap.Load() != tt.gap {
 			t.Fatalf("%s: %d messages, want %d; gap: %t; %v", tt.name, len(found), tt.want, gap.Load(), err)
 		}

@@ -32,7 +32,7 @@ type serverState struct {
 }
 
 // Silent reports whether a server has not responded in time, and not since.
-func (a *Admin) Silent(addr string) bool {
+func (a *Conn) Silent(addr string) bool {
 	a.live.mu.Lock()
 	defer a.live.mu.Unlock()
 	s := a.live.servers[addr]
@@ -40,7 +40,7 @@ func (a *Admin) Silent(addr string) bool {
 }
 
 // responds checks a server with a small request, and reports whether it responds in time. Concurrent callers share a check.
-func (a *Admin) responds(addr string) bool {
+func (a *Conn) responds(addr string) bool {
 	l := &a.live
 	l.mu.Lock()
 	s := l.servers[addr]
@@ -69,7 +69,7 @@ func (a *Admin) responds(addr string) bool {
 }
 
 // checkServer waits longer than responds does, so that a server that continues is noticed at once.
-func (a *Admin) checkServer(addr string, s *serverState) {
+func (a *Conn) checkServer(addr string, s *serverState) {
 	ctx, cancel := context.WithTimeout(context.Background(), a.timeout)
 	defer cancel()
 	req := &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{})}
@@ -85,9 +85,9 @@ func (a *Admin) checkServer(addr string, s *serverState) {
 }
 
 // callOnce sends a request to one server. It fails early if the server does not respond to other requests, either.
-func (a *Admin) callOnce(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+func (a *Conn) callOnce(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	if addr == "" { // see Masters
-		return nil, errNoMaster
+		return nil, ErrNoMaster
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 )
 
 func isCheck(code int32) bool { return code == protocol.GetBrokerRuntimeInfo }
+
 func isOther(code int32) bool { return !isCheck(code) }
 
 func TestServersWithoutResponse(t *testing.T) {
@@ -25,7 +26,7 @@ func TestServersWithoutResponse(t *testing.T) {
 	}
 	defer func() { _ = a.Close() }()
 	ask := func() error {
-		_, err := a.ask(t.Context(), s.Addr, &remoting.Command{Code: protocol.GetAllTopicConfig})
+		_, err := a.Ask(t.Context(), s.Addr, &remoting.Command{Code: protocol.GetAllTopicConfig})
 		return err
 	}
 	eventually := func(what string, ok func() bool) {

@@ -14,7 +14,11 @@ import (
 	"testing"
 	"time"
 
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -27,26 +31,28 @@ func TestChangesOfAGroupWithoutAMaster(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2, Slaves: 1})
 	a, ctx := open(t, c.NameServerText()), t.Context()
 	topic, group := protocol.NewTopicConfig("T"), protocol.NewSubscriptionGroupConfig("G")
-	if _, err := a.SetTopic(ctx, Target{}, topic); err != nil {
+	if _, err := topicadmin.SetTopic(ctx, a, admin.Target{}, topic); err != nil {
 		t.Fatal(err)
 	}
 	c.Brokers[1].Stop()
 	var changes sync.WaitGroup
-	for what, change := range map[string]func() ([]Broker, error){
-		"create a topic": func() ([]Broker, error) { return a.SetTopic(ctx, Target{}, protocol.NewTopicConfig("U")) },
-		"delete a topic": func() ([]Broker, error) { return a.DeleteTopic(ctx, Target{}, "T") },
-		"create a group": func() ([]Broker, error) { return a.SetGroup(ctx, Target{}, group) },
+	for what, change := range map[string]func() ([]admin.Broker, error){
+		"create a topic": func() ([]admin.Broker, error) {
+			return topicadmin.SetTopic(ctx, a, admin.Target{}, protocol.NewTopicConfig("U"))
+		},
+		"delete a topic": func() ([]admin.Broker, error) { return topicadmin.DeleteTopic(ctx, a, admin.Target{}, "T") },
+		"create a group": func() ([]admin.Broker, error) { return groupadmin.SetGroup(ctx, a, admin.Target{}, group) },
 	} {
 		changes.Go(func() { // each waits for an election
 			done, err := change()
-			partial, ok := errors.AsType[*PartialError](err)
+			partial, ok := errors.AsType[*admin.PartialError](err)
 			if !ok || !slices.Equal(partial.Failed, []string{"broker-b"}) || !strings.Contains(err.Error(), "has no master now") || !slices.Equal(names(done), []string{"broker-a"}) {
 				t.Errorf("%s: done at %v, error %v", what, done, err)
 			}
 		})
 	}
 	changes.Wait()
-	if done, err := a.SetTopic(ctx, Target{Broker: "broker-a"}, protocol.NewTopicConfig("V")); err != nil || len(done) != 1 {
+	if done, err := topicadmin.SetTopic(ctx, a, admin.Target{Broker: "broker-a"}, protocol.NewTopicConfig("V")); err != nil || len(done) != 1 {
 		t.Errorf("at the other group alone: done at %v, error %v", done, err)
 	}
 }
@@ -59,7 +65,7 @@ func TestChangeWhileTheMasterMoves(t *testing.T) {
 	ctx, other := t.Context(), open(t, c.NameServerText())
 	stop := sync.OnceFunc(master.Stop)
 	var waits []string
-	a, err := New(Config{
+	a, err := admin.New(admin.Config{
 		NameServers: []string{c.NameServerText()},
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			if addr == master.Addr {
@@ -76,14 +82,14 @@ func TestChangeWhileTheMasterMoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
-	done, err := a.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T"))
+	done, err := topicadmin.SetTopic(ctx, a, admin.Target{}, protocol.NewTopicConfig("T"))
 	if err != nil || len(done) != 1 || done[0].Addr != slave.Addr {
 		t.Errorf("done at %v, error %v, want %s", done, err, slave.Addr)
 	}
 	if len(waits) != 1 || !strings.Contains(waits[0], "waiting for a master of group broker-a") {
 		t.Errorf("notifications: %q", waits)
 	}
-	if _, err := other.TopicConfigs(ctx, Target{}, "T"); err != nil {
+	if _, err := topicadmin.TopicConfigs(ctx, other, admin.Target{}, "T"); err != nil {
 		t.Error(err)
 	}
 }
@@ -94,13 +100,13 @@ func TestOffsetIDOfAFrozenBroker(t *testing.T) {
 	c, frozen := testcluster.Start(t, testcluster.Config{}), testcluster.StartFreezer(t)
 	frozen.Freeze(func(int32) bool { return true })
 	frozen.Register(t, c.NameServers[0].Addr, "DefaultCluster", "second", "T", "U")
-	a, err := New(Config{NameServers: []string{c.NameServerText()}, Timeout: time.Second})
+	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Timeout: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
 	id := string(message.AppendOffsetID(nil, netip.MustParseAddrPort(frozen.Addr), 0))
-	if found, err := a.ByID(t.Context(), Target{}, KeyQuery{Key: id}); err == nil || errors.Is(err, ErrNoMessage) {
+	if found, err := messageadmin.ByID(t.Context(), a, admin.Target{}, messageadmin.KeyQuery{Key: id}); err == nil || errors.Is(err, messageadmin.ErrNoMessage) {
 		t.Errorf("found %d messages, error %v, want a timeout", len(found), err)
 	}
 }
@@ -112,17 +118,17 @@ func TestOffsetIDAtTheNextMaster(t *testing.T) {
 	frozen.Freeze(func(int32) bool { return true })
 	master, slave := c.Brokers[0], c.Slaves[0]
 	ctx, other := t.Context(), open(t, c.NameServerText())
-	if _, err := other.SetTopic(ctx, Target{}, protocol.NewTopicConfig("T")); err != nil {
+	if _, err := topicadmin.SetTopic(ctx, other, admin.Target{}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
-	sent, err := other.Send(ctx, &Note{Topic: "T", Body: []byte("one")})
+	sent, err := messageadmin.Send(ctx, other, &messageadmin.Note{Topic: "T", Body: []byte("one")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var found []*Stored
+	var found []*messageadmin.Stored
 	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
-		if found, err = other.ByID(ctx, Target{}, KeyQuery{Topic: "T", Key: sent.ID}); len(found) > 0 {
-			if _, err = other.InLog(ctx, Broker{Addr: slave.Addr}, found[0].PhysicalOffset); err == nil {
+		if found, err = messageadmin.ByID(ctx, other, admin.Target{}, messageadmin.KeyQuery{Topic: "T", Key: sent.ID}); len(found) > 0 {
+			if _, err = messageadmin.InLog(ctx, other, admin.Broker{Addr: slave.Addr}, found[0].PhysicalOffset); err == nil {
 				break
 			}
 		}
@@ -134,7 +140,7 @@ func TestOffsetIDAtTheNextMaster(t *testing.T) {
 		master.Stop()
 		promote(t, other, slave.Addr)
 	})
-	a, err := New(Config{
+	a, err := admin.New(admin.Config{
 		NameServers: []string{c.NameServerText()}, Timeout: testrun.Size(6*time.Second, 15*time.Second), // the master is replaced within this time
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			if addr == master.Addr {
@@ -148,18 +154,18 @@ func TestOffsetIDAtTheNextMaster(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
-	if m, err := a.ByOffsetID(ctx, Target{}, found[0].OffsetID()); err != nil || string(m.Body) != "one" {
+	if m, err := messageadmin.ByOffsetID(ctx, a, admin.Target{}, found[0].OffsetID()); err != nil || string(m.Body) != "one" {
 		t.Errorf("found %v, error %v", m, err)
 	}
 }
 
 // promote makes the slave of the only group its master, and waits until the name server knows it.
-func promote(t *testing.T, a *Admin, slave string) {
-	if _, err := a.SetBrokerSettings(t.Context(), Target{Broker: slave}, false, map[string]string{"brokerRole": "ASYNC_MASTER"}); err != nil {
+func promote(t *testing.T, a *admin.Conn, slave string) {
+	if _, err := clusteradmin.SetBrokerSettings(t.Context(), a, admin.Target{Broker: slave}, false, map[string]string{"brokerRole": "ASYNC_MASTER"}); err != nil {
 		t.Errorf("make the slave the master: %v", err)
 	}
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		if masters, err := a.Masters(t.Context(), Target{}); err == nil && masters[0].Addr == slave {
+		if masters, err := a.Masters(t.Context(), admin.Target{}); err == nil && masters[0].Addr == slave {
 			return
 		}
 	}

@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -21,7 +24,7 @@ import (
 // field is a cluster with a topic and groups at its first broker, and an Admin.
 type field struct {
 	*testing.T
-	*Admin
+	*admin.Conn
 	cluster *testcluster.Cluster
 }
 
@@ -30,11 +33,11 @@ func newField(t *testing.T, cfg testcluster.Config, topic string, queues int32, 
 	f := &field{t, open(t, c.NameServerText()), c}
 	settings := protocol.NewTopicConfig(topic)
 	settings.ReadQueueNums, settings.WriteQueueNums = queues, queues
-	if _, err := f.SetTopic(t.Context(), Target{Broker: "broker-a"}, settings); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), f, admin.Target{Broker: "broker-a"}, settings); err != nil {
 		t.Fatal(err)
 	}
 	for _, g := range groups {
-		if _, err := f.SetGroup(t.Context(), Target{Broker: "broker-a"}, protocol.NewSubscriptionGroupConfig(g)); err != nil {
+		if _, err := groupadmin.SetGroup(t.Context(), f, admin.Target{Broker: "broker-a"}, protocol.NewSubscriptionGroupConfig(g)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -42,10 +45,10 @@ func newField(t *testing.T, cfg testcluster.Config, topic string, queues int32, 
 }
 
 // send stores messages with the given bodies in one queue.
-func (f *field) send(topic string, queue QueueRef, bodies ...string) {
+func (f *field) send(topic string, queue groupadmin.QueueRef, bodies ...string) {
 	f.Helper()
 	for _, body := range bodies {
-		if _, err := f.Send(f.Context(), &Note{Topic: topic, Body: []byte(body), Queue: &queue}); err != nil {
+		if _, err := messageadmin.Send(f.Context(), f, &messageadmin.Note{Topic: topic, Body: []byte(body), Queue: &queue}); err != nil {
 			f.Fatal(err)
 		}
 	}
@@ -65,7 +68,7 @@ func (f *field) join(group, topic string) (id string, consumed chan string) {
 	}
 	f.Cleanup(func() { _ = c.Close() })
 	f.until("the member is connected", func() bool {
-		members, err := f.Members(f.Context(), Target{}, group)
+		members, err := groupadmin.ReadMembers(f.Context(), f, admin.Target{}, group)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -104,7 +107,7 @@ func expect(t testing.TB, consumed chan string, bodies ...string) {
 }
 
 // planText describes a plan: QUEUE:FROM>TO for each change.
-func planText(p *OffsetPlan) string {
+func planText(p *groupadmin.OffsetPlan) string {
 	var parts []string
 	for i := range p.Changes {
 		c := &p.Changes[i]
@@ -116,34 +119,42 @@ func planText(p *OffsetPlan) string {
 func TestOffsetPlans(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{}, "T", 2, "G", "H", "New")
-	first, second := QueueRef{"broker-a", 0}, QueueRef{"broker-a", 1}
+	first, second := groupadmin.QueueRef{"broker-a", 0}, groupadmin.QueueRef{"broker-a", 1}
 	f.send("T", first, "a", "b")
 	time.Sleep(2 * time.Millisecond) // store times have a resolution of 1 ms
 	middle := time.Now()
 	f.send("T", first, "c", "d")
 	f.send("T", second, "e")
 	ctx, two, nine := t.Context(), int64(2), int64(9)
-	reset := func(group string, q *QueueRef, to Position) func() (*OffsetPlan, error) {
-		return func() (*OffsetPlan, error) { return f.PlanReset(ctx, Target{}, group, "T", q, to) }
+	reset := func(group string, q *groupadmin.QueueRef, to groupadmin.Position) func() (*groupadmin.OffsetPlan, error) {
+		return func() (*groupadmin.OffsetPlan, error) {
+			return groupadmin.PlanReset(ctx, f, admin.Target{}, group, "T", q, to)
+		}
 	}
 	for _, step := range []struct {
 		situation string
-		plan      func() (*OffsetPlan, error)
+		plan      func() (*groupadmin.OffsetPlan, error)
 		want      string
 		err       string
 	}{
-		{"a new group skips everything", reset("G", nil, Position{Latest: true}), "0:0>4 again 0 skipped 4, 1:0>1 again 0 skipped 1", ""},
-		{"back to a time", reset("G", nil, Position{At: middle}), "0:4>2 again 2 skipped 0, 1:1>0 again 1 skipped 0", ""},
-		{"one queue to an offset", reset("G", &first, Position{Offset: &two}), "0:2>2 again 0 skipped 0", ""},
-		{"skip one message", func() (*OffsetPlan, error) { return f.PlanSkip(ctx, Target{}, "G", "T", first, 1) }, "0:2>3 again 0 skipped 1", ""},
-		{"skip more than there are", func() (*OffsetPlan, error) { return f.PlanSkip(ctx, Target{}, "G", "T", first, 2) }, "", "has 1 more"},
-		{"copy", func() (*OffsetPlan, error) { return f.PlanClone(ctx, Target{}, "G", "H") }, "0:0>3 again 0 skipped 3, 1:0>0 again 0 skipped 0", ""},
-		{"the copy has the offsets", reset("H", nil, Position{}), "0:3>0 again 3 skipped 0, 1:0>0 again 0 skipped 0", ""},
-		{"copy from a group that has consumed nothing", func() (*OffsetPlan, error) { return f.PlanClone(ctx, Target{}, "New", "H") }, "", "has no offsets"},
-		{"an offset beyond the end", reset("G", &first, Position{Offset: &nine}), "", "offset 9 is outside of queue broker-a:0 of topic T, which has 0 to 4"},
-		{"no such queue", reset("G", &QueueRef{"broker-a", 7}, Position{}), "", "has no queue 7"},
-		{"no such broker", reset("G", &QueueRef{"b", 0}, Position{}), "", "has no queue at broker b"},
-		{"no such group", reset("g", nil, Position{}), "", ErrNoGroup.Error()},
+		{"a new group skips everything", reset("G", nil, groupadmin.Position{Latest: true}), "0:0>4 again 0 skipped 4, 1:0>1 again 0 skipped 1", ""},
+		{"back to a time", reset("G", nil, groupadmin.Position{At: middle}), "0:4>2 again 2 skipped 0, 1:1>0 again 1 skipped 0", ""},
+		{"one queue to an offset", reset("G", &first, groupadmin.Position{Offset: &two}), "0:2>2 again 0 skipped 0", ""},
+		{"skip one message", func() (*groupadmin.OffsetPlan, error) {
+			return groupadmin.PlanSkip(ctx, f, admin.Target{}, "G", "T", first, 1)
+		}, "0:2>3 again 0 skipped 1", ""},
+		{"skip more than there are", func() (*groupadmin.OffsetPlan, error) {
+			return groupadmin.PlanSkip(ctx, f, admin.Target{}, "G", "T", first, 2)
+		}, "", "has 1 more"},
+		{"copy", func() (*groupadmin.OffsetPlan, error) { return groupadmin.PlanClone(ctx, f, admin.Target{}, "G", "H") }, "0:0>3 again 0 skipped 3, 1:0>0 again 0 skipped 0", ""},
+		{"the copy has the offsets", reset("H", nil, groupadmin.Position{}), "0:3>0 again 3 skipped 0, 1:0>0 again 0 skipped 0", ""},
+		{"copy from a group that has consumed nothing", func() (*groupadmin.OffsetPlan, error) {
+			return groupadmin.PlanClone(ctx, f, admin.Target{}, "New", "H")
+		}, "", "has no offsets"},
+		{"an offset beyond the end", reset("G", &first, groupadmin.Position{Offset: &nine}), "", "offset 9 is outside of queue broker-a:0 of topic T, which has 0 to 4"},
+		{"no such queue", reset("G", &groupadmin.QueueRef{"broker-a", 7}, groupadmin.Position{}), "", "has no queue 7"},
+		{"no such broker", reset("G", &groupadmin.QueueRef{"b", 0}, groupadmin.Position{}), "", "has no queue at broker b"},
+		{"no such group", reset("g", nil, groupadmin.Position{}), "", groupadmin.ErrNoGroup.Error()},
 	} {
 		plan, err := step.plan()
 		if step.err != "" {
@@ -158,7 +169,7 @@ func TestOffsetPlans(t *testing.T) {
 		if got := planText(plan); got != step.want {
 			t.Errorf("%s: %s, want %s", step.situation, got, step.want)
 		}
-		if _, err := f.SetOffsets(ctx, plan); err != nil {
+		if _, err := groupadmin.SetOffsets(ctx, f, plan); err != nil {
 			t.Fatalf("%s: %v", step.situation, err)
 		}
 	}
@@ -170,16 +181,16 @@ func TestResetWhileMembersRun(t *testing.T) {
 	for _, server := range []bool{true, false} {
 		t.Run(fmt.Sprint("useServerSideResetOffset=", server), func(t *testing.T) {
 			f := newField(t, testcluster.Config{Broker: func(c *broker.Config) { c.Groups.ServerSideReset = server }}, "T", 1, "G", "Offline")
-			f.send("T", QueueRef{"broker-a", 0}, "a", "b", "c")
+			f.send("T", groupadmin.QueueRef{"broker-a", 0}, "a", "b", "c")
 			_, consumed := f.join("G", "T")
 			expect(t, consumed, "a", "b", "c")
 			f.until("the offset is committed", func() bool {
-				progress, err := f.Progress(t.Context(), Target{}, "G")
+				progress, err := groupadmin.Progress(t.Context(), f, admin.Target{}, "G")
 				return err == nil && progress[protocol.MessageQueue{Topic: "T", BrokerName: "broker-a"}].ConsumerOffset == 3
 			})
-			plan, err := f.PlanReset(t.Context(), Target{}, "G", "T", nil, Position{})
+			plan, err := groupadmin.PlanReset(t.Context(), f, admin.Target{}, "G", "T", nil, groupadmin.Position{})
 			if err == nil {
-				_, err = f.SetOffsets(t.Context(), plan)
+				_, err = groupadmin.SetOffsets(t.Context(), f, plan)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -188,11 +199,11 @@ func TestResetWhileMembersRun(t *testing.T) {
 
 			two := int64(2)
 			for _, group := range []string{"Offline", "G"} {
-				plan, err = f.PlanReset(t.Context(), Target{}, group, "T", &QueueRef{"broker-a", 0}, Position{Offset: &two})
+				plan, err = groupadmin.PlanReset(t.Context(), f, admin.Target{}, group, "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{Offset: &two})
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, err = f.SetOffsets(t.Context(), plan)
+				_, err = groupadmin.SetOffsets(t.Context(), f, plan)
 				if group == "G" && !server {
 					if err == nil || !strings.Contains(err.Error(), "stop them first") {
 						t.Errorf("one queue of a group with members: %v, want an error", err)

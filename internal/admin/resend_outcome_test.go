@@ -11,7 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/goddard-mq/goddard/client"
-	. "github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 )
 
 // A resent dead letter waits, and is then consumed, waits for its next attempt, or becomes a dead letter again.
@@ -22,20 +23,20 @@ func TestOutcomeOfResentDeadLetters(t *testing.T) {
 		g.bury(0, "a", nil)
 		g.bury(0, "b", nil)
 		d := g.dead(2)
-		var followed *Followed
+		var followed *messageadmin.Followed
 		resend := func() {
 			t.Helper()
-			job := g.job(d, Selection{})
+			job := g.job(d, messageadmin.Selection{})
 			job.ToTopic = toTopic
 			var err error
-			if followed, err = g.Follow(t.Context(), Target{}, job); err != nil {
+			if followed, err = messageadmin.Follow(t.Context(), g.Conn, admin.Target{}, job); err != nil {
 				t.Fatal(err)
 			}
-			if s, err := g.Resend(t.Context(), job, func(r Resent) error { followed.Add(&r); return nil }); err != nil || s.Sent != 2 {
+			if s, err := messageadmin.Resend(t.Context(), g.Conn, job, func(r messageadmin.Resent) error { followed.Add(&r); return nil }); err != nil || s.Sent != 2 {
 				t.Fatalf("%+v, %v", s, err)
 			}
 		}
-		outcome := func(want Outcome) {
+		outcome := func(want messageadmin.Outcome) {
 			t.Helper()
 			if want.Reasons == nil {
 				want.Reasons = map[string]int64{}
@@ -51,23 +52,23 @@ func TestOutcomeOfResentDeadLetters(t *testing.T) {
 			}
 		}
 		resend()
-		outcome(Outcome{Waiting: 2})
+		outcome(messageadmin.Outcome{Waiting: 2})
 		m := g.consume("G", nil)
 		g.next(m)
 		g.next(m)
 		m.close()
-		outcome(Outcome{Consumed: 2})
+		outcome(messageadmin.Outcome{Consumed: 2})
 		resend()
 		m = g.consume("G", client.DeadLetter(errors.New("no such customer")))
 		g.next(m)
 		g.next(m)
 		m.close()
-		outcome(Outcome{Failed: 2, Reasons: map[string]int64{"no such customer": 2}})
+		outcome(messageadmin.Outcome{Failed: 2, Reasons: map[string]int64{"no such customer": 2}})
 		resend()
 		m = g.consume("G", errors.New("try later"))
 		g.next(m)
 		g.next(m)
 		m.close()
-		outcome(Outcome{Waiting: 2}) // for the second attempt, after 10 s
+		outcome(messageadmin.Outcome{Waiting: 2}) // for the second attempt, after 10 s
 	}
 }

@@ -23,13 +23,13 @@ type Target struct {
 	Cluster string // by name
 	Broker  string // one broker, by name or by the address of its master
 
-	all   bool   // see AllClusters
+	All   bool   // see AllClusters
 	topic string // see around
 }
 
-// around returns the target for the other queries of a call about a topic. Unless the target names a cluster or a broker, only the
+// Around returns the target for the other queries of a call about a topic. Unless the target names a cluster or a broker, only the
 // clusters in the route of the topic count: the name servers may have others.
-func (t Target) around(topic string) Target {
+func (t Target) Around(topic string) Target {
 	if t.Cluster == "" && t.Broker == "" {
 		t.topic = topic
 	}
@@ -37,10 +37,10 @@ func (t Target) around(topic string) Target {
 }
 
 // AllClusters selects the brokers of all clusters of the name servers. It is for queries whose topic or group is in one of them.
-var AllClusters = Target{all: true}
+var AllClusters = Target{All: true}
 
-// has reports whether a broker is in the target.
-func (t Target) has(b Broker) bool {
+// Has reports whether a broker is in the target.
+func (t Target) Has(b Broker) bool {
 	return (t.Cluster == "" || b.Cluster == t.Cluster) && (t.Broker == "" || b.Name == t.Broker || b.Addr == t.Broker)
 }
 
@@ -58,34 +58,34 @@ func (b Broker) String() string {
 }
 
 // Clusters returns all brokers and clusters.
-func (a *Admin) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
-	resp, err := a.askNameServer(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
+func (a *Conn) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
+	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 	if err != nil {
 		return nil, fmt.Errorf("ask for the clusters: %w", err)
 	}
 	a.shared.Store(resp.Fields.Text(protocol.SharedField) != "")
 	a.noteAbsent(resp.Fields.Text(protocol.AbsentField))
-	return read[protocol.ClusterInfo](resp, "the clusters")
+	return Read[protocol.ClusterInfo](resp, "the clusters")
 }
 
 // Masters returns the masters of a target, sorted by name. It is an error if no broker is registered. A group that has brokers but no master
 // is included without an address, so that it is not skipped unnoticed: requests to it fail, and changeMaster waits until it has one.
-func (a *Admin) Masters(ctx context.Context, t Target) ([]Broker, error) {
+func (a *Conn) Masters(ctx context.Context, t Target) ([]Broker, error) {
 	masters, _, err := a.masters(ctx, t)
 	return masters, err
 }
 
 // Readable is Masters for queries that slaves answer, too. For a group without a master, it returns the address of a slave.
-func (a *Admin) Readable(ctx context.Context, t Target) ([]Broker, error) {
+func (a *Conn) Readable(ctx context.Context, t Target) ([]Broker, error) {
 	brokers, info, err := a.masters(ctx, t)
 	for i, b := range brokers {
-		brokers[i].Addr = a.readAddr(route.Broker{Name: b.Name, Addrs: info.BrokerAddrTable[b.Name].BrokerAddrs})
+		brokers[i].Addr = a.ReadAddr(route.Broker{Name: b.Name, Addrs: info.BrokerAddrTable[b.Name].BrokerAddrs})
 	}
 	return brokers, err
 }
 
-// readAddr returns the address of the master of a group, or else that of a slave. The user is told once about the slave.
-func (a *Admin) readAddr(b route.Broker) string {
+// ReadAddr returns the address of the master of a group, or else that of a slave. The user is told once about the slave.
+func (a *Conn) ReadAddr(b route.Broker) string {
 	addr := b.Addr(protocol.MasterID)
 	if addr != b.Master() && a.notice != nil {
 		if _, told := a.told.LoadOrStore(addr, true); !told {
@@ -95,7 +95,7 @@ func (a *Admin) readAddr(b route.Broker) string {
 	return addr
 }
 
-func (a *Admin) masters(ctx context.Context, t Target) ([]Broker, *protocol.ClusterInfo, error) {
+func (a *Conn) masters(ctx context.Context, t Target) ([]Broker, *protocol.ClusterInfo, error) {
 	info, err := a.Clusters(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -113,31 +113,31 @@ func (a *Admin) masters(ctx context.Context, t Target) ([]Broker, *protocol.Clus
 			return b == nil || info.ClusterAddrTable[b.Cluster] == nil
 		})
 	}
-	masters, err := mastersOf(info, t)
+	masters, err := MastersOf(info, t)
 	if err != nil {
 		if absent := a.Absent(t); t.Broker != "" && len(absent) > 0 {
 			return nil, nil, &AbsentError{absent}
 		}
 		if addrs, _ := a.servers.All(ctx); slices.Contains(addrs, t.Broker) {
-			return nil, nil, invalid("%s is a name server, not a broker", t.Broker)
+			return nil, nil, Invalid("%s is a name server, not a broker", t.Broker)
 		}
 		return nil, nil, err
 	}
 	if len(masters) == 0 {
-		return nil, nil, fmt.Errorf("no broker is registered%s", in(t.Cluster))
+		return nil, nil, fmt.Errorf("no broker is registered%s", InCluster(t.Cluster))
 	}
 	return masters, info, nil
 }
 
-// electionWait is how long a change waits for a group whose master has just failed to get another one.
-const electionWait = 3 * time.Second
+// ElectionWait is how long a change waits for a group whose master has just failed to get another one.
+const ElectionWait = 3 * time.Second
 
-// errNoMaster is the error of a request to a group without a master.
-var errNoMaster = errors.New("the broker group has no master now: repeat the command when it has one")
+// ErrNoMaster is the error of a request to a group without a master.
+var ErrNoMaster = errors.New("the broker group has no master now: repeat the command when it has one")
 
 // changeMasters is change for masters. f changes something with changeMaster. The result has the addresses of the masters that executed it.
 func changeMasters(op string, masters []Broker, f func(*Broker) error) (done []Broker, err error) {
-	results, err := each(op, masters, func(b Broker) (Broker, error) {
+	results, err := Each(op, masters, func(b Broker) (Broker, error) {
 		if err := f(&b); err != nil {
 			return Broker{}, err
 		}
@@ -146,25 +146,25 @@ func changeMasters(op string, masters []Broker, f func(*Broker) error) (done []B
 	return slices.DeleteFunc(results, func(b Broker) bool { return b.Name == "" }), err
 }
 
-// changeMaster sends a request that changes something to the master of a group. If the master does not answer, or is no longer the master, it
+// ChangeMaster sends a request that changes something to the master of a group. If the master does not answer, or is no longer the master, it
 // looks up the new one and tries again for electionWait. It updates the address in b. The request may be executed twice.
-func (a *Admin) changeMaster(ctx context.Context, b *Broker, req *remoting.Command) (*remoting.Command, error) {
+func (a *Conn) ChangeMaster(ctx context.Context, b *Broker, req *remoting.Command) (*remoting.Command, error) {
 	notified := false
-	for end := time.Now().Add(electionWait); ; {
-		resp, err := a.ask(ctx, b.Addr, req)
-		if err == nil || ctx.Err() != nil || !needsOtherMaster(err) && a.masterOf(ctx, b) == b.Addr { // slaves refuse in several ways
+	for end := time.Now().Add(ElectionWait); ; {
+		resp, err := a.Ask(ctx, b.Addr, req)
+		if err == nil || ctx.Err() != nil || !NeedsOtherMaster(err) && a.masterOf(ctx, b) == b.Addr { // slaves refuse in several ways
 			return resp, err
 		}
 		late := time.Now().After(end)
 		if !late {
 			if !notified && a.notice != nil {
-				a.notice(fmt.Sprintf("waiting for a master of group %s for up to %s", b.Name, electionWait))
+				a.notice(fmt.Sprintf("waiting for a master of group %s for up to %s", b.Name, ElectionWait))
 			}
 			notified = true
 			select {
 			case <-ctx.Done():
 				return nil, err
-			case <-time.After(electionWait / 30):
+			case <-time.After(ElectionWait / 30):
 			}
 		}
 		before := b.Addr
@@ -176,28 +176,28 @@ func (a *Admin) changeMaster(ctx context.Context, b *Broker, req *remoting.Comma
 }
 
 // masterOf returns the address of the present master of a group, "" if it has none, or the address in b if this is not known.
-func (a *Admin) masterOf(ctx context.Context, b *Broker) string {
+func (a *Conn) masterOf(ctx context.Context, b *Broker) string {
 	if info, err := a.Clusters(ctx); err == nil && info.BrokerAddrTable[b.Name] != nil {
 		return info.BrokerAddrTable[b.Name].Master()
 	}
 	return b.Addr
 }
 
-// needsOtherMaster reports whether err means that a broker does not answer, stops, or is not the master.
-func needsOtherMaster(err error) bool {
+// NeedsOtherMaster reports whether err means that a broker does not answer, stops, or is not the master.
+func NeedsOtherMaster(err error) bool {
 	refused, ok := errors.AsType[*protocol.Error](err)
 	return !ok || refused.Code == protocol.ServiceNotAvailable || refused.Code == protocol.GoAway
 }
 
-func in(cluster string) string {
+func InCluster(cluster string) string {
 	if cluster == "" {
 		return ""
 	}
 	return " in cluster " + cluster
 }
 
-// mastersOf selects the masters of a target.
-func mastersOf(info *protocol.ClusterInfo, t Target) ([]Broker, error) {
+// MastersOf selects the masters of a target.
+func MastersOf(info *protocol.ClusterInfo, t Target) ([]Broker, error) {
 	var all []Broker
 	for name, b := range info.BrokerAddrTable {
 		if b != nil && len(b.BrokerAddrs) > 0 {
@@ -208,11 +208,11 @@ func mastersOf(info *protocol.ClusterInfo, t Target) ([]Broker, error) {
 	clusters := slices.Sorted(maps.Keys(info.ClusterAddrTable))
 	switch {
 	case t.Cluster != "" && !slices.Contains(clusters, t.Cluster):
-		return nil, unknownName("no cluster is called %q: there %s", t.Cluster, list("is", "are", clusters))
+		return nil, UnknownName("no cluster is called %q: there %s", t.Cluster, ListNames("is", "are", clusters))
 	case t.Broker != "":
 		return oneBroker(all, t)
-	case t.Cluster == "" && len(clusters) > 1 && !t.all:
-		return nil, invalid("there are several clusters: choose one of %s", strings.Join(clusters, ", "))
+	case t.Cluster == "" && len(clusters) > 1 && !t.All:
+		return nil, Invalid("there are several clusters: choose one of %s", strings.Join(clusters, ", "))
 	case t.Cluster == "":
 		return all, nil
 	}
@@ -230,11 +230,11 @@ func oneBroker(all []Broker, t Target) ([]Broker, error) {
 		}
 		names = append(names, b.Name)
 	}
-	return nil, unknownName("no broker%s has the name or address %q: there %s", in(t.Cluster), t.Broker, list("is", "are", names))
+	return nil, UnknownName("no broker%s has the name or address %q: there %s", InCluster(t.Cluster), t.Broker, ListNames("is", "are", names))
 }
 
-// list returns names with the verb before them: "is A", "are A, B", "is none".
-func list(one, many string, names []string) string {
+// ListNames returns names with the verb before them: "is A", "are A, B", "is none".
+func ListNames(one, many string, names []string) string {
 	switch len(names) {
 	case 0:
 		return one + " none"

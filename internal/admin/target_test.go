@@ -47,7 +47,7 @@ func TestTargets(t *testing.T) {
 		{"nothing is registered", &protocol.ClusterInfo{}, Target{}, nil, ""},
 	} {
 		t.Run(test.situation, func(t *testing.T) {
-			got, err := mastersOf(test.info, test.target)
+			got, err := MastersOf(test.info, test.target)
 			if test.err == "" && err != nil || test.err != "" && (err == nil || err.Error() != test.err) {
 				t.Errorf("error %v, want %q", err, test.err)
 			}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,7 +21,7 @@ import (
 
 // CreateOptions are the arguments of Create.
 type CreateOptions struct {
-	Admin    *admin.Admin
+	Admin    *admin.Conn
 	Cluster  string // "": the only one
 	Archive  *archive.Archive
 	Key      *Key // nil: secret keys are left out
@@ -35,7 +36,7 @@ type CreateOptions struct {
 func Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
 	o.ChunkBytes, o.Patience = cmp.Or(o.ChunkBytes, 32<<20), cmp.Or(o.Patience, 30*time.Second)
 	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond)}
-	masters, err := o.Admin.EveryGroup(ctx, o.Cluster)
+	masters, err := clusteradmin.EveryGroup(ctx, o.Admin, o.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +149,7 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if c.master.Addr == "" {
 		return brokerError{errors.New("the broker group has no master")}
 	}
-	if c.snapshot, err = c.o.Admin.BeginBackup(ctx, c.master.Addr); err != nil {
+	if c.snapshot, err = clusteradmin.BeginBackup(ctx, c.o.Admin, c.master.Addr); err != nil {
 		return fromBroker(err)
 	}
 	s := c.snapshot
@@ -184,7 +185,7 @@ func (c *copier) advance(bytes int64) {
 }
 
 func (c *copier) read(ctx context.Context, part, name string, offset, end int64) (data []byte, next int64, err error) {
-	data, next, err = c.o.Admin.ReadBackup(ctx, c.master.Addr, &protocol.ReadBackupHeader{Snapshot: c.snapshot.ID, Part: part, Name: name, Offset: offset, End: end})
+	data, next, err = clusteradmin.ReadBackup(ctx, c.o.Admin, c.master.Addr, &protocol.ReadBackupHeader{Snapshot: c.snapshot.ID, Part: part, Name: name, Offset: offset, End: end})
 	return data, next, fromBroker(err)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -253,7 +254,7 @@ func newACLCheck() *cobra.Command {
 				return err
 			}
 			defer done()
-			d, err := a.ExplainAccess(cmd.Context(), f.target, q)
+			d, err := accessadmin.ExplainAccess(cmd.Context(), a, f.target, q)
 			if err != nil {
 				return f.explain(err)
 			}
@@ -289,7 +290,7 @@ func newACLRefusals() *cobra.Command {
 				return err
 			}
 			defer done()
-			refusals, err := a.Refusals(cmd.Context(), f.target)
+			refusals, err := accessadmin.Refusals(cmd.Context(), a, f.target)
 			errs := []error{f.explain(err)}
 			if len(refusals) == 0 && err == nil {
 				reportNone(cmd, f.output.value, "refusals")

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -41,7 +41,7 @@ func newAudit() *cobra.Command {
 				return err
 			}
 			defer done()
-			entries, more, err := a.AuditLog(cmd.Context(), f.target, q)
+			entries, more, err := accessadmin.AuditLog(cmd.Context(), a, f.target, q)
 			if more {
 				cmd.PrintErrln("goddard: there are older entries: use --max or --until")
 			}
@@ -71,7 +71,7 @@ func detailsText(e *audit.Entry, n int) string {
 	return audit.Shortened(strings.Join(texts, " "), n)
 }
 
-func printAudit(cmd *cobra.Command, format string, entries []admin.AuditEntry) error {
+func printAudit(cmd *cobra.Command, format string, entries []accessadmin.AuditEntry) error {
 	rows := table{head: []string{"TIME", "SERVER", "VIA", "USER", "ADDRESS", "ACTION", "OBJECT", "RESULT"}}
 	for _, e := range slices.Backward(entries) {
 		if e.Time, e.Via = e.Time.UTC(), cmp.Or(e.Via, audit.ViaConsole); format == "json" {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
 func newBrokerClean() *cobra.Command {
@@ -37,8 +38,8 @@ func newBrokerClean() *cobra.Command {
 			if dryRun {
 				does, done = "would delete", "would be cleaned"
 			} else {
-				for _, task := range []admin.Cleaning{admin.CleanUnusedTopics, admin.CleanExpiredQueues, admin.CleanExpiredLog} {
-					if _, err := a.Clean(cmd.Context(), t, task); err != nil {
+				for _, task := range []clusteradmin.Cleaning{clusteradmin.CleanUnusedTopics, clusteradmin.CleanExpiredQueues, clusteradmin.CleanExpiredLog} {
+					if _, err := clusteradmin.Clean(cmd.Context(), a, t, task); err != nil {
 						return f.explain(err)
 					}
 				}
@@ -47,7 +48,7 @@ func newBrokerClean() *cobra.Command {
 			if err != nil {
 				return f.explain(err)
 			}
-			infos, err := a.NodeInfos(cmd.Context(), t)
+			infos, err := clusteradmin.NodeInfos(cmd.Context(), a, t)
 			if err != nil {
 				return f.explain(err)
 			}

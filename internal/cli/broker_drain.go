@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
 func newBrokerDrain() *cobra.Command {
@@ -39,7 +40,7 @@ func newBrokerDrain() *cobra.Command {
 			if err != nil {
 				return f.explain(err)
 			}
-			err = a.SetBrokerWritable(cmd.Context(), masters[0], undo)
+			err = clusteradmin.SetBrokerWritable(cmd.Context(), a, masters[0], undo)
 			if err == nil && undo {
 				return f.reportBroker(cmd, masters[0], "writable", "producers can write to it again")
 			}
@@ -71,7 +72,7 @@ func (f *clusterFlags) reportBroker(cmd *cobra.Command, b admin.Broker, state, t
 }
 
 // drain waits until a broker has nothing to deliver and has stored nothing for the time quiet.
-func drain(cmd *cobra.Command, a *admin.Admin, b admin.Broker, quiet time.Duration) error {
+func drain(cmd *cobra.Command, a *admin.Conn, b admin.Broker, quiet time.Duration) error {
 	var d draining
 	return waitWhile(cmd, "waiting for ", func() error { return d.check(cmd.Context(), a, b, quiet) })
 }
@@ -83,8 +84,8 @@ type draining struct {
 }
 
 // check returns a waiting error until the broker is drained.
-func (d *draining) check(ctx context.Context, a *admin.Admin, b admin.Broker, quiet time.Duration) error {
-	r, err := a.Remaining(ctx, b)
+func (d *draining) check(ctx context.Context, a *admin.Conn, b admin.Broker, quiet time.Duration) error {
+	r, err := clusteradmin.ReadRemaining(ctx, a, b)
 	if err != nil {
 		return err
 	}
@@ -100,7 +101,7 @@ func (d *draining) check(ctx context.Context, a *admin.Admin, b admin.Broker, qu
 	return nil
 }
 
-func remainingText(r *admin.Remaining) string {
+func remainingText(r *clusteradmin.Remaining) string {
 	var parts []string
 	for _, g := range slices.Sorted(maps.Keys(r.Unread)) {
 		u, note := r.Unread[g], ""

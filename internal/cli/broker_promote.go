@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -37,7 +37,7 @@ func newBrokerPromote() *cobra.Command {
 				return err
 			}
 			defer done()
-			t, err := a.PrepareTakeover(cmd.Context(), f.target.Cluster, args[0])
+			t, err := clusteradmin.PrepareTakeover(cmd.Context(), a, f.target.Cluster, args[0])
 			if err != nil {
 				return f.explain(err)
 			}
@@ -61,7 +61,7 @@ func newBrokerPromote() *cobra.Command {
 }
 
 // takeOver does everything that can be undone.
-func takeOver(cmd *cobra.Command, t *admin.Takeover, settle time.Duration) error {
+func takeOver(cmd *cobra.Command, t *clusteradmin.Takeover, settle time.Duration) error {
 	err := waitWhile(cmd, "waiting for ", func() error {
 		behind, err := t.Behind(cmd.Context())
 		if err == nil && behind > smallLag {
@@ -74,7 +74,7 @@ func takeOver(cmd *cobra.Command, t *admin.Takeover, settle time.Duration) error
 	}
 	var redirected time.Time
 	err = waitWhile(cmd, "waiting for ", func() error {
-		if err := t.Redirect(cmd.Context()); errors.Is(err, admin.ErrNotReady) {
+		if err := t.Redirect(cmd.Context()); errors.Is(err, clusteradmin.ErrNotReady) {
 			return waiting{err}
 		} else if err != nil {
 			return err

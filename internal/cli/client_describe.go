@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -50,19 +51,19 @@ func newClientDescribe() *cobra.Command {
 }
 
 // member asks one member of a group for its state.
-func (f *clusterFlags) member(cmd *cobra.Command, a *admin.Admin, group, id string, stack bool) (*admin.Consumer, error) {
-	if _, err := a.Group(cmd.Context(), f.target, group); err != nil {
+func (f *clusterFlags) member(cmd *cobra.Command, a *admin.Conn, group, id string, stack bool) (*groupadmin.Consumer, error) {
+	if _, err := groupadmin.Group(cmd.Context(), a, f.target, group); err != nil {
 		return nil, err
 	}
-	members, err := a.Members(cmd.Context(), f.target, group)
+	members, err := groupadmin.ReadMembers(cmd.Context(), a, f.target, group)
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := members.Clients[id]; !ok {
-		return nil, fmt.Errorf("client %s: %w %s: see 'goddard client list %s'", id, admin.ErrNoMember, group, group)
+		return nil, fmt.Errorf("client %s: %w %s: see 'goddard client list %s'", id, groupadmin.ErrNoMember, group, group)
 	}
 	maps.DeleteFunc(members.Clients, func(other string, _ protocol.Connection) bool { return other != id })
-	c := a.Consumers(cmd.Context(), members, group, stack)[0]
+	c := groupadmin.Consumers(cmd.Context(), a, members, group, stack)[0]
 	return &c, c.Err
 }
 
@@ -96,7 +97,7 @@ type rateLine struct {
 	Took   float64 `json:"consumeMs"`
 }
 
-func consumerLineOf(group string, c *admin.Consumer) *consumerLine {
+func consumerLineOf(group string, c *groupadmin.Consumer) *consumerLine {
 	line := &consumerLine{
 		clientLine: clientLine{group, c.ClientID, "consumer", c.ClientAddr, c.Language, protocol.VersionName(c.Version)},
 		Settings:   c.Info.Properties, Stack: c.Info.Jstack, Queues: []heldQueueLine{}, Topics: []rateLine{},
@@ -119,7 +120,7 @@ func consumerLineOf(group string, c *admin.Consumer) *consumerLine {
 	return line
 }
 
-func printConsumer(w io.Writer, format, group string, c *admin.Consumer) error {
+func printConsumer(w io.Writer, format, group string, c *groupadmin.Consumer) error {
 	line := consumerLineOf(group, c)
 	if format == "json" {
 		return printJSON(w, line)

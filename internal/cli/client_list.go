@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -27,11 +27,11 @@ func newClientList() *cobra.Command {
 			}
 			defer done()
 			return watch.run(cmd, func() error {
-				clients, err := a.Clients(cmd.Context(), f.target)
+				clients, err := groupadmin.Clients(cmd.Context(), a, f.target)
 				if len(args) > 0 {
-					clients = slices.DeleteFunc(clients, func(c admin.Client) bool { return c.Group != args[0] })
+					clients = slices.DeleteFunc(clients, func(c groupadmin.Client) bool { return c.Group != args[0] })
 					if len(clients) == 0 && err == nil {
-						_, err = a.Group(cmd.Context(), f.target, args[0])
+						_, err = groupadmin.Group(cmd.Context(), a, f.target, args[0])
 					}
 				}
 				if len(clients) == 0 && err == nil {
@@ -46,7 +46,7 @@ func newClientList() *cobra.Command {
 	return cmd
 }
 
-func printClients(cmd *cobra.Command, format string, clients []admin.Client) error {
+func printClients(cmd *cobra.Command, format string, clients []groupadmin.Client) error {
 	rows := table{head: []string{"GROUP", "CLIENT", "ROLE", "ADDRESS", "LANGUAGE", "VERSION"}}
 	for _, c := range clients {
 		line := clientLine{c.Group, c.ClientID, "consumer", c.ClientAddr, c.Language, protocol.VersionName(c.Version)}

@@ -19,6 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
@@ -88,7 +90,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		return err
 	}
 	defer done()
-	old, err := a.Defined(ctx, f.target)
+	old, err := clusteradmin.ReadDefined(ctx, a, f.target)
 	if err != nil {
 		return err
 	}
@@ -98,8 +100,8 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	}
 	losses := f.losses(ctx, a, old, plan)
 	if len(plan.Changes) > 0 { // with losses only to be checked: --force is no remedy for an invalid value
-		err := a.ApplyDefinitions(ctx, f.target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
-		if refused, ok := errors.AsType[*admin.RefusedError](err); ok {
+		err := clusteradmin.ApplyDefinitions(ctx, a, f.target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
+		if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
 			return plan.Refused(refused)
 		}
 		if err != nil {
@@ -109,21 +111,21 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if len(losses) > 0 {
 		return losses
 	}
-	warnOfOrder := a.OrderWarner(ctx)
+	warnOfOrder := topicadmin.OrderWarner(ctx, a)
 	for _, t := range plan.Topics {
 		before, after := old.Topics[t.Config.TopicName], map[string]*protocol.TopicConfig{}
 		maps.Copy(after, before)
 		for _, b := range t.Brokers {
 			after[b] = t.Config
 		}
-		warnOfDuplicates(cmd, admin.DedupWarning(t.Config.TopicName, before, after))
+		warnOfDuplicates(cmd, topicadmin.DedupWarning(t.Config.TopicName, before, after))
 		warnOfOrder(before, after)
 	}
 	return f.print(cmd, old, plan)
 }
 
 // losses returns the changes that would lose messages, unless --force is given.
-func (f *applyFlags) losses(ctx context.Context, a *admin.Admin, old *admin.Defined, plan *definitions.Plan) (faults definitions.Faults) {
+func (f *applyFlags) losses(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (faults definitions.Faults) {
 	if f.force {
 		return nil
 	}
@@ -157,7 +159,7 @@ func (f *applyFlags) losses(ctx context.Context, a *admin.Admin, old *admin.Defi
 }
 
 // keepsAsLong returns an error if the attributes of a topic shorten its retention time. Leaving one out can do so, too.
-func keepsAsLong(old *admin.Defined, plan *definitions.Plan, t protocol.TopicDefinition) error {
+func keepsAsLong(old *clusteradmin.Defined, plan *definitions.Plan, t protocol.TopicDefinition) error {
 	for _, b := range t.Brokers {
 		before := old.Topics[t.Config.TopicName][b]
 		if before == nil || maps.Equal(before.Attributes, t.Config.Attributes) {
@@ -184,7 +186,7 @@ func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
 	return hours
 }
 
-func (f *applyFlags) print(cmd *cobra.Command, old *admin.Defined, plan *definitions.Plan) error {
+func (f *applyFlags) print(cmd *cobra.Command, old *clusteradmin.Defined, plan *definitions.Plan) error {
 	if f.output.value == "json" {
 		return printJSON(cmd.OutOrStdout(), struct {
 			DryRun    bool                 `json:"dryRun"`

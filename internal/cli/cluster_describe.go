@@ -18,6 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -69,10 +71,10 @@ func newClusterDescribe() *cobra.Command {
 				defer asking.Wait()
 				defer cancel()
 				var servers, controllers string
-				var outage *admin.Outage
+				var outage *clusteradmin.Outage
 				var whole bool // the target is the cluster of the outage
 				asking.Go(func() {
-					if state, err := a.ClusterState(ctx); err == nil {
+					if state, err := clusteradmin.State(ctx, a); err == nil {
 						outage, whole = state.Outage(), f.target.Broker == "" && cmp.Or(f.target.Cluster, state.Cluster) == state.Cluster
 					}
 				})
@@ -81,7 +83,7 @@ func newClusterDescribe() *cobra.Command {
 					asking.Go(func() { servers = nameServersLine(ctx, a) })
 					asking.Go(func() { controllers = controllersLine(ctx, a) })
 				}
-				infos, err := a.ExtendedNodeInfos(ctx, f.target)
+				infos, err := clusteradmin.ExtendedNodeInfos(ctx, a, f.target)
 				if infos == nil {
 					asking.Wait()
 					return causeOf(outage, f.explain(err))
@@ -89,10 +91,10 @@ func newClusterDescribe() *cobra.Command {
 				infos, inSync, syncErr := addReplicas(ctx, a, f.target, infos)
 				asking.Wait()
 				head, err := servers+controllers, errors.Join(err, syncErr)
-				if outage != nil && err == nil && whole && outage.Cause != admin.ServersDown { // all brokers of a group may be missing
+				if outage != nil && err == nil && whole && outage.Cause != clusteradmin.ServersDown { // all brokers of a group may be missing
 					err = outage
 				}
-				if outage != nil && (err == nil || outage.Cause == admin.ServersDown) {
+				if outage != nil && (err == nil || outage.Cause == clusteradmin.ServersDown) {
 					head = outage.Error() + "\n\n" + head
 				}
 				return errors.Join(printNodes(cmd, f.output.value, head, infos, inSync), causeOf(outage, err))
@@ -105,16 +107,16 @@ func newClusterDescribe() *cobra.Command {
 }
 
 // causeOf returns an outage that stops elections instead of the errors that follow from it, otherwise err.
-func causeOf(outage *admin.Outage, err error) error {
-	if err == nil || outage == nil || outage.Cause == admin.ServersDown {
+func causeOf(outage *clusteradmin.Outage, err error) error {
+	if err == nil || outage == nil || outage.Cause == clusteradmin.ServersDown {
 		return err
 	}
 	return outage
 }
 
 // nameServersLine returns the line about the name servers, or "" if they are not known.
-func nameServersLine(ctx context.Context, a *admin.Admin) string {
-	states, err := a.NameServerStates(ctx)
+func nameServersLine(ctx context.Context, a *admin.Conn) string {
+	states, err := clusteradmin.NameServerStates(ctx, a)
 	if err != nil {
 		return ""
 	}
@@ -132,15 +134,15 @@ func nameServersLine(ctx context.Context, a *admin.Admin) string {
 }
 
 // controllersLine returns the line about the controllers, or "" if there are none or they are not known.
-func controllersLine(ctx context.Context, a *admin.Admin) string {
-	c, err := a.Controllers(ctx)
+func controllersLine(ctx context.Context, a *admin.Conn) string {
+	c, err := clusteradmin.ReadControllers(ctx, a)
 	if err != nil {
 		return ""
 	}
-	responding := a.Responding(ctx, c)
+	responding := clusteradmin.Responding(ctx, a, c)
 	others := slices.DeleteFunc(slices.Clone(c.Addrs), func(addr string) bool { return !responding[addr] })
 	if !responding[c.LeaderAddr] && len(others) > 0 { // they may have elected another leader meanwhile
-		if next, err := a.Controllers(ctx, others...); err == nil {
+		if next, err := clusteradmin.ReadControllers(ctx, a, others...); err == nil {
 			c = next
 		}
 	}
@@ -148,7 +150,7 @@ func controllersLine(ctx context.Context, a *admin.Admin) string {
 }
 
 // controllersText lists the controllers and the state of each.
-func controllersText(c *admin.Controllers, responding map[string]bool) string {
+func controllersText(c *clusteradmin.Controllers, responding map[string]bool) string {
 	addrs := slices.Clone(c.Addrs)
 	for i, addr := range addrs {
 		switch {
@@ -168,7 +170,7 @@ func controllersText(c *admin.Controllers, responding map[string]bool) string {
 
 // addReplicas adds the brokers that do not run, but belong to a group with a controller. It also returns by address whether brokers are in
 // sync; nil if there are no controllers, or if this is not known. A group without a master is an error.
-func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos []admin.NodeInfo) ([]admin.NodeInfo, map[string]bool, error) {
+func addReplicas(ctx context.Context, a *admin.Conn, target admin.Target, infos []clusteradmin.NodeInfo) ([]clusteradmin.NodeInfo, map[string]bool, error) {
 	var names []string
 	var nodes []admin.Node
 	clusters, addrs := map[string]string{}, map[string]bool{}
@@ -179,10 +181,10 @@ func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos
 		nodes = append(nodes, n.Node)
 		clusters[n.Name], addrs[n.Addr] = n.Cluster, true
 	}
-	groups, err := a.SyncStates(ctx, names)
-	if errors.Is(err, admin.ErrNoController) {
+	groups, err := clusteradmin.SyncStates(ctx, a, names)
+	if errors.Is(err, clusteradmin.ErrNoController) {
 		var errs []error
-		for _, n := range admin.WithoutMaster(nodes) {
+		for _, n := range clusteradmin.WithoutMaster(nodes) {
 			if n.Addr != target.Broker {
 				errs = append(errs, fmt.Errorf("group %s has no master: start it, or if it is lost, use 'goddard config set brokerRole=SYNC_MASTER --broker HOST:PORT' for a slave", n.Name))
 			}
@@ -214,16 +216,16 @@ func addReplicas(ctx context.Context, a *admin.Admin, target admin.Target, infos
 			if g.MasterID != nil && *g.MasterID == r.BrokerID {
 				n.ID = protocol.MasterID
 			}
-			infos = append(infos, admin.NodeInfo{Node: n})
+			infos = append(infos, clusteradmin.NodeInfo{Node: n})
 		}
 	}
-	slices.SortStableFunc(infos, func(a, b admin.NodeInfo) int {
+	slices.SortStableFunc(infos, func(a, b clusteradmin.NodeInfo) int {
 		return cmp.Or(strings.Compare(a.Cluster, b.Cluster), strings.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	return infos, inSync, errors.Join(errs...)
 }
 
-func nodeLineOf(n *admin.NodeInfo, masters map[string]*admin.NodeInfo) nodeLine {
+func nodeLineOf(n *clusteradmin.NodeInfo, masters map[string]*clusteradmin.NodeInfo) nodeLine {
 	line := nodeLine{Cluster: n.Cluster, Broker: n.Name, ID: n.ID, Addr: n.Addr, NoAnswer: n.Table == nil, Refused: n.Refused}
 	if n.Table == nil {
 		return line
@@ -240,7 +242,7 @@ func nodeLineOf(n *admin.NodeInfo, masters map[string]*admin.NodeInfo) nodeLine 
 }
 
 // formatsOf returns the highest data format that a broker understands, and that of its directory; 0 if it does not respond.
-func formatsOf(n *admin.NodeInfo) (understood, stored int) {
+func formatsOf(n *clusteradmin.NodeInfo) (understood, stored int) {
 	if n.Table == nil {
 		return 0, 0
 	}
@@ -249,7 +251,7 @@ func formatsOf(n *admin.NodeInfo) (understood, stored int) {
 
 // formatsLine returns the lowest data format that the brokers understand, or 0 if one of them does not respond, and the line about it.
 // A single broker has no line.
-func formatsLine(infos []admin.NodeInfo) (lowest int, line string) {
+func formatsLine(infos []clusteradmin.NodeInfo) (lowest int, line string) {
 	if len(infos) == 0 {
 		return 0, ""
 	}
@@ -272,8 +274,8 @@ func formatsLine(infos []admin.NodeInfo) (lowest int, line string) {
 	return lowest, fmt.Sprintf("Data format:  %d in use; %s\n", inUse, line)
 }
 
-func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo, inSync map[string]bool) error {
-	masters := map[string]*admin.NodeInfo{}
+func printNodes(cmd *cobra.Command, format, head string, infos []clusteradmin.NodeInfo, inSync map[string]bool) error {
+	masters := map[string]*clusteradmin.NodeInfo{}
 	for i := range infos {
 		if infos[i].ID == protocol.MasterID {
 			masters[infos[i].Name] = &infos[i]
@@ -281,7 +283,7 @@ func printNodes(cmd *cobra.Command, format, head string, infos []admin.NodeInfo,
 	}
 	now := time.Now()
 	lowest, formats := formatsLine(infos)
-	if open := admin.Unprotected(infos); len(open) > 0 {
+	if open := accessadmin.Unprotected(infos); len(open) > 0 {
 		head += "Access:       not enforced at " + strings.Join(open, ", ") + ", unlike at the other brokers: start these servers with --auth\n"
 	}
 	rows := table{head: []string{"CLUSTER", "BROKER", "ROLE", "ADDRESS", "VERSION", "IN/S", "OUT/S", "DISK", "LOG", "OLDEST MESSAGE", "BEHIND", "UP"}}

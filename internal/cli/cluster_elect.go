@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -39,7 +40,7 @@ func newClusterElect() *cobra.Command {
 			}
 			defer done()
 			group := args[0]
-			states, err := a.SyncStates(cmd.Context(), []string{group})
+			states, err := clusteradmin.SyncStates(cmd.Context(), a, []string{group})
 			if err != nil {
 				return f.explain(err)
 			}
@@ -81,14 +82,14 @@ func newClusterElect() *cobra.Command {
 			}
 			var elected *protocol.MasterInfo
 			if lossy {
-				elected, err = a.ForceMaster(cmd.Context(), group, id)
+				elected, err = clusteradmin.ForceMaster(cmd.Context(), a, group, id)
 			} else {
-				elected, err = a.ElectMaster(cmd.Context(), "", group, id)
+				elected, err = clusteradmin.ElectMaster(cmd.Context(), a, "", group, id)
 			}
 			if err != nil {
 				return f.explain(err)
 			}
-			if err := a.Ping(cmd.Context(), elected.MasterAddr); err != nil {
+			if err := clusteradmin.Ping(cmd.Context(), a, elected.MasterAddr); err != nil {
 				return fmt.Errorf("broker %d at %s was elected, but does not respond now: %w. See 'goddard cluster elect %s' for the present master",
 					id, elected.MasterAddr, err, group)
 			}
@@ -106,7 +107,7 @@ func newClusterElect() *cobra.Command {
 }
 
 // respondingReplica returns the broker of a group that has an id. It is an error if there is none, or if it does not respond.
-func respondingReplica(ctx context.Context, a *admin.Admin, group string, g *protocol.GroupSyncState, id int64) (*protocol.ReplicaState, error) {
+func respondingReplica(ctx context.Context, a *admin.Conn, group string, g *protocol.GroupSyncState, id int64) (*protocol.ReplicaState, error) {
 	if id == 0 {
 		return nil, fmt.Errorf("choose the new master with --id: see 'goddard cluster elect %s'. The ids begin with 1", group)
 	}
@@ -117,7 +118,7 @@ func respondingReplica(ctx context.Context, a *admin.Admin, group string, g *pro
 	if !chosen.Alive {
 		return nil, fmt.Errorf("broker %d at %s does not run, or cannot be master. Start it and read its log, or choose another one", id, chosen.BrokerAddr)
 	}
-	if err := a.Ping(ctx, chosen.BrokerAddr); err != nil { // the controllers notice a frozen broker only after a timeout
+	if err := clusteradmin.Ping(ctx, a, chosen.BrokerAddr); err != nil { // the controllers notice a frozen broker only after a timeout
 		return nil, fmt.Errorf("broker %d at %s does not respond: %w. Restart it, or choose another one", id, chosen.BrokerAddr, err)
 	}
 	return chosen, nil

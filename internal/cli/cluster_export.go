@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 )
 
@@ -31,7 +32,7 @@ func newClusterExport() *cobra.Command {
 				return err
 			}
 			defer done()
-			d, err := a.Defined(cmd.Context(), f.target)
+			d, err := clusteradmin.ReadDefined(cmd.Context(), a, f.target)
 			if err != nil {
 				return f.explain(err)
 			}

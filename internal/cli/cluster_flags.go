@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -46,7 +47,7 @@ func (f *clusterFlags) addWithoutBroker(cmd *cobra.Command, formats ...string) {
 }
 
 // open returns an Admin for the cluster. The caller must call done.
-func (f *clusterFlags) open() (*admin.Admin, func(), error) {
+func (f *clusterFlags) open() (*admin.Conn, func(), error) {
 	a, err := f.admin(f.timeout)
 	if err != nil {
 		return nil, nil, fmt.Errorf("--nameserver: %w", err)
@@ -93,7 +94,7 @@ func (c *connection) explain(err error) error {
 		return fmt.Errorf("%w: choose an earlier time, or raise timerMaxDelaySec on the broker", err)
 	case noTopic:
 		return fmt.Errorf("%w: create it with 'goddard topic create', or list the existing ones with 'goddard topic list'", err)
-	case errors.Is(err, admin.ErrNoGroup):
+	case errors.Is(err, groupadmin.ErrNoGroup):
 		return fmt.Errorf("%w: see 'goddard group list --all'", err)
 	case isNoNameServer(err):
 		return fmt.Errorf("no name server answers at %s (%w): start it, or correct the address (-n, NAMESRV_ADDR)",

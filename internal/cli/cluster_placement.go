@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -32,7 +33,7 @@ func newClusterPlacement() *cobra.Command {
 			}
 			defer done()
 			return watch.run(cmd, func() error {
-				p, err := a.Placement(cmd.Context())
+				p, err := clusteradmin.Placement(cmd.Context(), a)
 				if err != nil {
 					return f.explain(err)
 				}
@@ -42,7 +43,7 @@ func newClusterPlacement() *cobra.Command {
 				if err := printPlacement(cmd.OutOrStdout(), p); err != nil {
 					return err
 				}
-				if closed := a.NotWritable(cmd.Context(), p); len(closed) > 0 {
+				if closed := clusteradmin.NotWritable(cmd.Context(), a, p); len(closed) > 0 {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nDrained, or being drained: %s. 'goddard broker drain GROUP --undo' lets producers write again.\n", strings.Join(closed, ", "))
 				}
 				return err

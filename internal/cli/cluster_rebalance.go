@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -97,14 +98,14 @@ func (r *rebalancing) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (r *rebalancing) run(cmd *cobra.Command, a *admin.Admin) error {
+func (r *rebalancing) run(cmd *cobra.Command, a *admin.Conn) error {
 	ctx, trial := cmd.Context(), r.request
 	trial.DryRun = true
 	var p *protocol.Placement
 	var begins logBegins
 	var plan *rebalancePlan
 	err := waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() (err error) {
-		if p, err = a.ChangePlacement(ctx, &trial); err != nil {
+		if p, err = clusteradmin.ChangePlacement(ctx, a, &trial); err != nil {
 			return err
 		}
 		begins = askLogBegins(ctx, a, p)
@@ -131,7 +132,7 @@ func (r *rebalancing) run(cmd *cobra.Command, a *admin.Admin) error {
 			return err
 		}
 	}
-	if _, err := a.ChangePlacement(ctx, &r.request); err != nil {
+	if _, err := clusteradmin.ChangePlacement(ctx, a, &r.request); err != nil {
 		return err
 	}
 	if len(plan.NewGroups) > 0 {
@@ -155,7 +156,7 @@ func (r *rebalancing) run(cmd *cobra.Command, a *admin.Admin) error {
 	return r.report(cmd, plan, "balanced", text)
 }
 
-func (r *rebalancing) planOf(ctx context.Context, a *admin.Admin, p *protocol.Placement, begins logBegins) (*rebalancePlan, error) {
+func (r *rebalancing) planOf(ctx context.Context, a *admin.Conn, p *protocol.Placement, begins logBegins) (*rebalancePlan, error) {
 	plan := &rebalancePlan{Replicas: p.Replicas, NewGroups: map[string][]string{}, Moves: begins.moves(p), Expanded: []string{}, Left: map[string]string{}}
 	if r.cancel {
 		return plan, nil
@@ -167,7 +168,7 @@ func (r *rebalancing) planOf(ctx context.Context, a *admin.Admin, p *protocol.Pl
 			}
 		}
 	}
-	e, err := a.PlanExpansion(ctx, p, r.keep)
+	e, err := clusteradmin.PlanExpansion(ctx, a, p, r.keep)
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +218,7 @@ func (r *rebalancing) report(cmd *cobra.Command, plan *rebalancePlan, done, text
 const expandTimeout = 2 * time.Minute
 
 // expand gives the topics queues in the new groups, as soon as these are complete.
-func (r *rebalancing) expand(cmd *cobra.Command, a *admin.Admin) error {
+func (r *rebalancing) expand(cmd *cobra.Command, a *admin.Conn) error {
 	err := waitAtMost(cmd, expandTimeout, "waiting to expand the topics: ", func() error { return unlessRefused(r.tryExpand(cmd.Context(), a)) })
 	if err != nil {
 		return fmt.Errorf("not all topics were expanded; run the command again: %w", err)
@@ -225,8 +226,8 @@ func (r *rebalancing) expand(cmd *cobra.Command, a *admin.Admin) error {
 	return nil
 }
 
-func (r *rebalancing) tryExpand(ctx context.Context, a *admin.Admin) error {
-	p, err := a.Placement(ctx)
+func (r *rebalancing) tryExpand(ctx context.Context, a *admin.Conn) error {
+	p, err := clusteradmin.Placement(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -237,13 +238,13 @@ func (r *rebalancing) tryExpand(ctx context.Context, a *admin.Admin) error {
 			return fmt.Errorf("group %s is starting", g.Name)
 		}
 	}
-	e, err := a.PlanExpansion(ctx, p, r.keep)
+	e, err := clusteradmin.PlanExpansion(ctx, a, p, r.keep)
 	if err == nil {
-		err = a.ExpandTopics(ctx, e)
+		err = clusteradmin.ExpandTopics(ctx, a, e)
 	}
 	for _, g := range p.Groups {
 		if err == nil && g.New {
-			_, err = a.ChangePlacement(ctx, &protocol.ChangePlacementRequest{Action: protocol.PlacementExpanded, Group: g.Name})
+			_, err = clusteradmin.ChangePlacement(ctx, a, &protocol.ChangePlacementRequest{Action: protocol.PlacementExpanded, Group: g.Name})
 		}
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -49,8 +50,8 @@ func newClusterRemove() *cobra.Command {
 			if err != nil {
 				return r.explain(err)
 			}
-			switch p, err := a.Placement(cmd.Context()); {
-			case errors.Is(err, admin.ErrNoPlacement), err == nil && (p.Replicas == 0 || p.Server(server) == nil):
+			switch p, err := clusteradmin.Placement(cmd.Context(), a); {
+			case errors.Is(err, clusteradmin.ErrNoPlacement), err == nil && (p.Replicas == 0 || p.Server(server) == nil):
 				return r.removeStopped(cmd, a, server)
 			case err != nil:
 				return r.explain(err)
@@ -69,7 +70,7 @@ func newClusterRemove() *cobra.Command {
 }
 
 // removeStopped removes a server whose brokers are not moved.
-func (r *serverRemoval) removeStopped(cmd *cobra.Command, a *admin.Admin, server string) error {
+func (r *serverRemoval) removeStopped(cmd *cobra.Command, a *admin.Conn, server string) error {
 	brokers, err := removableBrokers(cmd.Context(), a, server, r.timeout)
 	if err != nil {
 		return err
@@ -87,7 +88,7 @@ func (r *serverRemoval) removeStopped(cmd *cobra.Command, a *admin.Admin, server
 				return err
 			}
 		}
-		if err := a.RemoveServer(cmd.Context(), server); err != nil {
+		if err := clusteradmin.RemoveServer(cmd.Context(), a, server); err != nil {
 			return r.explain(err)
 		}
 	}
@@ -99,8 +100,8 @@ func (r *serverRemoval) removeStopped(cmd *cobra.Command, a *admin.Admin, server
 }
 
 // findServer returns the address of the server with a host or an address.
-func findServer(ctx context.Context, a *admin.Admin, name string) (string, error) {
-	controllers, err := a.Controllers(ctx)
+func findServer(ctx context.Context, a *admin.Conn, name string) (string, error) {
+	controllers, err := clusteradmin.ReadControllers(ctx, a)
 	if err != nil {
 		return "", err
 	}
@@ -128,7 +129,7 @@ type deadReplica struct {
 }
 
 // deadReplicasOf returns the brokers of a server that do not run.
-func deadReplicasOf(ctx context.Context, a *admin.Admin, server string) ([]deadReplica, error) {
+func deadReplicasOf(ctx context.Context, a *admin.Conn, server string) ([]deadReplica, error) {
 	nodes, err := a.Nodes(ctx, admin.Target{})
 	if err != nil {
 		return nil, err
@@ -139,7 +140,7 @@ func deadReplicasOf(ctx context.Context, a *admin.Admin, server string) ([]deadR
 			groups = append(groups, n.Name)
 		}
 	}
-	states, err := a.SyncStates(ctx, groups)
+	states, err := clusteradmin.SyncStates(ctx, a, groups)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +158,7 @@ func deadReplicasOf(ctx context.Context, a *admin.Admin, server string) ([]deadR
 
 // removableBrokers returns the names and ids of the brokers of a server that do not run. It returns an error if a group would lose its master, or
 // its only broker with all messages. If another broker can be elected, it waits for that.
-func removableBrokers(ctx context.Context, a *admin.Admin, server string, timeout time.Duration) ([]string, error) {
+func removableBrokers(ctx context.Context, a *admin.Conn, server string, timeout time.Duration) ([]string, error) {
 	for end := time.Now().Add(timeout); ; {
 		dead, err := deadReplicasOf(ctx, a, server)
 		if err != nil {

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -68,10 +70,10 @@ func newClusterRemoveGroup() *cobra.Command {
 	return cmd
 }
 
-func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) error {
+func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) error {
 	ctx := cmd.Context()
 	q := &protocol.ChangePlacementRequest{Action: protocol.PlacementRemoveGroup, Group: group, DryRun: true}
-	if _, err := a.ChangePlacement(ctx, q); err != nil {
+	if _, err := clusteradmin.ChangePlacement(ctx, a, q); err != nil {
 		return err
 	}
 	question := fmt.Sprintf("Remove group %s with the messages that it has not delivered?", group)
@@ -93,7 +95,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 			return err
 		}
 	}
-	if err := a.DropFromOrder(ctx, group); err != nil {
+	if err := clusteradmin.DropFromOrder(ctx, a, group); err != nil {
 		return err
 	}
 	if !r.force {
@@ -105,9 +107,9 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 		}
 	}
 	q.DryRun = false
-	_, err := a.ChangePlacement(ctx, q)
+	_, err := clusteradmin.ChangePlacement(ctx, a, q)
 	if err != nil {
-		if p, again := a.Placement(ctx); again == nil && p.Group(group) == nil {
+		if p, again := clusteradmin.Placement(ctx, a); again == nil && p.Group(group) == nil {
 			return nil // only the response was lost
 		}
 	}
@@ -115,27 +117,27 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Admin, group string) err
 }
 
 // masterOfGroup returns the master of a group, and the placement.
-func masterOfGroup(ctx context.Context, a *admin.Admin, group string) (admin.Broker, *protocol.Placement, error) {
-	p, err := a.Placement(ctx)
+func masterOfGroup(ctx context.Context, a *admin.Conn, group string) (admin.Broker, *protocol.Placement, error) {
+	p, err := clusteradmin.Placement(ctx, a)
 	if err != nil {
 		return admin.Broker{}, nil, err
 	}
 	if g := p.Group(group); g != nil && g.Master() != nil {
-		return admin.MasterOf(g), p, nil
+		return clusteradmin.MasterOf(g), p, nil
 	}
 	return admin.Broker{}, nil, fmt.Errorf("group %s has no master: start its servers, or use --force if they are lost", group)
 }
 
 // checkGroupRemoval returns an error if topics, dead letters or unread messages would leave with a group. Until the group is drained, consumer groups
 // may be behind. keyed are its ordered and deduplicated topics.
-func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string, drained bool) (keyed []string, err error) {
+func checkGroupRemoval(cmd *cobra.Command, a *admin.Conn, group string, drained bool) (keyed []string, err error) {
 	ctx := cmd.Context()
 	force := fmt.Sprintf("run 'goddard broker drain %s', and repeat this command with --force", group)
 	err = waitAtMost(cmd, failoverWait, "waiting: ", func() error {
 		var only []string
 		master, p, err := masterOfGroup(ctx, a, group)
 		if err == nil {
-			only, keyed, err = a.TopicsOnlyAt(ctx, p, group)
+			only, keyed, err = clusteradmin.TopicsOnlyAt(ctx, a, p, group)
 		}
 		if err != nil {
 			return unlessRefused(err)
@@ -143,12 +145,12 @@ func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string, drained
 		if len(only) > 0 {
 			return fmt.Errorf("no other group has the topics %s. Use 'goddard topic expand' or 'goddard topic delete' first", strings.Join(only, ", "))
 		}
-		if dead, err := a.AllDeadLetters(ctx, admin.Target{Cluster: master.Cluster, Broker: group}); err != nil {
+		if dead, err := groupadmin.AllDeadLetters(ctx, a, admin.Target{Cluster: master.Cluster, Broker: group}); err != nil {
 			return unlessRefused(err)
 		} else if len(dead) > 0 {
 			return fmt.Errorf("it has dead letters, see 'goddard dlq list -b %s'. Resend or export them, %s", group, force)
 		}
-		unread, err := a.UnreadAt(ctx, master)
+		unread, err := clusteradmin.UnreadAt(ctx, a, master)
 		if err != nil {
 			return unlessRefused(err)
 		}
@@ -169,7 +171,7 @@ func checkGroupRemoval(cmd *cobra.Command, a *admin.Admin, group string, drained
 }
 
 // drainGroup is drain for a group whose master can change. Another master may not know that producers must not write to it.
-func drainGroup(cmd *cobra.Command, a *admin.Admin, group string, quiet time.Duration) error {
+func drainGroup(cmd *cobra.Command, a *admin.Conn, group string, quiet time.Duration) error {
 	var d draining
 	var closed admin.Broker
 	return waitWhile(cmd, "waiting for ", func() error {
@@ -178,7 +180,7 @@ func drainGroup(cmd *cobra.Command, a *admin.Admin, group string, quiet time.Dur
 			return waiting{fmt.Errorf("a master: %w", err)}
 		}
 		if master != closed {
-			if err := a.SetBrokerWritable(cmd.Context(), master, false); err != nil {
+			if err := clusteradmin.SetBrokerWritable(cmd.Context(), a, master, false); err != nil {
 				return err
 			}
 			closed, d = master, draining{}

@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // removePlaced is cluster remove for a server of a placement: it moves the replicas to other servers first.
-func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Admin, server string) error {
+func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Conn, server string) error {
 	ctx := cmd.Context()
 	q := &protocol.ChangePlacementRequest{Action: protocol.PlacementEmpty, Server: server, Rate: r.rate.value(cmd), DryRun: true}
 	p, err := r.planRemoval(cmd, a, q)
@@ -40,7 +41,7 @@ func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Admin, server 
 			}
 		}
 		q.DryRun, outcome = false, "removed"
-		if _, err := a.ChangePlacement(ctx, q); err != nil {
+		if _, err := clusteradmin.ChangePlacement(ctx, a, q); err != nil {
 			return err
 		}
 		if err := waitForMoves(cmd, a, begins, func(p *protocol.Placement) (bool, error) {
@@ -51,7 +52,7 @@ func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Admin, server 
 		}); err != nil {
 			return err
 		}
-		if err := a.RemoveEmptiedServer(ctx, server); err != nil {
+		if err := clusteradmin.RemoveEmptiedServer(ctx, a, server); err != nil {
 			return fmt.Errorf("%s has no replicas any more, but is not removed yet; repeat the command: %w", server, err)
 		}
 	}
@@ -64,9 +65,9 @@ func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Admin, server 
 
 // planRemoval returns the placement without a server. It is an error if a group of the server has no master from which others could copy it,
 // also after the time for an election.
-func (r *serverRemoval) planRemoval(cmd *cobra.Command, a *admin.Admin, q *protocol.ChangePlacementRequest) (*protocol.Placement, error) {
+func (r *serverRemoval) planRemoval(cmd *cobra.Command, a *admin.Conn, q *protocol.ChangePlacementRequest) (*protocol.Placement, error) {
 	for end := time.Now().Add(r.timeout); ; {
-		p, err := a.ChangePlacement(cmd.Context(), q)
+		p, err := clusteradmin.ChangePlacement(cmd.Context(), a, q)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -46,8 +47,8 @@ var completions = map[string]func(cmd *cobra.Command, args []string) []string{
 	"TARGET-GROUP": groupNames,
 	"BROKER":       brokerNames,
 	"CLIENT": func(cmd *cobra.Command, args []string) (ids []string) {
-		query(cmd, func(ctx context.Context, a *admin.Admin) {
-			if members, _ := a.Members(ctx, admin.AllClusters, args[0]); members != nil {
+		query(cmd, func(ctx context.Context, a *admin.Conn) {
+			if members, _ := groupadmin.ReadMembers(ctx, a, admin.AllClusters, args[0]); members != nil {
 				ids = slices.Sorted(maps.Keys(members.Clients))
 			}
 		})
@@ -63,13 +64,13 @@ var completions = map[string]func(cmd *cobra.Command, args []string) []string{
 }
 
 func topicNames(cmd *cobra.Command, _ []string) (names []string) {
-	query(cmd, func(ctx context.Context, a *admin.Admin) { names, _ = listTopics(ctx, a, "", false) })
+	query(cmd, func(ctx context.Context, a *admin.Conn) { names, _ = listTopics(ctx, a, "", false) })
 	return names
 }
 
 func groupNames(cmd *cobra.Command, _ []string) (names []string) {
-	query(cmd, func(ctx context.Context, a *admin.Admin) {
-		groups, _ := a.Groups(ctx, admin.AllClusters)
+	query(cmd, func(ctx context.Context, a *admin.Conn) {
+		groups, _ := groupadmin.Groups(ctx, a, admin.AllClusters)
 		for name := range groups {
 			if !protocol.IsPredefinedGroup(name) && !strings.HasPrefix(name, protocol.SystemGroupPrefix) {
 				names = append(names, name)
@@ -81,7 +82,7 @@ func groupNames(cmd *cobra.Command, _ []string) (names []string) {
 }
 
 func brokerNames(cmd *cobra.Command, _ []string) (names []string) {
-	query(cmd, func(ctx context.Context, a *admin.Admin) {
+	query(cmd, func(ctx context.Context, a *admin.Conn) {
 		if info, _ := a.Clusters(ctx); info != nil {
 			names = slices.Sorted(maps.Keys(info.BrokerAddrTable))
 		}
@@ -90,7 +91,7 @@ func brokerNames(cmd *cobra.Command, _ []string) (names []string) {
 }
 
 // query calls f with an Admin for the cluster of the command line.
-func query(cmd *cobra.Command, f func(ctx context.Context, a *admin.Admin)) {
+func query(cmd *cobra.Command, f func(ctx context.Context, a *admin.Conn)) {
 	c, err := defaultCluster()
 	if err != nil {
 		return

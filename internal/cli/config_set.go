@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/config"
 )
 
@@ -50,11 +51,11 @@ func newConfigSet() *cobra.Command {
 					return f.explain(err)
 				}
 			}
-			var changes []admin.SettingsChange
+			var changes []clusteradmin.SettingsChange
 			if f.nameServer {
-				changes, err = a.SetNameServerSettings(cmd.Context(), values)
+				changes, err = clusteradmin.SetNameServerSettings(cmd.Context(), a, values)
 			} else {
-				changes, err = a.SetBrokerSettings(cmd.Context(), f.target, true, values)
+				changes, err = clusteradmin.SetBrokerSettings(cmd.Context(), a, f.target, true, values)
 			}
 			return errors.Join(printSettingsChanges(cmd, f.output.value, values, changes), f.explain(err))
 		},
@@ -71,7 +72,7 @@ func hasSecretValue(key string) bool {
 }
 
 // confirmLimits requires a confirmation before brokers store fewer messages.
-func confirmLimits(cmd *cobra.Command, a *admin.Admin, f *settingsFlags, c *confirmation, values map[string]string) error {
+func confirmLimits(cmd *cobra.Command, a *admin.Conn, f *settingsFlags, c *confirmation, values map[string]string) error {
 	if !slices.ContainsFunc(config.StorageLimits, func(key string) bool { return values[key] != "" }) {
 		return nil
 	}
@@ -102,7 +103,7 @@ func lowers(key, old, value string) bool {
 	return limit(value) < limit(old)
 }
 
-func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []admin.SettingsChange) error {
+func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {
 	for _, c := range changes {
 		for _, key := range slices.Sorted(maps.Keys(values)) {
 			var err error

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -118,13 +119,13 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	if err != nil || f.group == "" {
 		return err
 	}
-	if err := a.MayConsume(cmd.Context(), route, topic, f.group); err != nil {
+	if err := groupadmin.MayConsume(cmd.Context(), a, route, topic, f.group); err != nil {
 		return fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
 	}
 	if f.from == "" {
 		return nil
 	}
-	progress, _ := a.Progress(cmd.Context(), admin.AllClusters, f.group) // an unknown group has none
+	progress, _ := groupadmin.Progress(cmd.Context(), a, admin.AllClusters, f.group) // an unknown group has none
 	for q, p := range progress {
 		if q.Topic == topic && p.ConsumerOffset > 0 {
 			cmd.PrintErrf("--from is ignored: group %s already has offsets in this topic and continues there\n", f.group)

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -45,8 +46,8 @@ func (f *choiceFlags) addTo(cmd *cobra.Command) {
 }
 
 // selection converts the flags.
-func (f *choiceFlags) selection(now time.Time) (admin.Selection, error) {
-	sel := admin.Selection{ID: f.id, Key: f.key}
+func (f *choiceFlags) selection(now time.Time) (messageadmin.Selection, error) {
+	sel := messageadmin.Selection{ID: f.id, Key: f.key}
 	for _, text := range f.offsets {
 		p, ok := parsePlace(text)
 		if !ok {
@@ -85,22 +86,22 @@ func (f *choiceFlags) selection(now time.Time) (admin.Selection, error) {
 }
 
 // parsePlace parses BROKER:QUEUE@OFFSET or QUEUE@OFFSET.
-func parsePlace(text string) (admin.Place, bool) {
+func parsePlace(text string) (topicadmin.Place, bool) {
 	queue, offset, found := strings.Cut(text, "@")
 	if !found {
-		return admin.Place{}, false
+		return topicadmin.Place{}, false
 	}
-	var p admin.Place
+	var p topicadmin.Place
 	if i := strings.LastIndexByte(queue, ':'); i >= 0 {
 		p.Broker, queue = queue[:i], queue[i+1:]
 	}
 	id, err := strconv.ParseInt(queue, 10, 32)
 	if err != nil || id < 0 {
-		return admin.Place{}, false
+		return topicadmin.Place{}, false
 	}
 	p.QueueID = int32(id)
 	if p.Offset, err = strconv.ParseInt(offset, 10, 64); err != nil || p.Offset < 0 {
-		return admin.Place{}, false
+		return topicadmin.Place{}, false
 	}
 	return p, true
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newDLQList() *cobra.Command {
@@ -26,10 +26,10 @@ func newDLQList() *cobra.Command {
 				return err
 			}
 			defer done()
-			var all []admin.DeadLetters
+			var all []groupadmin.DeadLetters
 			if len(args) == 0 {
-				all, err = a.AllDeadLetters(cmd.Context(), f.target)
-			} else if one, failed := a.DeadLetters(cmd.Context(), f.target, args[0]); failed != nil {
+				all, err = groupadmin.AllDeadLetters(cmd.Context(), a, f.target)
+			} else if one, failed := groupadmin.ReadDeadLetters(cmd.Context(), a, f.target, args[0]); failed != nil {
 				err = failed
 			} else {
 				all = append(all, *one)
@@ -58,7 +58,7 @@ type deadQueueLine struct {
 	Newest string `json:"newest,omitempty"`
 }
 
-func printDeadLetters(cmd *cobra.Command, format string, all []admin.DeadLetters) error {
+func printDeadLetters(cmd *cobra.Command, format string, all []groupadmin.DeadLetters) error {
 	rows := table{head: []string{"GROUP", "QUEUE", "COUNT", "FROM", "OLDEST", "NEWEST"}}
 	total := int64(0)
 	for i := range all {

@@ -14,6 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -73,7 +76,7 @@ func newDLQResend() *cobra.Command {
 	return cmd
 }
 
-func (f *resendFlags) check(now time.Time) (*admin.Selection, error) {
+func (f *resendFlags) check(now time.Time) (*messageadmin.Selection, error) {
 	sel, err := f.choice.selection(now)
 	chosen := sel.ID != "" || sel.Key != "" || len(sel.Only) > 0 || len(sel.From) > 0 || !sel.Since.IsZero() || !sel.Until.IsZero()
 	switch {
@@ -93,13 +96,13 @@ func (f *resendFlags) check(now time.Time) (*admin.Selection, error) {
 	return &sel, nil
 }
 
-func (f *resendFlags) run(cmd *cobra.Command, a *admin.Admin, group string, sel *admin.Selection) error {
+func (f *resendFlags) run(cmd *cobra.Command, a *admin.Conn, group string, sel *messageadmin.Selection) error {
 	ctx := cmd.Context()
-	d, err := a.DeadLetters(ctx, f.target, group)
+	d, err := groupadmin.ReadDeadLetters(ctx, a, f.target, group)
 	if err != nil {
 		return f.explain(err)
 	}
-	spans, err := a.Narrow(ctx, d, sel)
+	spans, err := messageadmin.Narrow(ctx, a, d, sel)
 	if err != nil {
 		return f.explain(err)
 	}
@@ -108,18 +111,18 @@ func (f *resendFlags) run(cmd *cobra.Command, a *admin.Admin, group string, sel 
 			return f.explain(err)
 		}
 	}
-	job := &admin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
+	job := &messageadmin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
 	if f.skipResent || !f.again && !single(job) && sel.Key == "" {
-		resent, err := a.Resends(ctx, spans)
+		resent, err := messageadmin.ReadResends(ctx, a, spans)
 		if err != nil {
 			return fmt.Errorf("%w; --again sends all of them without asking", f.explain(err))
 		}
-		job.Skip = func(p admin.Place) bool {
+		job.Skip = func(p topicadmin.Place) bool {
 			found := resent.Find(p)
 			return found != nil && (f.skipResent || !found.Command)
 		}
 	}
-	summary, err := a.Resend(ctx, job, func(r admin.Resent) error { return f.report(cmd, &r) })
+	summary, err := messageadmin.Resend(ctx, a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 	if err == nil && sel.Key != "" && summary.Sent+summary.Failed+summary.Skipped == 0 {
 		return fmt.Errorf("group %s has no selected dead letter with the key %s", group, sel.Key)
 	}
@@ -127,12 +130,12 @@ func (f *resendFlags) run(cmd *cobra.Command, a *admin.Admin, group string, sel 
 }
 
 // newest selects the newest dead letter with the id. There are several if a message was resent and failed again.
-func (f *resendFlags) newest(cmd *cobra.Command, a *admin.Admin, group string, spans []admin.QueueSpan, sel *admin.Selection) ([]admin.QueueSpan, error) {
-	var span *admin.QueueSpan
-	var found *admin.Stored
+func (f *resendFlags) newest(cmd *cobra.Command, a *admin.Conn, group string, spans []topicadmin.QueueSpan, sel *messageadmin.Selection) ([]topicadmin.QueueSpan, error) {
+	var span *topicadmin.QueueSpan
+	var found *messageadmin.Stored
 	count := 0
 	for i := range spans {
-		for m, err := range a.Chosen(cmd.Context(), spans[i], sel) {
+		for m, err := range messageadmin.Chosen(cmd.Context(), a, spans[i], sel) {
 			if err != nil {
 				return nil, err
 			}
@@ -152,7 +155,7 @@ func (f *resendFlags) newest(cmd *cobra.Command, a *admin.Admin, group string, s
 	}
 	one := *span
 	one.First, one.End = found.QueueOffset, found.QueueOffset+1
-	return []admin.QueueSpan{one}, nil
+	return []topicadmin.QueueSpan{one}, nil
 }
 
 // resentLine is the JSON form of the result for one dead letter.
@@ -170,7 +173,7 @@ type resentLine struct {
 	Error    string `json:"error,omitempty"`
 }
 
-func (f *resendFlags) report(cmd *cobra.Command, r *admin.Resent) error {
+func (f *resendFlags) report(cmd *cobra.Command, r *messageadmin.Resent) error {
 	line := resentLine{Broker: r.Broker, Queue: r.QueueID, Offset: r.QueueOffset, ID: r.ID(), Topic: r.Topic, Done: "resent"}
 	text := fmt.Sprintf("%s  %s  resent to %s", r.Place(), r.ID(), r.Topic)
 	if f.toGroup {
@@ -199,7 +202,7 @@ func (f *resendFlags) report(cmd *cobra.Command, r *admin.Resent) error {
 }
 
 // outcome prints a summary and the command that continues an incomplete job.
-func (f *resendFlags) outcome(cmd *cobra.Command, job *admin.ResendJob, s admin.ResendSummary, err error) error {
+func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s messageadmin.ResendSummary, err error) error {
 	verb := "resent"
 	if f.dryRun {
 		verb = "would be resent"
@@ -244,10 +247,10 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *admin.ResendJob, s admin.
 }
 
 // single reports whether single dead letters were selected.
-func single(job *admin.ResendJob) bool { return len(job.Choice.Only) > 0 || job.Choice.ID != "" }
+func single(job *messageadmin.ResendJob) bool { return len(job.Choice.Only) > 0 || job.Choice.ID != "" }
 
 // fromFlags returns one flag for each place.
-func fromFlags(flag string, places []admin.Place) string {
+func fromFlags(flag string, places []topicadmin.Place) string {
 	text := ""
 	for _, p := range places {
 		text += " " + flag + " " + p.String()
@@ -256,7 +259,7 @@ func fromFlags(flag string, places []admin.Place) string {
 }
 
 // goOn returns the command that sends the rest.
-func goOn(job *admin.ResendJob, next []admin.Place) string {
+func goOn(job *messageadmin.ResendJob, next []topicadmin.Place) string {
 	flag := "--from"
 	if single(job) {
 		flag = "--offset"

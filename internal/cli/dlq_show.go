@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 )
 
 func newDLQShow() *cobra.Command {
@@ -48,20 +50,20 @@ func newDLQShow() *cobra.Command {
 	return cmd
 }
 
-func showDeadLetters(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group string, sel *admin.Selection, limit int) error {
+func showDeadLetters(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group string, sel *messageadmin.Selection, limit int) error {
 	ctx := cmd.Context()
-	d, err := a.DeadLetters(ctx, f.target, group)
+	d, err := groupadmin.ReadDeadLetters(ctx, a, f.target, group)
 	if err != nil {
 		return err
 	}
-	spans, err := a.Narrow(ctx, d, sel)
+	spans, err := messageadmin.Narrow(ctx, a, d, sel)
 	if err != nil {
 		return err
 	}
 	out := bufio.NewWriter(cmd.OutOrStdout())
 	shown := 0
 	for _, s := range spans {
-		for m, err := range a.Chosen(ctx, s, sel) {
+		for m, err := range messageadmin.Chosen(ctx, a, s, sel) {
 			if ctx.Err() != nil {
 				return out.Flush()
 			}

@@ -58,7 +58,7 @@ func (c *connection) addTo(cmd *cobra.Command) {
 }
 
 // admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
-func (c *connection) admin(timeout time.Duration) (*admin.Admin, error) {
+func (c *connection) admin(timeout time.Duration) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
 	key, err := clusterkey.Open(clusterkey.Config{File: os.Getenv(config.EnvName("cluster-key-file")), Optional: c.tls == nil})
 	if err != nil {

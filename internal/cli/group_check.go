@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -40,14 +41,14 @@ first two faults are detected. The exit code is 1 if there are faults.`,
 			group := ""
 			if len(args) > 0 {
 				group = args[0]
-				if _, err := a.Group(cmd.Context(), f.target, group); err != nil {
+				if _, err := groupadmin.Group(cmd.Context(), a, f.target, group); err != nil {
 					return f.explain(err)
 				}
 			}
-			checks, err := a.CheckGroups(cmd.Context(), f.target, group)
+			checks, err := groupadmin.CheckGroups(cmd.Context(), a, f.target, group)
 			all := checks
 			if group != "" && f.output.value == "json" && err == nil { // the result for one group does not list the others
-				all, err = a.CheckGroups(cmd.Context(), f.target, "")
+				all, err = groupadmin.CheckGroups(cmd.Context(), a, f.target, "")
 			}
 			counts := map[string]int{}
 			for broker, c := range all {

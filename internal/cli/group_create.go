@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -42,13 +44,13 @@ func newGroupCreate() *cobra.Command {
 	return cmd
 }
 
-func createGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSettings, group string, ifNotExists bool) error {
+func createGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *groupSettings, group string, ifNotExists bool) error {
 	cfg := protocol.NewSubscriptionGroupConfig(group)
 	if err := s.apply(cmd.Flags(), cfg); err != nil {
 		return err
 	}
-	brokers, err := a.CreateGroup(cmd.Context(), f.target, cfg)
-	switch _, exists := errors.AsType[*admin.ExistsError](err); {
+	brokers, err := groupadmin.CreateGroup(cmd.Context(), a, f.target, cfg)
+	switch _, exists := errors.AsType[*topicadmin.ExistsError](err); {
 	case !exists:
 		return errors.Join(reportDone(cmd, f.output.value, "created", group, brokers, ": "+groupText(cfg)), err)
 	case ifNotExists:

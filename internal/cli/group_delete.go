@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newGroupDelete() *cobra.Command {
@@ -40,7 +41,7 @@ func newGroupDelete() *cobra.Command {
 					errs = append(errs, f.explain(err))
 					continue
 				}
-				brokers, err := a.DeleteGroup(cmd.Context(), f.target, group, !keepOffsets)
+				brokers, err := groupadmin.DeleteGroup(cmd.Context(), a, f.target, group, !keepOffsets)
 				errs = append(errs, reportDone(cmd, f.output.value, "deleted", group, brokers, ""), f.explain(err))
 			}
 			return errors.Join(errs...)
@@ -54,8 +55,8 @@ func newGroupDelete() *cobra.Command {
 }
 
 // previewGroupDelete prints where a group would be deleted, and who uses it.
-func previewGroupDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group string) error {
-	configs, err := a.Group(cmd.Context(), f.target, group)
+func previewGroupDelete(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group string) error {
+	configs, err := groupadmin.Group(cmd.Context(), a, f.target, group)
 	if err != nil {
 		return err
 	}
@@ -73,12 +74,12 @@ func previewGroupDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, gro
 }
 
 // groupUse returns the number of members of a group and of messages that it has to consume.
-func groupUse(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group string) (members, behind int64, err error) {
-	clients, err := a.Members(cmd.Context(), f.target, group)
+func groupUse(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group string) (members, behind int64, err error) {
+	clients, err := groupadmin.ReadMembers(cmd.Context(), a, f.target, group)
 	if err != nil {
 		return 0, 0, err
 	}
-	progress, err := a.Progress(cmd.Context(), f.target, group)
+	progress, err := groupadmin.Progress(cmd.Context(), a, f.target, group)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -89,11 +90,11 @@ func groupUse(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group string)
 }
 
 // confirmGroup requires a confirmation before a group in use is deleted.
-func confirmGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, c *confirmation, group string) error {
+func confirmGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, c *confirmation, group string) error {
 	if !c.needed(cmd) {
 		return nil
 	}
-	if _, err := a.Group(cmd.Context(), f.target, group); err != nil {
+	if _, err := groupadmin.Group(cmd.Context(), a, f.target, group); err != nil {
 		return err
 	}
 	members, behind, err := groupUse(cmd, a, f, group)

@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -99,9 +101,9 @@ type progressLine struct {
 
 // describeGroup queries the cluster. If some queries failed, it returns an error and the rest of the description; nil
 // if the group does not exist.
-func describeGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group string) (*groupDescription, error) {
+func describeGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group string) (*groupDescription, error) {
 	ctx := cmd.Context()
-	configs, configErr := a.Group(ctx, f.target, group)
+	configs, configErr := groupadmin.Group(ctx, a, f.target, group)
 	if configs == nil {
 		return nil, configErr
 	}
@@ -112,21 +114,21 @@ func describeGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, group st
 		c := configs[broker]
 		d.Brokers = append(d.Brokers, groupAtBroker{broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums})
 	}
-	members, membersErr := a.Members(ctx, f.target, group)
+	members, membersErr := groupadmin.ReadMembers(ctx, a, f.target, group)
 	if members != nil {
 		d.addMembers(members)
 	}
-	progress, progressErr := a.Progress(ctx, f.target, group)
+	progress, progressErr := groupadmin.Progress(ctx, a, f.target, group)
 	d.addProgress(progress)
 	retriesErr := d.addRetries(ctx, a, f.target)
 	if members != nil {
-		d.addHolders(a.Consumers(ctx, members, group, false))
+		d.addHolders(groupadmin.Consumers(ctx, a, members, group, false))
 	}
 	return d, errors.Join(configErr, membersErr, progressErr, retriesErr)
 }
 
 // addHolders adds what the members report about their queues.
-func (d *groupDescription) addHolders(consumers []admin.Consumer) {
+func (d *groupDescription) addHolders(consumers []groupadmin.Consumer) {
 	for i := range consumers {
 		c := &consumers[i]
 		j := slices.IndexFunc(d.Members, func(m memberLine) bool { return m.Client == c.ClientID })
@@ -148,8 +150,8 @@ func (d *groupDescription) addHolders(consumers []admin.Consumer) {
 }
 
 // addRetries adds the queues of the group's retry topic in which it has no progress yet: all of their messages wait.
-func (d *groupDescription) addRetries(ctx context.Context, a *admin.Admin, t admin.Target) error {
-	spans, err := a.Spans(ctx, t, protocol.RetryTopic(d.Group))
+func (d *groupDescription) addRetries(ctx context.Context, a *admin.Conn, t admin.Target) error {
+	spans, err := topicadmin.Spans(ctx, a, t, protocol.RetryTopic(d.Group))
 	if errors.Is(err, admin.ErrNoTopic) {
 		return nil
 	}
@@ -168,7 +170,7 @@ func (d *groupDescription) addRetries(ctx context.Context, a *admin.Admin, t adm
 	return err
 }
 
-func (d *groupDescription) addMembers(m *admin.Members) {
+func (d *groupDescription) addMembers(m *groupadmin.Members) {
 	d.Model = string(m.Model)
 	for _, id := range slices.Sorted(maps.Keys(m.Clients)) {
 		c := m.Clients[id]

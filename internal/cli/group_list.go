@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -40,11 +40,11 @@ func newGroupList() *cobra.Command {
 			}
 			return watch.run(cmd, func() error {
 				if long {
-					groups, err := a.GroupSummaries(cmd.Context(), f.target)
-					groups = slices.DeleteFunc(groups, func(g admin.GroupSummary) bool { return !shown(g.Name) })
+					groups, err := groupadmin.GroupSummaries(cmd.Context(), a, f.target)
+					groups = slices.DeleteFunc(groups, func(g groupadmin.GroupSummary) bool { return !shown(g.Name) })
 					return errors.Join(printSummaries(cmd, f.output.value, groups), f.explain(err))
 				}
-				groups, err := a.Groups(cmd.Context(), f.target)
+				groups, err := groupadmin.Groups(cmd.Context(), a, f.target)
 				errs := []error{f.explain(err)}
 				for _, group := range slices.Sorted(maps.Keys(groups)) {
 					if shown(group) {
@@ -73,8 +73,8 @@ func printGroup(cmd *cobra.Command, f *clusterFlags, group string, brokers []str
 	return err
 }
 
-func printSummaries(cmd *cobra.Command, format string, groups []admin.GroupSummary) error {
-	slices.SortStableFunc(groups, func(a, b admin.GroupSummary) int { return int(max(min(b.Lag-a.Lag, 1), -1)) })
+func printSummaries(cmd *cobra.Command, format string, groups []groupadmin.GroupSummary) error {
+	slices.SortStableFunc(groups, func(a, b groupadmin.GroupSummary) int { return int(max(min(b.Lag-a.Lag, 1), -1)) })
 	rows := table{head: []string{"GROUP", "MEMBERS", "LAG", "WAITING", "CONSUMED/S"}}
 	var inFlight []*int64
 	for _, g := range groups {

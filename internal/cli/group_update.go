@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newGroupUpdate() *cobra.Command {
@@ -39,12 +40,12 @@ func newGroupUpdate() *cobra.Command {
 }
 
 // updateGroup changes the settings that each broker has, because they may differ.
-func updateGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSettings, group string, dryRun bool) error {
+func updateGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *groupSettings, group string, dryRun bool) error {
 	flags := cmd.Flags()
 	if !slices.ContainsFunc(groupSettingFlags, flags.Changed) {
 		return errors.New("nothing to change: use at least one of --" + strings.Join(groupSettingFlags, ", --"))
 	}
-	configs, err := a.Group(cmd.Context(), f.target, group)
+	configs, err := groupadmin.Group(cmd.Context(), a, f.target, group)
 	errs := []error{err}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		cfg := configs[broker].Clone()
@@ -53,7 +54,7 @@ func updateGroup(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *groupSe
 		}
 		configs[broker] = cfg
 	}
-	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return a.UpdateGroup(cmd.Context(), f.target, configs) })
+	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return groupadmin.UpdateGroup(cmd.Context(), a, f.target, configs) })
 	for _, b := range brokers {
 		errs = append(errs, reportDone(cmd, f.output.value, done, group, []admin.Broker{b}, ": "+groupText(configs[b.Name])))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -44,7 +45,7 @@ func newMessageConsume() *cobra.Command {
 			if err != nil {
 				return f.explain(err)
 			}
-			r, client, err := a.ConsumeDirectly(cmd.Context(), m, group, client)
+			r, client, err := messageadmin.ConsumeDirectly(cmd.Context(), a, m, group, client)
 			if err != nil {
 				return f.explain(err)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -62,7 +63,7 @@ func newMessageGet() *cobra.Command {
 					}
 				}
 			}
-			reportLimit(cmd, found, cmp.Or(q.Max, admin.DefaultKeyMax))
+			reportLimit(cmd, found, cmp.Or(q.Max, messageadmin.DefaultKeyMax))
 			return f.explain(err)
 		},
 	}
@@ -79,7 +80,7 @@ func newMessageGet() *cobra.Command {
 }
 
 // reportLimit prints to standard error which brokers may have more messages than were shown.
-func reportLimit(cmd *cobra.Command, found []*admin.Stored, limit int) {
+func reportLimit(cmd *cobra.Command, found []*messageadmin.Stored, limit int) {
 	shown := map[string]int{}
 	for _, m := range found {
 		if shown[m.Broker]++; shown[m.Broker] == limit {
@@ -89,18 +90,18 @@ func reportLimit(cmd *cobra.Command, found []*admin.Stored, limit int) {
 }
 
 // trackTexts describes what a group has done with a message.
-var trackTexts = map[admin.TrackState]string{
-	admin.TrackConsumed:    "consumed",
-	admin.TrackFiltered:    "skipped: the filter of the group excludes it",
-	admin.TrackPull:        "unknown: the group pulls by itself",
-	admin.TrackBroadcast:   "unknown: the group is in broadcasting mode",
-	admin.TrackNotConsumed: "not consumed yet",
-	admin.TrackOffline:     "unknown: the group has no members",
+var trackTexts = map[messageadmin.TrackState]string{
+	messageadmin.TrackConsumed:    "consumed",
+	messageadmin.TrackFiltered:    "skipped: the filter of the group excludes it",
+	messageadmin.TrackPull:        "unknown: the group pulls by itself",
+	messageadmin.TrackBroadcast:   "unknown: the group is in broadcasting mode",
+	messageadmin.TrackNotConsumed: "not consumed yet",
+	messageadmin.TrackOffline:     "unknown: the group has no members",
 }
 
 // printTracks prints what each consumer group has done with a message.
-func printTracks(cmd *cobra.Command, a *admin.Admin, format string, m *admin.Stored) error {
-	tracks, err := a.Tracks(cmd.Context(), m)
+func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadmin.Stored) error {
+	tracks, err := messageadmin.Tracks(cmd.Context(), a, m)
 	if err != nil {
 		return err
 	}
@@ -124,8 +125,8 @@ func printTracks(cmd *cobra.Command, a *admin.Admin, format string, m *admin.Sto
 	return rows.print(cmd.OutOrStdout())
 }
 
-func (f *getFlags) query(id string, now time.Time) (admin.KeyQuery, error) {
-	q := admin.KeyQuery{Topic: f.topic, Key: f.key, Max: f.limit}
+func (f *getFlags) query(id string, now time.Time) (messageadmin.KeyQuery, error) {
+	q := messageadmin.KeyQuery{Topic: f.topic, Key: f.key, Max: f.limit}
 	given := 0
 	for _, text := range []string{id, f.key, f.uniqueKey} {
 		if text != "" {
@@ -150,17 +151,17 @@ func (f *getFlags) query(id string, now time.Time) (admin.KeyQuery, error) {
 }
 
 // find returns the messages of a query. If id is set, it may also be an offset id.
-func (f *getFlags) find(ctx context.Context, a *admin.Admin, id string, q admin.KeyQuery) ([]*admin.Stored, error) {
-	search := a.ByKey
+func (f *getFlags) find(ctx context.Context, a *admin.Conn, id string, q messageadmin.KeyQuery) ([]*messageadmin.Stored, error) {
+	search := messageadmin.ByKey
 	if id != "" {
-		search = a.ByID
+		search = messageadmin.ByID
 	}
-	found, err := search(ctx, f.target, q)
+	found, err := search(ctx, a, f.target, q)
 	if err == nil && len(found) == 0 && q.Topic == "" {
 		return nil, fmt.Errorf("%s: message id not found; add --topic to search by unique id", id)
 	}
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%s in topic %s: %w", q.Key, q.Topic, admin.ErrNoMessage)
+		err = fmt.Errorf("%s in topic %s: %w", q.Key, q.Topic, messageadmin.ErrNoMessage)
 	}
 	return found, err
 }

@@ -11,11 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // one returns the only message with an id: the newest one if it was stored several times.
-func (f *getFlags) one(cmd *cobra.Command, a *admin.Admin, id string) (*admin.Stored, error) {
+func (f *getFlags) one(cmd *cobra.Command, a *admin.Conn, id string) (*messageadmin.Stored, error) {
 	q, err := f.query(id, time.Now())
 	if err != nil {
 		return nil, err
@@ -56,12 +58,12 @@ func newMessageResend() *cobra.Command {
 				return f.explain(err)
 			}
 			f.toGroup, f.toTopic = group != "", group == ""
-			job := &admin.ResendJob{Group: group, ToTopic: f.toTopic, DryRun: f.dryRun, Spans: []admin.QueueSpan{{
+			job := &messageadmin.ResendJob{Group: group, ToTopic: f.toTopic, DryRun: f.dryRun, Spans: []topicadmin.QueueSpan{{
 				Broker: masters[0], Topic: string(m.Topic), QueueID: m.QueueID, First: m.QueueOffset, End: m.QueueOffset + 1,
 			}}}
-			summary, err := a.Resend(cmd.Context(), job, func(r admin.Resent) error { return f.report(cmd, &r) })
+			summary, err := messageadmin.Resend(cmd.Context(), a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 			if err == nil && summary.Failed+summary.Sent == 0 {
-				return fmt.Errorf("message %s: %w", args[0], admin.ErrNoMessage)
+				return fmt.Errorf("message %s: %w", args[0], messageadmin.ErrNoMessage)
 			}
 			if err == nil && summary.Failed > 0 {
 				return errors.New("the message was not sent")

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/inspect"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -40,7 +41,7 @@ func newMessageRestore() *cobra.Command {
 	return cmd
 }
 
-func (f *resendFlags) restore(cmd *cobra.Command, a *admin.Admin, files []string) error {
+func (f *resendFlags) restore(cmd *cobra.Command, a *admin.Conn, files []string) error {
 	for _, file := range files {
 		if err := inspect.CheckFormat(file); err != nil {
 			return err
@@ -59,13 +60,13 @@ func (f *resendFlags) restore(cmd *cobra.Command, a *admin.Admin, files []string
 		if p.Kind != inspect.RecordPiece || p.Invalid || message.Transaction(p.Record.SysFlag) == message.TransactionRollback {
 			return nil
 		}
-		messages, err := admin.ReadRecord(p.Bytes)
+		messages, err := messageadmin.ReadRecord(p.Bytes)
 		if err != nil {
 			return err
 		}
-		return a.Restore(cmd.Context(), f.dryRun, messages, func(r admin.Resent) error {
+		return messageadmin.Restore(cmd.Context(), a, f.dryRun, messages, func(r messageadmin.Resent) error {
 			switch {
-			case errors.Is(r.Err, admin.ErrExists):
+			case errors.Is(r.Err, messageadmin.ErrExists):
 				exist++
 			case r.Err != nil:
 				failed++

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -46,7 +47,7 @@ func newMessageTrace() *cobra.Command {
 				return err
 			}
 			defer done()
-			traces, err := a.Trace(cmd.Context(), f.target, q)
+			traces, err := messageadmin.Trace(cmd.Context(), a, f.target, q)
 			if errors.Is(err, admin.ErrNoTopic) {
 				return fmt.Errorf("trace topic %s does not exist: set traceTopicEnable=true on the brokers, or specify the topic of your clients with --trace-topic",
 					cmp.Or(f.topic, protocol.TopicTrace))
@@ -78,8 +79,8 @@ func newMessageTrace() *cobra.Command {
 	return cmd
 }
 
-func (f *traceFlags) query(args []string, now time.Time) (admin.TraceQuery, error) {
-	q := admin.TraceQuery{Topic: f.topic, Key: f.key, Max: f.limit}
+func (f *traceFlags) query(args []string, now time.Time) (messageadmin.TraceQuery, error) {
+	q := messageadmin.TraceQuery{Topic: f.topic, Key: f.key, Max: f.limit}
 	if len(args) > 0 {
 		q.ID = args[0]
 	}
@@ -119,9 +120,9 @@ type traceLine struct {
 }
 
 // traceLines returns all trace events of a message in order.
-func traceLines(l *admin.MessageTrace) []traceLine {
+func traceLines(l *messageadmin.MessageTrace) []traceLine {
 	var lines []traceLine
-	add := func(event, status string, e *admin.ClientEvent) *traceLine {
+	add := func(event, status string, e *messageadmin.ClientEvent) *traceLine {
 		lines = append(lines, traceLine{
 			ID: l.ID, Event: event, Status: status, At: msJSON(e.Time), ms: e.Time, Topic: e.Topic, Group: e.Group, Client: e.Client, Broker: e.StoreHost,
 			Tags: e.Tags, Keys: e.Keys, Region: e.Region,
@@ -169,7 +170,7 @@ func statusText(success, known bool) string {
 	return "failed"
 }
 
-func (f *traceFlags) print(w io.Writer, l *admin.MessageTrace) error {
+func (f *traceFlags) print(w io.Writer, l *messageadmin.MessageTrace) error {
 	lines := traceLines(l)
 	if f.output.value == "json" {
 		for i := range lines {

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -79,10 +80,10 @@ type move struct {
 type logBegins map[string]int64
 
 // askLogBegins returns the starts of the logs whose masters respond. Without one, the size of a move is overestimated.
-func askLogBegins(ctx context.Context, a *admin.Admin, p *protocol.Placement) logBegins {
+func askLogBegins(ctx context.Context, a *admin.Conn, p *protocol.Placement) logBegins {
 	begins := logBegins{}
 	if i := slices.IndexFunc(p.Groups, func(g protocol.PlacedGroup) bool { return g.Moving() }); i >= 0 {
-		infos, _ := a.NodeInfos(ctx, admin.Target{Cluster: p.Groups[i].Cluster})
+		infos, _ := clusteradmin.NodeInfos(ctx, a, admin.Target{Cluster: p.Groups[i].Cluster})
 		for i := range infos {
 			if n := &infos[i]; n.ID == protocol.MasterID {
 				begins[n.Name] = int64(n.Number("commitLogMinOffset"))
@@ -148,13 +149,13 @@ const (
 var errMovesGoOn = errors.New("interrupted: the controllers continue to move replicas. Run the command again to complete it, or 'goddard cluster rebalance --cancel'")
 
 // waitForMoves shows the progress of the moves until finished returns true or an error. It waits through elections and restarts.
-func waitForMoves(cmd *cobra.Command, a *admin.Admin, begins logBegins, finished func(*protocol.Placement) (bool, error)) error {
+func waitForMoves(cmd *cobra.Command, a *admin.Conn, begins logBegins, finished func(*protocol.Placement) (bool, error)) error {
 	bar := startProgress(cmd, "moving")
 	defer bar.stop()
 	var lastSteps int
 	var lastBytes int64
 	for advanced, noticed := time.Now(), ""; ; {
-		p, err := a.Placement(cmd.Context())
+		p, err := clusteradmin.Placement(cmd.Context(), a)
 		why := ""
 		if err != nil {
 			why = err.Error()

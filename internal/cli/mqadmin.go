@@ -19,7 +19,7 @@ func newMQAdmin(began *bool) *cobra.Command {
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := connection{errOut: cmd.ErrOrStderr}
-			open := func(addrs string) (*admin.Admin, error) {
+			open := func(addrs string) (*admin.Conn, error) {
 				*began = true
 				err := c.useDefault(splitAddrs(addrs))
 				if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newOffset() *cobra.Command {
@@ -39,7 +40,7 @@ func (f *offsetFlags) addTo(cmd *cobra.Command) {
 }
 
 // run shows a plan and applies it.
-func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Admin) (*admin.OffsetPlan, error)) error {
+func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Conn) (*groupadmin.OffsetPlan, error)) error {
 	a, done, err := f.open()
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Admin) (*admin.
 				return err
 			}
 		}
-		brokers, err := a.SetOffsets(cmd.Context(), p)
+		brokers, err := groupadmin.SetOffsets(cmd.Context(), a, p)
 		if err != nil {
 			return f.explain(err)
 		}
@@ -95,7 +96,7 @@ type offsetLine struct {
 	Changed bool   `json:"changed"` // false with --dry-run
 }
 
-func (f *offsetFlags) printJSON(cmd *cobra.Command, p *admin.OffsetPlan) error {
+func (f *offsetFlags) printJSON(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
 	if f.output.value != "json" {
 		return nil
 	}
@@ -110,7 +111,7 @@ func (f *offsetFlags) printJSON(cmd *cobra.Command, p *admin.OffsetPlan) error {
 	return nil
 }
 
-func printOffsets(cmd *cobra.Command, p *admin.OffsetPlan) error {
+func printOffsets(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
 	rows := table{head: []string{"TOPIC", "QUEUE", "OFFSET", "NEW OFFSET", "AGAIN", "SKIPPED"}}
 	for i := range p.Changes {
 		c := &p.Changes[i]
@@ -121,7 +122,7 @@ func printOffsets(cmd *cobra.Command, p *admin.OffsetPlan) error {
 }
 
 // parseQueueRef parses BROKER:NUMBER, "" as nil.
-func parseQueueRef(topic, text string) (*admin.QueueRef, error) {
+func parseQueueRef(topic, text string) (*groupadmin.QueueRef, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -130,5 +131,5 @@ func parseQueueRef(topic, text string) (*admin.QueueRef, error) {
 	if i <= 0 || err != nil || n < 0 {
 		return nil, fmt.Errorf("--queue %s: want BROKER:NUMBER, see 'goddard topic describe %s'", text, topic)
 	}
-	return &admin.QueueRef{Broker: text[:i], ID: int32(n)}, nil
+	return &groupadmin.QueueRef{Broker: text[:i], ID: int32(n)}, nil
 }

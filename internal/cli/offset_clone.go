@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newOffsetClone() *cobra.Command {
@@ -19,8 +20,8 @@ func newOffsetClone() *cobra.Command {
 			"copied, except those of its retry topic.",
 		Example: "  goddard group create billing-v2\n  goddard offset clone billing billing-v2",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.run(cmd, func(a *admin.Admin) (*admin.OffsetPlan, error) {
-				return a.PlanClone(cmd.Context(), f.target, args[0], args[1], topics...)
+			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
+				return groupadmin.PlanClone(cmd.Context(), a, f.target, args[0], args[1], topics...)
 			})
 		},
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -36,8 +37,8 @@ func newOffsetReset() *cobra.Command {
 			if at.Offset != nil && q == nil {
 				return fmt.Errorf("--to %s: an offset needs --queue, because each queue has its own; a time needs an @ before the number", to)
 			}
-			return f.run(cmd, func(a *admin.Admin) (*admin.OffsetPlan, error) {
-				return a.PlanReset(cmd.Context(), f.target, args[0], args[1], q, at)
+			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
+				return groupadmin.PlanReset(cmd.Context(), a, f.target, args[0], args[1], q, at)
 			})
 		},
 	}
@@ -48,21 +49,21 @@ func newOffsetReset() *cobra.Command {
 }
 
 // parsePosition parses the flag --to.
-func parsePosition(text string, now time.Time) (admin.Position, error) {
+func parsePosition(text string, now time.Time) (groupadmin.Position, error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "":
-		return admin.Position{}, errors.New("no position: use --to beginning, latest, a time or an offset")
+		return groupadmin.Position{}, errors.New("no position: use --to beginning, latest, a time or an offset")
 	case "beginning", "earliest", "start":
-		return admin.Position{}, nil
+		return groupadmin.Position{}, nil
 	case "latest", "end":
-		return admin.Position{Latest: true}, nil
+		return groupadmin.Position{Latest: true}, nil
 	}
 	if n, err := textvalue.Int(text, 64); err == nil {
-		return admin.Position{Offset: &n}, nil
+		return groupadmin.Position{Offset: &n}, nil
 	}
 	at, err := parseTime(text, now)
 	if err != nil {
-		return admin.Position{}, fmt.Errorf("--to %s: %w; or beginning, latest or an offset", text, err)
+		return groupadmin.Position{}, fmt.Errorf("--to %s: %w; or beginning, latest or an offset", text, err)
 	}
-	return admin.Position{At: at}, nil
+	return groupadmin.Position{At: at}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 func newOffsetSkip() *cobra.Command {
@@ -35,14 +36,14 @@ func newOffsetSkip() *cobra.Command {
 			case given && count < 1:
 				return fmt.Errorf("--count=%d: want at least 1", count)
 			}
-			return f.run(cmd, func(a *admin.Admin) (*admin.OffsetPlan, error) {
+			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
 				if given {
-					return a.PlanSkip(cmd.Context(), f.target, args[0], args[1], *q, count)
+					return groupadmin.PlanSkip(cmd.Context(), a, f.target, args[0], args[1], *q, count)
 				}
 				if q == nil {
-					return a.PlanSkipAll(cmd.Context(), f.target, args[0], args[1])
+					return groupadmin.PlanSkipAll(cmd.Context(), a, f.target, args[0], args[1])
 				}
-				return a.PlanReset(cmd.Context(), f.target, args[0], args[1], q, admin.Position{Latest: true})
+				return groupadmin.PlanReset(cmd.Context(), a, f.target, args[0], args[1], q, groupadmin.Position{Latest: true})
 			})
 		},
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -60,7 +61,7 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 		return quota.Listing{}, err
 	}
 	defer done()
-	listing, err := a.ChangeQuota(cmd.Context(), f.target, c)
+	listing, err := accessadmin.ChangeQuota(cmd.Context(), a, f.target, c)
 	if err == nil && len(listing.Quotas) == 0 {
 		return listing, fmt.Errorf("%s has no quota: see 'goddard quota list'", c.Subject)
 	}
@@ -71,7 +72,7 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 }
 
 // isUnknown reports whether the cluster says that it does not have a user or a topic. Only administrators learn that of a user.
-func isUnknown(ctx context.Context, a *admin.Admin, t admin.Target, s quota.Subject) bool {
+func isUnknown(ctx context.Context, a *admin.Conn, t admin.Target, s quota.Subject) bool {
 	if s.Name == "*" {
 		return false
 	}
@@ -79,7 +80,7 @@ func isUnknown(ctx context.Context, a *admin.Admin, t admin.Target, s quota.Subj
 		_, err := a.TopicRoute(ctx, s.Name)
 		return errors.Is(err, admin.ErrNoTopic)
 	}
-	listing, err := a.Users(ctx, t)
+	listing, err := accessadmin.Users(ctx, a, t)
 	return err == nil && !slices.ContainsFunc(listing.Users, func(u auth.User) bool { return u.Name == s.Name })
 }
 
@@ -141,7 +142,7 @@ func newQuotaList() *cobra.Command {
 				return err
 			}
 			defer done()
-			listing, err := a.Quotas(cmd.Context(), f.target)
+			listing, err := accessadmin.Quotas(cmd.Context(), a, f.target)
 			if err != nil {
 				return f.explain(err)
 			}

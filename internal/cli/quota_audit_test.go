@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -265,7 +265,7 @@ func TestAuditLogHasAllEntryPointsAndNoSecrets(t *testing.T) {
 	var got []string
 	out := g.do(t, "audit -o json")
 	for line := range strings.Lines(out) {
-		var e admin.AuditEntry
+		var e accessadmin.AuditEntry
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -32,13 +32,13 @@ func TestScriptsOfEarlierReleases(t *testing.T) {
 
 func TestFormatsLine(t *testing.T) {
 	t.Parallel()
-	node := func(addr string, table map[string]string) (n admin.NodeInfo) {
+	node := func(addr string, table map[string]string) (n clusteradmin.NodeInfo) {
 		n.Addr, n.Table = addr, table
 		return n
 	}
 	current := node("new:1", map[string]string{protocol.FormatKey: "3", protocol.StoredFormatKey: "2"})
 	for _, row := range []struct {
-		other  admin.NodeInfo
+		other  clusteradmin.NodeInfo
 		lowest int
 		line   string
 	}{
@@ -46,7 +46,7 @@ func TestFormatsLine(t *testing.T) {
 		{node("old:1", map[string]string{}), 2, "only 2 is understood by old:1"},
 		{node("away:1", nil), 0, "unknown for away:1"},
 	} {
-		if lowest, line := formatsLine([]admin.NodeInfo{current, row.other}); lowest != row.lowest || line != "Data format:  2 in use; "+row.line+"\n" {
+		if lowest, line := formatsLine([]clusteradmin.NodeInfo{current, row.other}); lowest != row.lowest || line != "Data format:  2 in use; "+row.line+"\n" {
 			t.Errorf("with %s: %d, %q", row.other.Addr, lowest, line)
 		}
 	}

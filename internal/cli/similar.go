@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
 )
 
@@ -31,11 +33,11 @@ func (c *connection) similarTo(missing *admin.MissingError) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), similarTimeout)
 	defer cancel()
 	var names []string
-	if errors.Is(missing, admin.ErrNoGroup) {
-		groups, _ := a.Groups(ctx, admin.AllClusters)
+	if errors.Is(missing, groupadmin.ErrNoGroup) {
+		groups, _ := groupadmin.Groups(ctx, a, admin.AllClusters)
 		names = slices.Sorted(maps.Keys(groups))
 	} else {
-		names, _ = a.Topics(ctx)
+		names, _ = topicadmin.Topics(ctx, a)
 	}
 	return similar(missing.Name, names)
 }

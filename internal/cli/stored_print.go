@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -26,7 +26,7 @@ type storedLine struct {
 	Binary []byte `json:"propertiesBase64,omitempty"`
 }
 
-func storedLineOf(m *admin.Stored) storedLine {
+func storedLineOf(m *messageadmin.Stored) storedLine {
 	line := storedLine{
 		receivedLine: receivedLine{
 			Topic: string(m.Topic), Broker: m.Broker, Queue: int(m.QueueID), Offset: m.QueueOffset, ID: m.ID(), OffsetID: m.OffsetID(),
@@ -62,7 +62,7 @@ func storedLineOf(m *admin.Stored) storedLine {
 }
 
 // printStored prints a message: all fields as text, one line of json, or only the body.
-func printStored(w io.Writer, format string, m *admin.Stored) error {
+func printStored(w io.Writer, format string, m *messageadmin.Stored) error {
 	switch format {
 	case "json":
 		return printJSON(w, storedLineOf(m))
@@ -79,7 +79,7 @@ func printStored(w io.Writer, format string, m *admin.Stored) error {
 }
 
 // storedText formats a message with one field per line, followed by its body.
-func storedText(m *admin.Stored) string {
+func storedText(m *messageadmin.Stored) string {
 	var text strings.Builder
 	field := func(name, format string, args ...any) {
 		fmt.Fprintf(&text, "  %-9s %s\n", name, fmt.Sprintf(format, args...))

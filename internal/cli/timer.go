@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -40,7 +41,7 @@ func (c *timerChoice) addTo(cmd *cobra.Command) {
 	flags.StringVar(&c.until, "until", "", "only messages due until this time")
 }
 
-func (c *timerChoice) query(now time.Time) (q admin.TimerQuery, err error) {
+func (c *timerChoice) query(now time.Time) (q messageadmin.TimerQuery, err error) {
 	q.Topic = c.topic
 	q.From, q.Until, err = parseBounds(c.from, c.until, textvalue.Clock{Now: now, Ahead: true})
 	return q, err
@@ -68,7 +69,7 @@ func newTimerList() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := a.Timers(cmd.Context(), f.target, q)
+			found, err := messageadmin.Timers(cmd.Context(), a, f.target, q)
 			if len(found) == 0 && err == nil {
 				reportNone(cmd, f.output.value, "pending timed messages")
 			}
@@ -92,7 +93,7 @@ type timerLine struct {
 	RecallHandle string   `json:"recallHandle"`
 }
 
-func printTimers(cmd *cobra.Command, format string, found []admin.Timer) error {
+func printTimers(cmd *cobra.Command, format string, found []messageadmin.Timer) error {
 	rows := table{head: []string{"DELIVERED AT", "TOPIC", "ID", "KEYS", "BROKER"}}
 	for _, t := range found {
 		if format == "json" {
@@ -118,7 +119,7 @@ func newTimerCount() *cobra.Command {
 				return err
 			}
 			defer done()
-			counts, err := a.TimerCounts(cmd.Context(), f.target)
+			counts, err := messageadmin.TimerCounts(cmd.Context(), a, f.target)
 			if len(counts) == 0 && err == nil {
 				reportNone(cmd, f.output.value, "pending timed messages")
 			}
@@ -190,13 +191,13 @@ func newTimerCancel() *cobra.Command {
 	return cmd
 }
 
-func (f *cancelFlags) cancelNamed(cmd *cobra.Command, a *admin.Admin, names []string) error {
+func (f *cancelFlags) cancelNamed(cmd *cobra.Command, a *admin.Conn, names []string) error {
 	var handles []string
 	var errs []error
 	for _, name := range names {
 		handle := name
 		if _, err := protocol.ParseRecallHandle(name); err != nil {
-			if handle, err = a.RecallHandle(cmd.Context(), f.target, name); err != nil {
+			if handle, err = messageadmin.RecallHandle(cmd.Context(), a, f.target, name); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", name, err))
 				continue
 			}
@@ -206,8 +207,8 @@ func (f *cancelFlags) cancelNamed(cmd *cobra.Command, a *admin.Admin, names []st
 	return errors.Join(append(errs, f.cancel(cmd, a, handles))...)
 }
 
-func (f *cancelFlags) cancelAll(cmd *cobra.Command, a *admin.Admin, q admin.TimerQuery) error {
-	found, err := a.Timers(cmd.Context(), f.target, q)
+func (f *cancelFlags) cancelAll(cmd *cobra.Command, a *admin.Conn, q messageadmin.TimerQuery) error {
+	found, err := messageadmin.Timers(cmd.Context(), a, f.target, q)
 	var handles []string
 	for _, t := range found {
 		handles = append(handles, t.RecallHandle)
@@ -218,7 +219,7 @@ func (f *cancelFlags) cancelAll(cmd *cobra.Command, a *admin.Admin, q admin.Time
 	return errors.Join(err, f.cancel(cmd, a, handles))
 }
 
-func (f *cancelFlags) cancel(cmd *cobra.Command, a *admin.Admin, handles []string) error {
+func (f *cancelFlags) cancel(cmd *cobra.Command, a *admin.Conn, handles []string) error {
 	if len(handles) > 0 && f.confirm.needed(cmd) {
 		if err := f.confirm.ask(cmd, fmt.Sprintf("Cancel %s? Consumers will not receive them.", counted(int64(len(handles)), "message"))); err != nil {
 			return err
@@ -230,7 +231,7 @@ func (f *cancelFlags) cancel(cmd *cobra.Command, a *admin.Admin, handles []strin
 			errs = append(errs, fmt.Errorf("interrupted after %d of %s", i, counted(int64(len(handles)), "message")))
 			break
 		}
-		if err := a.CancelTimer(cmd.Context(), f.target, handle); err != nil {
+		if err := messageadmin.CancelTimer(cmd.Context(), a, f.target, handle); err != nil {
 			errs = append(errs, err)
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,7 +49,7 @@ func newTopicCreate() *cobra.Command {
 	return cmd
 }
 
-func createTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSettings, topic string, ifNotExists bool) error {
+func createTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *topicSettings, topic string, ifNotExists bool) error {
 	cfg := protocol.NewTopicConfig(topic)
 	if err := s.apply(cmd.Flags(), cfg, true); err != nil {
 		return err
@@ -56,15 +57,15 @@ func createTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 	if err := allReadable(cfg); err != nil {
 		return err
 	}
-	brokers, err := a.CreateTopic(cmd.Context(), f.target, cfg)
-	exists, ok := errors.AsType[*admin.ExistsError](err)
+	brokers, err := topicadmin.CreateTopic(cmd.Context(), a, f.target, cfg)
+	exists, ok := errors.AsType[*topicadmin.ExistsError](err)
 	switch {
 	case !ok:
 		if len(brokers) > 0 && f.target.Broker != "" { // other groups may have the topic
-			a.NoticeDedup(cmd.Context(), cfg)
+			topicadmin.NoticeDedup(cmd.Context(), a, cfg)
 		}
 		if len(brokers) > 0 {
-			a.NoticeTier(cmd.Context(), f.target, cfg)
+			topicadmin.NoticeTier(cmd.Context(), a, f.target, cfg)
 		}
 		return errors.Join(reportDone(cmd, f.output.value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 func newTopicDelete() *cobra.Command {
@@ -38,7 +40,7 @@ func newTopicDelete() *cobra.Command {
 					errs = append(errs, f.explain(err))
 					continue
 				}
-				brokers, err := a.DeleteTopic(cmd.Context(), f.target, topic)
+				brokers, err := topicadmin.DeleteTopic(cmd.Context(), a, f.target, topic)
 				errs = append(errs, reportDone(cmd, f.output.value, "deleted", topic, brokers, ""), f.explain(err))
 			}
 			return errors.Join(errs...)
@@ -51,8 +53,8 @@ func newTopicDelete() *cobra.Command {
 }
 
 // previewTopicDelete prints where a topic would be deleted, and how many messages no group has consumed.
-func previewTopicDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, topic string) error {
-	unread, err := a.Unread(cmd.Context(), f.target, topic)
+func previewTopicDelete(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, topic string) error {
+	unread, err := groupadmin.Unread(cmd.Context(), a, f.target, topic)
 	if err != nil {
 		return err
 	}
@@ -60,7 +62,7 @@ func previewTopicDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, top
 	if err != nil {
 		return err
 	}
-	configs, err := a.TopicConfigs(cmd.Context(), f.target, topic)
+	configs, err := topicadmin.TopicConfigs(cmd.Context(), a, f.target, topic)
 	if err != nil {
 		return err
 	}
@@ -82,11 +84,11 @@ func previewTopicDelete(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, top
 }
 
 // confirmTopic requires a confirmation before unread messages are deleted.
-func confirmTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, c *confirmation, topic string) error {
+func confirmTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, c *confirmation, topic string) error {
 	if !c.needed(cmd) {
 		return nil
 	}
-	unread, err := a.Unread(cmd.Context(), f.target, topic)
+	unread, err := groupadmin.Unread(cmd.Context(), a, f.target, topic)
 	if err != nil {
 		return err
 	}

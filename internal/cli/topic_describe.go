@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -79,14 +80,14 @@ type queueLine struct {
 
 // describeTopic queries the cluster. If some queries failed, it returns an error and the rest of the description; nil
 // if the topic does not exist.
-func describeTopic(cmd *cobra.Command, a *admin.Admin, t admin.Target, topic string) (*topicDescription, error) {
+func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic string) (*topicDescription, error) {
 	ctx := cmd.Context()
 	data, err := a.TopicRoute(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
 	d := &topicDescription{Topic: topic, Brokers: []topicAtBroker{}, Queues: []queueLine{}, Groups: []string{}}
-	configs, configErr := a.TopicConfigs(ctx, t, topic)
+	configs, configErr := topicadmin.TopicConfigs(ctx, a, t, topic)
 	if configs == nil {
 		return nil, configErr // the target is wrong
 	}
@@ -103,17 +104,17 @@ func describeTopic(cmd *cobra.Command, a *admin.Admin, t admin.Target, topic str
 		}
 		d.Brokers = append(d.Brokers, at)
 	}
-	stats, statsErr := a.TopicStats(ctx, t, topic)
+	stats, statsErr := topicadmin.TopicStats(ctx, a, t, topic)
 	for _, q := range slices.SortedFunc(maps.Keys(stats), protocol.MessageQueue.Compare) {
 		s := stats[q]
 		d.Queues = append(d.Queues, queueLine{Broker: q.BrokerName, Queue: q.QueueID, First: s.MinOffset, Next: s.MaxOffset, LastAt: moment(s.LastUpdateTimestamp)})
 	}
-	groups, groupsErr := a.TopicGroups(ctx, t, topic)
+	groups, groupsErr := topicadmin.TopicGroups(ctx, a, t, topic)
 	d.Groups = append(d.Groups, groups...)
 	d.lacksQueues, d.lacksGroups = statsErr != nil, groupsErr != nil
 	var dedupErr error
 	if route.New(topic, data).Dedup && statsErr == nil {
-		d.Dedup, dedupErr = a.DedupStatus(ctx, t, topic)
+		d.Dedup, dedupErr = topicadmin.DedupStatus(ctx, a, t, topic)
 	}
 	return d, errors.Join(configErr, statsErr, groupsErr, dedupErr)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 // queuesFlags holds the flags of topic expand and topic shrink.
@@ -25,7 +27,7 @@ func (f *queuesFlags) addTo(cmd *cobra.Command, usage string) {
 }
 
 // report prints the changes.
-func (f *queuesFlags) report(cmd *cobra.Command, done, topic string, changes []admin.QueueChange) error {
+func (f *queuesFlags) report(cmd *cobra.Command, done, topic string, changes []topicadmin.QueueChange) error {
 	for _, c := range changes {
 		if err := reportDone(cmd, f.output.value, done, topic, []admin.Broker{c.Broker}, fmt.Sprintf(": %s instead of %d", counted(int64(c.To), "queue"), c.From)); err != nil {
 			return err
@@ -51,16 +53,16 @@ func newTopicExpand() *cobra.Command {
 				return err
 			}
 			defer done()
-			changes, err := a.PlanExpand(cmd.Context(), f.target, args[0], f.queues)
+			changes, err := clusteradmin.PlanExpand(cmd.Context(), a, f.target, args[0], f.queues)
 			if err != nil {
 				return f.explain(err)
 			}
-			warnOfDuplicates(cmd, a.DedupWarningAfter(cmd.Context(), args[0], changes))
-			a.NoticeOrder(cmd.Context(), changes)
+			warnOfDuplicates(cmd, topicadmin.DedupWarningAfter(cmd.Context(), a, args[0], changes))
+			topicadmin.NoticeOrder(cmd.Context(), a, changes)
 			if f.dryRun {
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}
-			if _, err := a.Expand(cmd.Context(), args[0], changes); err != nil {
+			if _, err := clusteradmin.Expand(cmd.Context(), a, args[0], changes); err != nil {
 				return f.explain(err)
 			}
 			return f.report(cmd, "expanded", args[0], changes)

@@ -20,6 +20,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -74,16 +77,16 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return err
 	}
-	masters, _ := a.EveryGroup(cmd.Context(), spans[0].Broker.Cluster) // only for the warning
+	masters, _ := clusteradmin.EveryGroup(cmd.Context(), a, spans[0].Broker.Cluster) // only for the warning
 	for _, b := range masters {
-		if b.Addr == "" && f.target.Broker == "" && !slices.ContainsFunc(spans, func(s admin.QueueSpan) bool { return s.Broker.Name == b.Name }) {
+		if b.Addr == "" && f.target.Broker == "" && !slices.ContainsFunc(spans, func(s topicadmin.QueueSpan) bool { return s.Broker.Name == b.Name }) {
 			cmd.PrintErrf("goddard: %s is down: if it has messages of topic %s, the export lacks them\n", b.Name, topic)
 		}
 	}
 	var count int64
 	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
 		for _, s := range spans {
-			for m, err := range a.Chosen(cmd.Context(), s, &sel) {
+			for m, err := range messageadmin.Chosen(cmd.Context(), a, s, &sel) {
 				if cmd.Context().Err() != nil {
 					return errors.New("interrupted")
 				}
@@ -114,8 +117,8 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 }
 
 // spans returns the parts of the queues that the flags select.
-func (f *exportFlags) spans(ctx context.Context, a *admin.Admin, topic string, sel *admin.Selection) ([]admin.QueueSpan, error) {
-	all, err := a.Spans(ctx, f.target, topic)
+func (f *exportFlags) spans(ctx context.Context, a *admin.Conn, topic string, sel *messageadmin.Selection) ([]topicadmin.QueueSpan, error) {
+	all, err := topicadmin.Spans(ctx, a, f.target, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -128,23 +131,23 @@ func (f *exportFlags) spans(ctx context.Context, a *admin.Admin, topic string, s
 		if err != nil {
 			return nil, asUsage(err)
 		}
-		i := slices.IndexFunc(all, func(s admin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID })
+		i := slices.IndexFunc(all, func(s topicadmin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID })
 		if i < 0 {
 			return nil, fmt.Errorf("--queue %s: there is no such queue, see 'goddard topic describe %s'", text, topic)
 		}
 		chosen[i] = true
 	}
-	var spans []admin.QueueSpan
+	var spans []topicadmin.QueueSpan
 	for i, s := range all {
 		if chosen[i] || len(chosen) == 0 {
 			spans = append(spans, s)
 		}
 	}
-	return a.Since(ctx, spans, sel.Since)
+	return messageadmin.Since(ctx, a, spans, sel.Since)
 }
 
 // exportLineOf returns the JSON form of a message with each value in one place, so that a script can change or remove it.
-func exportLineOf(m *admin.Stored) storedLine {
+func exportLineOf(m *messageadmin.Stored) storedLine {
 	line := storedLineOf(m)
 	delete(line.System, message.PropUniqueKey)
 	delete(line.System, message.PropTags)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 )
 
@@ -97,7 +97,7 @@ func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 		return err
 	}
 	defer done()
-	importer, err := a.NewImporter(cmd.Context(), topic)
+	importer, err := messageadmin.NewImporter(cmd.Context(), a, topic)
 	if err != nil {
 		return f.explain(err)
 	}
@@ -155,7 +155,7 @@ func readerUntil(ctx context.Context, in io.Reader) io.Reader {
 }
 
 // checkFile returns an error if in is a regular file with bad lines. It leaves the position of the file unchanged.
-func (f *importFlags) checkFile(cmd *cobra.Command, importer *admin.Importer, in io.Reader) error {
+func (f *importFlags) checkFile(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader) error {
 	file, ok := in.(*os.File)
 	if !ok || f.skipBad {
 		return nil
@@ -179,7 +179,7 @@ func (f *importFlags) checkFile(cmd *cobra.Command, importer *admin.Importer, in
 }
 
 // check counts messages and bad lines, and names the first bad lines.
-func (f *importFlags) check(cmd *cobra.Command, importer *admin.Importer, in io.Reader) (good, bad int64, err error) {
+func (f *importFlags) check(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader) (good, bad int64, err error) {
 	for m, err := range f.messages(cmd.Context(), in) {
 		if err == nil {
 			if fault := importer.CheckSize(cmd.Context(), m); fault != nil {
@@ -197,13 +197,13 @@ func (f *importFlags) check(cmd *cobra.Command, importer *admin.Importer, in io.
 	return good, bad, nil
 }
 
-func (f *importFlags) send(cmd *cobra.Command, importer *admin.Importer, in io.Reader, result *importResult) error {
+func (f *importFlags) send(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader, result *importResult) error {
 	next, shown := f.fromLine, time.Now() // next is the first line that was not handled
 	for m, err := range f.messages(cmd.Context(), in) {
 		confirmed := false
 		if err == nil {
 			next = m.Line
-			if confirmed, err = importer.Send(cmd.Context(), m); errors.Is(err, admin.ErrRefused) {
+			if confirmed, err = importer.Send(cmd.Context(), m); errors.Is(err, messageadmin.ErrRefused) {
 				err = &messagefile.LineError{Line: m.Line, Err: err}
 			} else if err != nil {
 				err = fmt.Errorf("send line %d: %w", m.Line, f.explain(err))

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -57,17 +58,17 @@ func (f ignoredFlag) Set(string) error {
 	return nil
 }
 
-func listTopics(ctx context.Context, a *admin.Admin, cluster string, all bool) ([]string, error) {
+func listTopics(ctx context.Context, a *admin.Conn, cluster string, all bool) ([]string, error) {
 	switch {
 	case !all:
-		return a.OwnTopics(ctx, cluster)
+		return topicadmin.OwnTopics(ctx, a, cluster)
 	case cluster == "":
-		return a.Topics(ctx)
+		return topicadmin.Topics(ctx, a)
 	}
 	if _, err := a.Masters(ctx, admin.Target{Cluster: cluster}); err != nil { // a name server has no topics for an unknown cluster
 		return nil, err
 	}
-	return a.TopicsOf(ctx, cluster)
+	return topicadmin.TopicsOf(ctx, a, cluster)
 }
 
 // topicLine is the JSON form of a topic at one broker.
@@ -79,7 +80,7 @@ type topicLine struct {
 	Perm        string `json:"perm,omitempty"`
 }
 
-func printTopics(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, topics []string, long bool) error {
+func printTopics(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, topics []string, long bool) error {
 	out := cmd.OutOrStdout()
 	rows := table{head: []string{"TOPIC", "BROKER", "READ", "WRITE", "PERM"}}
 	for _, topic := range topics {

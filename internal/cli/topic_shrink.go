@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 func newTopicShrink() *cobra.Command {
@@ -32,16 +34,16 @@ func newTopicShrink() *cobra.Command {
 			}
 			defer done()
 			ctx, topic := cmd.Context(), args[0]
-			changes, err := a.PlanShrink(ctx, f.target, topic, f.queues)
+			changes, err := clusteradmin.PlanShrink(ctx, a, f.target, topic, f.queues)
 			if err != nil {
 				return f.explain(err)
 			}
-			warnOfDuplicates(cmd, a.DedupWarningAfter(ctx, topic, changes))
-			a.NoticeOrder(ctx, changes)
+			warnOfDuplicates(cmd, topicadmin.DedupWarningAfter(ctx, a, topic, changes))
+			topicadmin.NoticeOrder(ctx, a, changes)
 			if f.dryRun {
 				return f.report(cmd, "would be shrunk", topic, changes)
 			}
-			if err := a.StopWrites(ctx, topic, changes); err != nil {
+			if err := clusteradmin.StopWrites(ctx, a, topic, changes); err != nil {
 				return f.explain(err)
 			}
 			stopped := time.Now()
@@ -49,8 +51,8 @@ func newTopicShrink() *cobra.Command {
 				if time.Since(stopped) < settle.time { // their sends to a removed queue would fail
 					return waiting{errors.New("producers may not know the change yet")}
 				}
-				err := a.RemoveQueues(ctx, topic, changes, settle.time)
-				if notYet := (*admin.NotEmptyError)(nil); errors.As(err, &notYet) {
+				err := clusteradmin.RemoveQueues(ctx, a, topic, changes, settle.time)
+				if notYet := (*clusteradmin.NotEmptyError)(nil); errors.As(err, &notYet) {
 					return waiting{notYet}
 				}
 				return err

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -47,17 +49,17 @@ func newTopicUpdate() *cobra.Command {
 }
 
 // updateTopic changes the settings that each broker has, because they may differ.
-func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
+func updateTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
 	flags := cmd.Flags()
 	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
 		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --attribute, --dedup-window or --dedup-by")
 	}
-	configs, err := a.TopicConfigsToChange(cmd.Context(), f.target, topic)
+	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.target, topic)
 	errs := []error{err}
 	removed := map[string]int32{} // by broker, the first queue that cannot be read any more
 	after := maps.Clone(configs)
 	if f.target.Broker != "" && configs != nil {
-		after, _ = a.TopicConfigs(cmd.Context(), admin.Target{Cluster: f.target.Cluster}, topic) // only for a warning
+		after, _ = topicadmin.TopicConfigs(cmd.Context(), a, admin.Target{Cluster: f.target.Cluster}, topic) // only for a warning
 	}
 	before, texts := maps.Clone(after), map[string]string{}
 	for broker, old := range configs {
@@ -81,12 +83,12 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 			return err
 		}
 	}
-	warnOfDuplicates(cmd, admin.DedupWarning(topic, before, after))
-	a.OrderWarner(cmd.Context())(before, after)
+	warnOfDuplicates(cmd, topicadmin.DedupWarning(topic, before, after))
+	topicadmin.OrderWarner(cmd.Context(), a)(before, after)
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}
-	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return a.UpdateTopic(cmd.Context(), f.target, configs) })
+	brokers, done, err := updateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return topicadmin.UpdateTopic(cmd.Context(), a, f.target, configs) })
 	for _, b := range brokers {
 		errs = append(errs, reportDone(cmd, f.output.value, done, topic, []admin.Broker{b}, ": "+texts[b.Name]))
 	}
@@ -94,7 +96,7 @@ func updateTopic(cmd *cobra.Command, a *admin.Admin, f *clusterFlags, s *topicSe
 }
 
 // updateAt changes something at the brokers in configs and returns them, sorted, or with dryRun only returns them. done describes what happened.
-func updateAt[C any](ctx context.Context, a *admin.Admin, configs map[string]C, dryRun bool, change func() ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
+func updateAt[C any](ctx context.Context, a *admin.Conn, configs map[string]C, dryRun bool, change func() ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
 	if dryRun && len(configs) > 0 {
 		at, err = a.Masters(ctx, admin.AllClusters)
 		return slices.DeleteFunc(at, func(b admin.Broker) bool { _, has := configs[b.Name]; return !has }), "would be updated", err
@@ -105,8 +107,8 @@ func updateAt[C any](ctx context.Context, a *admin.Admin, configs map[string]C, 
 }
 
 // nothingUnread returns an error if queues to be removed have unread messages.
-func nothingUnread(ctx context.Context, a *admin.Admin, t admin.Target, topic string, removed map[string]int32) error {
-	unread, err := a.Unread(ctx, t, topic)
+func nothingUnread(ctx context.Context, a *admin.Conn, t admin.Target, topic string, removed map[string]int32) error {
+	unread, err := groupadmin.Unread(ctx, a, t, topic)
 	if err != nil {
 		return fmt.Errorf("check the removed queues for unread messages (--force skips this): %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 )
 
 func newTransaction() *cobra.Command {
@@ -30,7 +31,7 @@ func newTransaction() *cobra.Command {
 
 func newTransactionList() *cobra.Command {
 	var f clusterFlags
-	var q admin.TransactionQuery
+	var q messageadmin.TransactionQuery
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List pending transactions, the oldest first",
@@ -43,7 +44,7 @@ func newTransactionList() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := a.Transactions(cmd.Context(), f.target, q)
+			found, err := messageadmin.Transactions(cmd.Context(), a, f.target, q)
 			if q.Max > 0 {
 				found = found[:min(len(found), q.Max)]
 			}
@@ -73,19 +74,19 @@ type transactionLine struct {
 	LastAnswer  string `json:"lastAnswer,omitempty"`
 }
 
-func transactionLineOf(t *admin.Transaction) transactionLine {
+func transactionLineOf(t *messageadmin.Transaction) transactionLine {
 	return transactionLine{t.ID, t.Topic, t.Group, t.Broker.Name, msJSON(t.StoreTimestamp), t.Checks, msJSON(t.LastCheck), t.LastAnswer}
 }
 
 // lastAnswer returns the last answer of a producer.
-func lastAnswer(t *admin.Transaction) string {
+func lastAnswer(t *messageadmin.Transaction) string {
 	if t.LastAnswer == "" {
 		return "none"
 	}
 	return t.LastAnswer
 }
 
-func printTransactions(cmd *cobra.Command, format string, found []admin.Transaction) error {
+func printTransactions(cmd *cobra.Command, format string, found []messageadmin.Transaction) error {
 	rows := table{head: []string{"TRANSACTION", "TOPIC", "GROUP", "BROKER", "AGE", "CHECKS", "LAST ANSWER"}}
 	for i := range found {
 		t := &found[i]
@@ -116,9 +117,9 @@ func newTransactionShow() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := a.Transactions(cmd.Context(), f.target, admin.TransactionQuery{IDs: args})
+			found, err := messageadmin.Transactions(cmd.Context(), a, f.target, messageadmin.TransactionQuery{IDs: args})
 			if err == nil && len(found) == 0 {
-				err = fmt.Errorf("%s: %w", args[0], admin.ErrNoTransaction)
+				err = fmt.Errorf("%s: %w", args[0], messageadmin.ErrNoTransaction)
 			}
 			for i := range found {
 				err = errors.Join(err, showTransaction(cmd, a, f.output.value, &found[i]))
@@ -130,8 +131,8 @@ func newTransactionShow() *cobra.Command {
 	return cmd
 }
 
-func showTransaction(cmd *cobra.Command, a *admin.Admin, format string, t *admin.Transaction) error {
-	m, err := a.HalfMessage(cmd.Context(), t)
+func showTransaction(cmd *cobra.Command, a *admin.Conn, format string, t *messageadmin.Transaction) error {
+	m, err := messageadmin.HalfMessage(cmd.Context(), a, t)
 	if err != nil {
 		return err
 	}
@@ -211,8 +212,8 @@ func (f *endFlags) done() string {
 	return "rolled back"
 }
 
-func (f *endFlags) query(cmd *cobra.Command, ids []string) (admin.TransactionQuery, error) {
-	q := admin.TransactionQuery{IDs: ids, Topic: f.topic, Group: f.group}
+func (f *endFlags) query(cmd *cobra.Command, ids []string) (messageadmin.TransactionQuery, error) {
+	q := messageadmin.TransactionQuery{IDs: ids, Topic: f.topic, Group: f.group}
 	switch {
 	case len(ids) == 0 && f.group == "":
 		return q, errors.New("no transaction specified: use an ID or --group")
@@ -226,12 +227,12 @@ func (f *endFlags) query(cmd *cobra.Command, ids []string) (admin.TransactionQue
 	return q, nil
 }
 
-func (f *endFlags) run(cmd *cobra.Command, a *admin.Admin, q admin.TransactionQuery) error {
-	found, err := a.Transactions(cmd.Context(), f.target, q)
+func (f *endFlags) run(cmd *cobra.Command, a *admin.Conn, q messageadmin.TransactionQuery) error {
+	found, err := messageadmin.Transactions(cmd.Context(), a, f.target, q)
 	errs := []error{err}
 	for _, id := range q.IDs {
-		if err == nil && !slices.ContainsFunc(found, func(t admin.Transaction) bool { return t.ID == id }) {
-			errs = append(errs, fmt.Errorf("%s: %w", id, admin.ErrNoTransaction))
+		if err == nil && !slices.ContainsFunc(found, func(t messageadmin.Transaction) bool { return t.ID == id }) {
+			errs = append(errs, fmt.Errorf("%s: %w", id, messageadmin.ErrNoTransaction))
 		}
 	}
 	if len(found) > 0 && f.confirm.needed(cmd) {
@@ -245,7 +246,7 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Admin, q admin.TransactionQu
 			errs = append(errs, fmt.Errorf("interrupted after %d of %s", i, counted(int64(len(found)), "transaction")))
 			break
 		}
-		if err := a.EndTransaction(cmd.Context(), t, f.commit); err != nil {
+		if err := messageadmin.EndTransaction(cmd.Context(), a, t, f.commit); err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -260,7 +261,7 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Admin, q admin.TransactionQu
 	return f.explain(errors.Join(errs...))
 }
 
-func (f *endFlags) report(cmd *cobra.Command, t *admin.Transaction) error {
+func (f *endFlags) report(cmd *cobra.Command, t *messageadmin.Transaction) error {
 	if f.output.value == "json" {
 		return printJSON(cmd.OutOrStdout(), struct {
 			ID     string `json:"id"`

@@ -18,6 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 )
 
@@ -91,7 +92,7 @@ func (c *userChange) run(cmd *cobra.Command, command auth.Command, done func(aut
 		return err
 	}
 	defer closeAdmin()
-	out, err := a.ChangeUser(cmd.Context(), c.target, command)
+	out, err := accessadmin.ChangeUser(cmd.Context(), a, c.target, command)
 	if err != nil && out.User.Name == "" {
 		return c.explain(err)
 	}
@@ -255,8 +256,8 @@ func jsonOfUser(u auth.User) userJSON {
 }
 
 // usersNamed returns the users with the given names, or all.
-func usersNamed(ctx context.Context, a *admin.Admin, f *clusterFlags, names []string) ([]auth.User, error) {
-	listing, err := a.Users(ctx, f.target)
+func usersNamed(ctx context.Context, a *admin.Conn, f *clusterFlags, names []string) ([]auth.User, error) {
+	listing, err := accessadmin.Users(ctx, a, f.target)
 	if err != nil {
 		return nil, f.explain(err)
 	}

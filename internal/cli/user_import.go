@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -115,7 +116,7 @@ func (im *userImport) askBrokers(ctx context.Context) (users []auth.User, left, 
 	var faults []error
 	at, differs := map[string][]string{}, map[string]bool{}
 	for _, b := range masters {
-		list, skipped, err := source.UsersWithSecrets(ctx, b)
+		list, skipped, err := accessadmin.UsersWithSecrets(ctx, source, b)
 		if protocol.CodeOf(err) == protocol.NoPermission {
 			return nil, nil, fmt.Errorf("read the users of %s: %w %s and %s must hold the keys of a super user there", b, err, sourceAccessKeyVariable, sourceSecretKeyVariable)
 		} else if err != nil {
@@ -169,7 +170,7 @@ func (im *userImport) store(cmd *cobra.Command, users []auth.User) error {
 			im.note("user " + u.Name + " exists: --replace replaces its key and rights")
 		} else if im.dryRun {
 			result = "would be imported"
-		} else if _, err := a.ChangeUser(cmd.Context(), im.target, auth.Command{
+		} else if _, err := accessadmin.ChangeUser(cmd.Context(), a, im.target, auth.Command{
 			Op: auth.OpImport, Name: u.Name, Role: &u.Role, Disabled: &u.Disabled, Secret: u.Secret(), Entries: u.Entries,
 		}); err != nil {
 			errs = append(errs, fmt.Errorf("import user %s: %w", u.Name, im.explain(err)))

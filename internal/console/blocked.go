@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,7 +26,7 @@ type blockedQueue struct {
 const shownBlocked = 20
 
 // currentOffset returns the offset of the message that an ordered consumer works on. ok is false if there is none.
-func currentOffset(m *admin.Consumer, q protocol.MessageQueue) (offset int64, ok bool) {
+func currentOffset(m *groupadmin.Consumer, q protocol.MessageQueue) (offset int64, ok bool) {
 	if m.Info == nil || m.Info.Properties[protocol.PropConsumeOrderly] != "true" {
 		return 0, false
 	}
@@ -42,14 +42,14 @@ func currentOffset(m *admin.Consumer, q protocol.MessageQueue) (offset int64, ok
 
 // setBlocked sets the queues in which a member that consumes in order makes no progress: brokers have found that, or the member reports
 // failures and has not finished a message of the queue for half an interval of the watcher.
-func (p *groupPage) setBlocked(ctx context.Context, c *call, consumers []admin.Consumer) {
+func (p *groupPage) setBlocked(ctx context.Context, c *call, consumers []groupadmin.Consumer) {
 	var checks map[string]*protocol.GroupCheck
 	if c.snap.stuck(p.Name) {
-		checks, _ = c.admin.CheckGroups(ctx, c.target, p.Name) // the snapshot does not have the brokers of faults
+		checks, _ = groupadmin.CheckGroups(ctx, c.admin, c.target, p.Name) // the snapshot does not have the brokers of faults
 	}
 	limit := c.watcher.interval / 2
 	for _, q := range p.Queues {
-		i := slices.IndexFunc(consumers, func(m admin.Consumer) bool { return m.ClientID == q.Member })
+		i := slices.IndexFunc(consumers, func(m groupadmin.Consumer) bool { return m.ClientID == q.Member })
 		if i < 0 || q.Older || q.Lag == 0 || len(p.Blocked) == shownBlocked {
 			continue
 		}
@@ -90,11 +90,11 @@ func skipMessage(ctx context.Context, c *call, in *skipInput) (*done, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.admin.PlanSkip(ctx, c.target, in.Group, in.Topic, admin.QueueRef{Broker: place.Broker, ID: place.QueueID}, 0)
+	plan, err := groupadmin.PlanSkip(ctx, c.admin, c.target, in.Group, in.Topic, groupadmin.QueueRef{Broker: place.Broker, ID: place.QueueID}, 0)
 	if err != nil {
 		return nil, err
 	}
-	members, err := c.admin.Members(ctx, c.target, in.Group)
+	members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, in.Group)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func skipMessage(ctx context.Context, c *call, in *skipInput) (*done, error) {
 	defer cancel()
 	change := &plan.Changes[0]
 	next := change.To // members commit their progress only every few seconds
-	for _, m := range c.admin.Consumers(asked, members, in.Group, false) {
+	for _, m := range groupadmin.Consumers(asked, c.admin, members, in.Group, false) {
 		if offset, ok := currentOffset(&m, protocol.MessageQueue{Topic: in.Topic, BrokerName: place.Broker, QueueID: place.QueueID}); ok {
 			next = max(next, offset)
 		}

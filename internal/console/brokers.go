@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -92,7 +93,7 @@ func forgetBroker(_ context.Context, c *call, in *missingBroker) (*done, error) 
 	return &done{Message: c.say("Broker %s was forgotten.", in.Broker)}, nil
 }
 
-func (c *call) brokerRow(n *admin.NodeInfo) brokerRow {
+func (c *call) brokerRow(n *clusteradmin.NodeInfo) brokerRow {
 	row := brokerRow{
 		Name: n.Name, ID: n.ID, Address: n.Addr, Up: n.Table != nil, Version: n.Table["brokerVersionDesc"], Goddard: n.Table[protocol.GoddardVersionKey], In: n.Rate("putTps"), Out: n.Rate("getTransferredTps"),
 		Today: int64(n.Number("msgPutTotalTodayNow") - n.Number("msgPutTotalTodayMorning")), Disk: n.Number("commitLogDiskRatio"),
@@ -151,8 +152,8 @@ type epochRow struct {
 func (e epochRow) Size() int64 { return e.End - e.Start }
 
 // setEpochs sets the epochs of a broker whose group has a controller.
-func (p *brokerPage) setEpochs(ctx context.Context, c *call, n *admin.NodeInfo) {
-	logs, _ := c.admin.LogEpochs(ctx, admin.Target{Cluster: n.Cluster, Broker: n.Addr}) // without a controller, it is an error
+func (p *brokerPage) setEpochs(ctx context.Context, c *call, n *clusteradmin.NodeInfo) {
+	logs, _ := clusteradmin.ReadLogEpochs(ctx, c.admin, admin.Target{Cluster: n.Cluster, Broker: n.Addr}) // without a controller, it is an error
 	for _, log := range logs {
 		for _, e := range slices.Backward(log.Epochs) {
 			if len(p.Epochs) == 0 {
@@ -177,7 +178,7 @@ type settingRow struct {
 // ownSettings are keys whose values are different at every broker. They are not compared with those of the others.
 var ownSettings = []string{"brokerName", "brokerId", "brokerIP1", "brokerIP2", "listenPort", "haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath", "startAcceptSendRequestTimeStamp", "storePathCommitLog"}
 
-func (c *call) node(address string) (*admin.NodeInfo, error) {
+func (c *call) node(address string) (*clusteradmin.NodeInfo, error) {
 	for i := range c.snap.Nodes {
 		if n := &c.snap.Nodes[i]; n.Addr == address || n.ID == 0 && n.Name == address {
 			return n, nil
@@ -260,7 +261,7 @@ func changeSetting(ctx context.Context, c *call, in *settingChange) (*done, erro
 	if in.All {
 		target.Broker = ""
 	}
-	changes, err := c.admin.SetBrokerSettings(ctx, target, true, values)
+	changes, err := clusteradmin.SetBrokerSettings(ctx, c.admin, target, true, values)
 	old := map[string]string{}
 	for _, ch := range changes {
 		old[ch.Server] = config.Shown(in.Key, ch.Old[in.Key])
@@ -271,7 +272,7 @@ func changeSetting(ctx context.Context, c *call, in *settingChange) (*done, erro
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(changes, func(ch admin.SettingsChange) bool { return ch.Restart }) {
+	if slices.ContainsFunc(changes, func(ch clusteradmin.SettingsChange) bool { return ch.Restart }) {
 		return &done{Message: c.say("%s was changed. It takes effect after a restart of the broker.", in.Key)}, nil
 	}
 	return &done{Message: c.say("%s was changed.", in.Key)}, nil

@@ -19,6 +19,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -164,9 +166,9 @@ func TestSkippedMessagesAreNotConsumed(t *testing.T) {
 
 func TestOldOffsetsHaveALimit(t *testing.T) {
 	t.Parallel()
-	plan := &admin.OffsetPlan{Changes: make([]admin.OffsetChange, 5000)}
+	plan := &groupadmin.OffsetPlan{Changes: make([]groupadmin.OffsetChange, 5000)}
 	for i := range plan.Changes {
-		plan.Changes[i] = admin.OffsetChange{Broker: admin.Broker{Name: "broker-a"}, QueueID: int32(i), From: 1 << 40}
+		plan.Changes[i] = groupadmin.OffsetChange{Broker: admin.Broker{Name: "broker-a"}, QueueID: int32(i), From: 1 << 40}
 	}
 	if text := oldOffsets(plan); len(text) > maxOffsets+100 || !strings.HasSuffix(text, " more queues") {
 		t.Errorf("%d bytes: %.100s ... %s", len(text), text, text[len(text)-40:])
@@ -255,7 +257,7 @@ func TestCreateWhatExists(t *testing.T) {
 	r.must("GET", "/overview", nil, nil) // the console does not ask the brokers again
 	group := protocol.NewSubscriptionGroupConfig("billing")
 	group.RetryMaxTimes = 3
-	if _, err := r.console.admin.SetGroup(t.Context(), admin.Target{}, group); err != nil {
+	if _, err := groupadmin.SetGroup(t.Context(), r.console.admin, admin.Target{}, group); err != nil {
 		t.Fatal(err)
 	}
 	if status, text := r.call("POST", "/groups", map[string]any{"name": "billing"}, nil); status != http.StatusBadRequest {
@@ -304,7 +306,7 @@ func TestResendWhatIsListed(t *testing.T) {
 	check("?text=red", "Resend these 2", false)
 	resend(map[string]any{"text": "red", "state": "open"}, 2)
 	for i := range int64(2) { // these were never in a topic from which they could be resent
-		r.console.jobs.mark("workers", admin.Place{Broker: "broker-a", Offset: i})
+		r.console.jobs.mark("workers", topicadmin.Place{Broker: "broker-a", Offset: i})
 	}
 	check("", "Resend the 3 not resent yet", true)
 	check("?state=open", "Resend these 3", false)
@@ -343,7 +345,7 @@ func TestResendAtTheSameTime(t *testing.T) {
 		r.must("GET", job.Location, nil, &state)
 		return !state.Running()
 	})
-	r.console.jobs.mark("workers", admin.Place{Broker: "broker-a"})
+	r.console.jobs.mark("workers", topicadmin.Place{Broker: "broker-a"})
 	r.must("DELETE", "/topics/"+url.PathEscape(dead), nil, nil)
 	if r.console.jobs.hasResent("workers") {
 		t.Error("dead letters that were deleted with their topic count as resent")

@@ -58,7 +58,7 @@ const (
 type Console struct {
 	cfg       Config
 	log       *slog.Logger
-	admin     *admin.Admin
+	admin     *admin.Conn
 	users     *users
 	sessions  *sessions
 	guard     *guard

@@ -25,6 +25,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/testcluster"
@@ -397,7 +399,7 @@ func TestResendFromThePageOfADeadLetter(t *testing.T) {
 	}
 	// New dead letters get the places of deleted ones.
 	r.must("DELETE", "/dead-letters/workers", nil, nil)
-	if n := r.console.jobs.countResent("workers", []admin.QueueSpan{{Broker: admin.Broker{Name: "broker-a"}, End: 100}}); n != 0 {
+	if n := r.console.jobs.countResent("workers", []topicadmin.QueueSpan{{Broker: admin.Broker{Name: "broker-a"}, End: 100}}); n != 0 {
 		t.Errorf("%d deleted dead letters count as resent", n)
 	}
 }
@@ -608,10 +610,10 @@ func TestSearchOfOneTopicAfterAnother(t *testing.T) {
 		return len(snaps) == 1 && slices.Contains(snaps[0].Topics, "orders")
 	})
 	c := &call{Console: r.console, snap: snaps[0], target: admin.Target{Cluster: snaps[0].Cluster}}
-	if all, err := c.searchTopics(t.Context(), admin.KeyQuery{Key: "4711"}, deadline); err != nil || len(all.Messages) != 1 || all.Searched != all.Topics {
+	if all, err := c.searchTopics(t.Context(), messageadmin.KeyQuery{Key: "4711"}, deadline); err != nil || len(all.Messages) != 1 || all.Searched != all.Topics {
 		t.Errorf("with enough time: %+v, %v", all, err)
 	}
-	if all, err := c.searchTopics(t.Context(), admin.KeyQuery{Key: "4711"}, 0); err != nil || all.Searched != 0 || all.Topics == 0 {
+	if all, err := c.searchTopics(t.Context(), messageadmin.KeyQuery{Key: "4711"}, 0); err != nil || all.Searched != 0 || all.Topics == 0 {
 		t.Errorf("without time: %+v, %v", all, err)
 	}
 }

@@ -16,7 +16,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -68,11 +70,11 @@ type letterFilter struct {
 // Active reports whether the filter excludes anything.
 func (f letterFilter) Active() bool { return f != letterFilter{} }
 
-func (f letterFilter) matches(m *admin.Stored) bool {
+func (f letterFilter) matches(m *messageadmin.Stored) bool {
 	return strings.Contains(m.FailureReason(), f.Reason) && (f.Text == "" || bodyContains(m, f.Text))
 }
 
-func bodyContains(m *admin.Stored, text string) bool {
+func bodyContains(m *messageadmin.Stored, text string) bool {
 	body, err := m.Content()
 	return err == nil && (strings.Contains(string(body), text) || strings.Contains(string(fromGBK(body)), text))
 }
@@ -150,7 +152,7 @@ const examined = 2000
 
 func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadLetterPage, error) {
 	c.jobs.follow(ctx, in.Group)
-	letters, err := c.admin.DeadLetters(ctx, c.target, in.Group)
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.admin, c.target, in.Group)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -160,7 +162,7 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 		deadLetter
 		matches bool
 	}
-	found, _, _, err := newest(ctx, c.admin, letters.Spans, examined, c.cfg.maxRead, func(m *admin.Stored) (row, bool) {
+	found, _, _, err := newest(ctx, c.admin, letters.Spans, examined, c.cfg.maxRead, func(m *messageadmin.Stored) (row, bool) {
 		return row{
 			deadLetter{messageRow: rowOf(m), Origin: m.Origin(), Resent: c.jobs.resentAt(in.Group, m.Place())},
 			in.matches(m),
@@ -218,7 +220,7 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 			c.jobs.release(in.Group)
 		}
 	}()
-	letters, err := c.admin.DeadLetters(ctx, c.target, in.Group)
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.admin, c.target, in.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +230,7 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	if err := c.jobs.load(ctx, c.admin, in.Group, letters.Spans); err != nil {
 		return nil, err
 	}
-	sel := &admin.Selection{}
+	sel := &messageadmin.Selection{}
 	for _, text := range in.Places {
 		place, err := parsePlace(text)
 		if err != nil {
@@ -236,7 +238,7 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 		}
 		sel.Only = append(sel.Only, place)
 	}
-	spans, err := c.admin.Narrow(ctx, letters, sel)
+	spans, err := messageadmin.Narrow(ctx, c.admin, letters, sel)
 	if err != nil {
 		return nil, err
 	}
@@ -253,10 +255,10 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	if total == 0 {
 		return nil, invalid("there is no dead letter to resend")
 	}
-	job := &admin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
-	followed, _ := c.admin.Follow(ctx, c.target, job) // without it, the outcome is unknown
-	id := c.jobs.start(in.Group, c.user.Name, total, followed, func(ctx context.Context, report func(admin.Resent) error) error {
-		_, err := c.admin.Resend(ctx, job, report)
+	job := &messageadmin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
+	followed, _ := messageadmin.Follow(ctx, c.admin, c.target, job) // without it, the outcome is unknown
+	id := c.jobs.start(in.Group, c.user.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
+		_, err := messageadmin.Resend(ctx, c.admin, job, report)
 		return err
 	})
 	c.note("messages", total)
@@ -264,10 +266,10 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 }
 
 // choose returns spans with the dead letters that match both filters.
-func (c *call) choose(ctx context.Context, in *resendInput, state resentFilter, spans []admin.QueueSpan) ([]admin.QueueSpan, error) {
-	var chosen []admin.QueueSpan
+func (c *call) choose(ctx context.Context, in *resendInput, state resentFilter, spans []topicadmin.QueueSpan) ([]topicadmin.QueueSpan, error) {
+	var chosen []topicadmin.QueueSpan
 	for _, s := range spans {
-		for m, err := range c.admin.Messages(ctx, s) {
+		for m, err := range messageadmin.Messages(ctx, c.admin, s) {
 			if err != nil {
 				return nil, err
 			}
@@ -316,7 +318,7 @@ type exported struct {
 }
 
 func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download, error) {
-	letters, err := c.admin.DeadLetters(ctx, c.target, in.Group)
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.admin, c.target, in.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -344,7 +346,7 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 			}
 		}
 		for _, s := range letters.Spans {
-			for m, err := range c.admin.Messages(ctx, s) {
+			for m, err := range messageadmin.Messages(ctx, c.admin, s) {
 				if err != nil {
 					return err
 				}
@@ -361,7 +363,7 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 	return d, nil
 }
 
-func exportOf(m *admin.Stored) *exported {
+func exportOf(m *messageadmin.Stored) *exported {
 	e := &exported{
 		ID: m.ID(), Topic: m.Origin(), Place: m.Place().String(), Stored: m.StoredAt().UTC(), Reason: m.FailureReason(), Tag: m.Tag(),
 		Keys: strings.Join(m.Keys(), " "), Properties: message.ParseProperties(m.Properties),

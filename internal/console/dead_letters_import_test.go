@@ -8,7 +8,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -19,7 +19,7 @@ func TestExportOfDeadLettersCanBeImported(t *testing.T) {
 		message.PropUniqueKey: "ID", message.PropRetryTopic: "orders", message.PropTags: "A", message.PropKeys: "k l", message.PropFailureReason: "why", "region": "eu",
 	})
 	for _, body := range []string{"text", "\xd6\xd0\xce\xc4", "\x00\xff"} {
-		line, err := json.Marshal(exportOf(&admin.Stored{Record: message.Record{Topic: []byte("%DLQ%g"), Properties: properties, Body: []byte(body)}}))
+		line, err := json.Marshal(exportOf(&messageadmin.Stored{Record: message.Record{Topic: []byte("%DLQ%g"), Properties: properties, Body: []byte(body)}}))
 		if err != nil {
 			t.Fatal(err)
 		}

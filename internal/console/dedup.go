@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -33,7 +34,7 @@ func (c *call) dedupRows(ctx context.Context, topic string, configs map[string]*
 	if !slices.ContainsFunc(slices.Collect(maps.Values(configs)), func(t *protocol.TopicConfig) bool { return protocol.DedupOf(t.Attributes).On() }) {
 		return nil, nil
 	}
-	windows, err := c.admin.DedupStatus(ctx, c.target, topic)
+	windows, err := topicadmin.DedupStatus(ctx, c.admin, c.target, topic)
 	var rows []dedupRow
 	for _, broker := range slices.Sorted(maps.Keys(windows)) {
 		w := windows[broker]

@@ -12,6 +12,8 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -38,11 +40,11 @@ func TestBodiesInGBK(t *testing.T) {
 	r.must("POST", "/groups", map[string]any{"name": "billing"}, nil)
 	dead := protocol.NewTopicConfig(protocol.DeadLetterTopic("billing"))
 	dead.ReadQueueNums, dead.WriteQueueNums = 1, 1
-	if _, err := r.console.admin.SetTopic(t.Context(), admin.Target{}, dead); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), r.console.admin, admin.Target{}, dead); err != nil {
 		t.Fatal(err)
 	}
 	for _, body := range []string{gbkOrder, "订单", "\x00\x01"} {
-		if _, err := r.console.admin.Send(t.Context(), &admin.Note{Topic: dead.TopicName, Body: []byte(body)}); err != nil {
+		if _, err := messageadmin.Send(t.Context(), r.console.admin, &messageadmin.Note{Topic: dead.TopicName, Body: []byte(body)}); err != nil {
 			t.Fatal(err)
 		}
 	}

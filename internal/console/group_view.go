@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -80,7 +80,7 @@ type memberRow struct {
 const askMembers = 2 * time.Second
 
 func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error) {
-	configs, err := c.admin.Group(ctx, c.target, in.Group)
+	configs, err := groupadmin.Group(ctx, c.admin, c.target, in.Group)
 	if len(configs) == 0 { // also if only some brokers responded: the others may have it
 		return nil, err
 	}
@@ -94,12 +94,12 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 	for _, cfg := range configs {
 		p.Retries, p.Enabled = cfg.RetryMaxTimes, cfg.ConsumeEnable
 	}
-	members, err := c.admin.Members(ctx, c.target, in.Group)
+	members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, in.Group)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
 	asked, cancel := context.WithTimeout(ctx, askMembers)
-	consumers := c.admin.Consumers(asked, members, in.Group, false)
+	consumers := groupadmin.Consumers(asked, c.admin, members, in.Group, false)
 	cancel()
 	p.Members, p.Model = len(members.Clients), string(members.Model)
 	if p.Members == 0 {
@@ -132,8 +132,8 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 	return p, nil
 }
 
-func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []admin.Consumer) error {
-	stats, err := c.admin.Backlog(ctx, c.target, p.Name)
+func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []groupadmin.Consumer) error {
+	stats, err := groupadmin.Backlog(ctx, c.admin, c.target, p.Name)
 	if err = c.partial(err); err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []admin.Co
 		}
 		if row.Lag > 0 {
 			if _, asked := topics[q.Topic]; !asked {
-				topics[q.Topic], _ = c.admin.TimeSpans(ctx, c.target, p.Name, q.Topic)
+				topics[q.Topic], _ = groupadmin.TimeSpans(ctx, c.admin, c.target, p.Name, q.Topic)
 			}
 			row.Behind = float64(topics[q.Topic][q].DelayTime) / 1000
 		}
@@ -196,7 +196,7 @@ func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []admin.Co
 	return nil
 }
 
-func (p *groupPage) setMembers(consumers []admin.Consumer) {
+func (p *groupPage) setMembers(consumers []groupadmin.Consumer) {
 	same := map[string]int{}
 	for _, m := range consumers {
 		row := memberRow{Client: m.ClientID, Address: m.ClientAddr, Language: m.Language, Version: protocol.VersionName(m.Version), Subscriptions: []string{}}
@@ -345,7 +345,7 @@ func handlersFirst(text string) string {
 }
 
 func showMember(ctx context.Context, c *call, in *memberQuery) (*memberPage, error) {
-	members, err := c.admin.Members(ctx, c.target, in.Group)
+	members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, in.Group)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -353,7 +353,7 @@ func showMember(ctx context.Context, c *call, in *memberQuery) (*memberPage, err
 		return nil, missing("client %s is not a connected member of group %s", in.Client, in.Group)
 	}
 	maps.DeleteFunc(members.Clients, func(id string, _ protocol.Connection) bool { return id != in.Client })
-	m := c.admin.Consumers(ctx, members, in.Group, true)[0]
+	m := groupadmin.Consumers(ctx, c.admin, members, in.Group, true)[0]
 	if m.Err != nil {
 		return nil, m.Err
 	}

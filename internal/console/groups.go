@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -98,7 +99,7 @@ func listGroups(ctx context.Context, c *call, in *groupsQuery) (*groupList, erro
 	list.Groups = make([]groupRow, len(names))
 	parallel(len(names), func(i int) {
 		row := c.groupRow(names[i])
-		if members, err := c.admin.Members(ctx, c.target, row.Name); someResponded(err) {
+		if members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, row.Name); someResponded(err) {
 			row.Members = len(members.Clients)
 		}
 		list.Groups[i] = row
@@ -119,8 +120,8 @@ func createGroup(ctx context.Context, c *call, in *groupInput) (*done, error) {
 		cfg.RetryMaxTimes = *in.Retries
 	}
 	cfg.ConsumeMessageOrderly, cfg.ConsumeBroadcastEnable = in.Orderly, in.Broadcast
-	_, err := c.admin.CreateGroup(ctx, c.target, cfg)
-	if _, exists := errors.AsType[*admin.ExistsError](err); exists {
+	_, err := groupadmin.CreateGroup(ctx, c.admin, c.target, cfg)
+	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
 		return nil, invalid("group %s exists already", in.Name)
 	}
 	if err != nil {
@@ -140,11 +141,11 @@ type groupChange struct {
 }
 
 func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
-	configs, err := c.admin.Group(ctx, c.target, in.Group)
+	configs, err := groupadmin.Group(ctx, c.admin, c.target, in.Group)
 	if err != nil {
 		return nil, err
 	}
-	updates, old := admin.GroupConfigs{}, map[string]any{}
+	updates, old := groupadmin.GroupConfigs{}, map[string]any{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		cfg := configs[broker]
 		next := cfg.Clone()
@@ -161,7 +162,7 @@ func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
 		old[broker] = map[string]any{"retries": cfg.RetryMaxTimes, "enabled": cfg.ConsumeEnable}
 		c.note("oldValues", old)
 	}
-	if _, err := c.admin.UpdateGroup(ctx, c.target, updates); err != nil {
+	if _, err := groupadmin.UpdateGroup(ctx, c.admin, c.target, updates); err != nil {
 		return nil, err
 	}
 	if len(updates) == 0 {
@@ -176,7 +177,7 @@ type groupRemoval struct {
 }
 
 func deleteGroup(ctx context.Context, c *call, in *groupRemoval) (*done, error) {
-	if _, err := c.admin.DeleteGroup(ctx, c.target, in.Group, in.Offsets); err != nil {
+	if _, err := groupadmin.DeleteGroup(ctx, c.admin, c.target, in.Group, in.Offsets); err != nil {
 		return nil, err
 	}
 	return &done{c.deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group)), "/groups"}, nil

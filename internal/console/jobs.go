@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -27,17 +29,17 @@ type jobs struct {
 	mu     sync.Mutex // guards the following fields and the states of all jobs
 	list   []*job     // the newest last
 	last   int
-	resent map[string]map[admin.Place]time.Time // by group
-	stored map[string]admin.Resends             // by group, see load
-	marks  int                                  // number of entries in resent
-	groups map[string]bool                      // those that have a job, or will have one; see reserve
+	resent map[string]map[topicadmin.Place]time.Time // by group
+	stored map[string]messageadmin.Resends           // by group, see load
+	marks  int                                       // number of entries in resent
+	groups map[string]bool                           // those that have a job, or will have one; see reserve
 }
 
 type job struct {
 	jobState
 	cancel   context.CancelFunc
-	followed *admin.Followed // nil if the outcome is unknown, or cannot change any more
-	asked    time.Time       // when the outcome was read
+	followed *messageadmin.Followed // nil if the outcome is unknown, or cannot change any more
+	asked    time.Time              // when the outcome was read
 }
 
 // jobState is the progress of a job.
@@ -85,7 +87,7 @@ const (
 )
 
 func newJobs(maxAge time.Duration) *jobs {
-	j := &jobs{maxAge: maxAge, stored: map[string]admin.Resends{}, resent: map[string]map[admin.Place]time.Time{}, groups: map[string]bool{}}
+	j := &jobs{maxAge: maxAge, stored: map[string]messageadmin.Resends{}, resent: map[string]map[topicadmin.Place]time.Time{}, groups: map[string]bool{}}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j
 }
@@ -108,7 +110,7 @@ func (j *jobs) release(group string) {
 }
 
 // start runs f in a goroutine and returns the id of the job. f reports each message. The group must be reserved.
-func (j *jobs) start(group, user string, total int64, followed *admin.Followed, f func(context.Context, func(admin.Resent) error) error) string {
+func (j *jobs) start(group, user string, total int64, followed *messageadmin.Followed, f func(context.Context, func(messageadmin.Resent) error) error) string {
 	ctx, cancel := context.WithCancel(j.ctx)
 	j.mu.Lock()
 	j.last++
@@ -120,7 +122,7 @@ func (j *jobs) start(group, user string, total int64, followed *admin.Followed, 
 	j.mu.Unlock()
 	j.wait.Go(func() {
 		defer cancel()
-		err := f(ctx, func(r admin.Resent) error { return j.report(x, &r) })
+		err := f(ctx, func(r messageadmin.Resent) error { return j.report(x, &r) })
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		x.Ended = time.Now()
@@ -134,7 +136,7 @@ func (j *jobs) start(group, user string, total int64, followed *admin.Followed, 
 	return x.ID
 }
 
-func (j *jobs) report(x *job, r *admin.Resent) error {
+func (j *jobs) report(x *job, r *messageadmin.Resent) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if r.Err != nil {
@@ -152,15 +154,15 @@ func (j *jobs) report(x *job, r *admin.Resent) error {
 }
 
 // mark stores that a dead letter was resent.
-func (j *jobs) mark(group string, place admin.Place) {
+func (j *jobs) mark(group string, place topicadmin.Place) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.markLocked(group, place)
 }
 
-func (j *jobs) markLocked(group string, place admin.Place) {
+func (j *jobs) markLocked(group string, place topicadmin.Place) {
 	if j.resent[group] == nil {
-		j.resent[group] = map[admin.Place]time.Time{}
+		j.resent[group] = map[topicadmin.Place]time.Time{}
 	}
 	if _, again := j.resent[group][place]; again || j.marks < maxMarks {
 		if !again {
@@ -171,8 +173,8 @@ func (j *jobs) markLocked(group string, place admin.Place) {
 }
 
 // load reads which dead letters in spans of a group were resent. For a broker that fails, the last answer stays.
-func (j *jobs) load(ctx context.Context, a *admin.Admin, group string, spans []admin.QueueSpan) error {
-	stored, err := a.Resends(ctx, spans)
+func (j *jobs) load(ctx context.Context, a *admin.Conn, group string, spans []topicadmin.QueueSpan) error {
+	stored, err := messageadmin.ReadResends(ctx, a, spans)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for broker, old := range j.stored[group] {
@@ -188,7 +190,7 @@ func (j *jobs) load(ctx context.Context, a *admin.Admin, group string, spans []a
 }
 
 // resentAt returns when a dead letter was resent, the zero time if it was not.
-func (j *jobs) resentAt(group string, place admin.Place) time.Time {
+func (j *jobs) resentAt(group string, place topicadmin.Place) time.Time {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	at := j.resent[group][place]
@@ -199,12 +201,12 @@ func (j *jobs) resentAt(group string, place admin.Place) time.Time {
 }
 
 // countResent returns how many dead letters in spans of a group were resent.
-func (j *jobs) countResent(group string, spans []admin.QueueSpan) int64 {
+func (j *jobs) countResent(group string, spans []topicadmin.QueueSpan) int64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	n := j.stored[group].Count(spans)
 	for place := range j.resent[group] {
-		if j.stored[group].Find(place) == nil && slices.ContainsFunc(spans, func(s admin.QueueSpan) bool {
+		if j.stored[group].Find(place) == nil && slices.ContainsFunc(spans, func(s topicadmin.QueueSpan) bool {
 			return s.Broker.Name == place.Broker && s.QueueID == place.QueueID && s.First <= place.Offset && place.Offset < s.End
 		}) {
 			n++
@@ -219,7 +221,7 @@ func (j *jobs) forget(group string, brokers []admin.Broker) {
 	defer j.mu.Unlock()
 	delete(j.stored, group)
 	before := len(j.resent[group])
-	maps.DeleteFunc(j.resent[group], func(p admin.Place, _ time.Time) bool {
+	maps.DeleteFunc(j.resent[group], func(p topicadmin.Place, _ time.Time) bool {
 		return slices.ContainsFunc(brokers, func(b admin.Broker) bool { return b.Name == p.Broker })
 	})
 	j.marks -= before - len(j.resent[group])
@@ -252,7 +254,7 @@ func (j *jobs) follow(ctx context.Context, group string) {
 	defer cancel()
 	type question struct {
 		*job
-		followed *admin.Followed
+		followed *messageadmin.Followed
 		ended    bool
 	}
 	var open []question

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 )
 
 // shownByKey is the number of messages of a page of a search for a key. See also shownMessages.
@@ -27,12 +28,12 @@ type keyHit struct {
 // findKey sets the messages with a key or id.
 func (c *call) findKey(ctx context.Context, list *messageList) error {
 	in := &list.Query
-	m, err := c.admin.ByOffsetID(ctx, c.target, in.Key)
+	m, err := messageadmin.ByOffsetID(ctx, c.admin, c.target, in.Key)
 	if err == nil && (in.Topic == "" || in.Topic == string(m.Topic) || in.Topic == m.Origin()) {
 		list.Messages = append(list.Messages, rowOf(m))
 	}
 	// One more than a page shows whether there is another page.
-	query := admin.KeyQuery{Topic: in.Topic, Key: in.Key, Since: in.Since, Max: shownByKey + 1}
+	query := messageadmin.KeyQuery{Topic: in.Topic, Key: in.Key, Since: in.Since, Max: shownByKey + 1}
 	if !in.Until.IsZero() {
 		query.Until = in.Until.Add(-time.Millisecond)
 	}
@@ -67,10 +68,10 @@ func (c *call) findKey(ctx context.Context, list *messageList) error {
 }
 
 // keyHits returns the messages of a query, the newest first, and sets the numbers of topics in the list.
-func (c *call) keyHits(ctx context.Context, list *messageList, query admin.KeyQuery) (hits []keyHit, err error) {
+func (c *call) keyHits(ctx context.Context, list *messageList, query messageadmin.KeyQuery) (hits []keyHit, err error) {
 	var mu sync.Mutex // guards hits and gap
 	gap := ""
-	query.Each = func(m *admin.Stored) {
+	query.Each = func(m *messageadmin.Stored) {
 		h := keyHit{rowOf(m), !isCancellation(m) && (list.Query.Text == "" || bodyContains(m, list.Query.Text)), m.IsWaiting()}
 		mu.Lock()
 		defer mu.Unlock()
@@ -84,11 +85,11 @@ func (c *call) keyHits(ctx context.Context, list *messageList, query admin.KeyQu
 	switch {
 	case query.Topic != "":
 		// This also finds the ids that clients create: brokers index them like keys.
-		_, err = c.admin.ByKey(ctx, c.target, query)
+		_, err = messageadmin.ByKey(ctx, c.admin, c.target, query)
 		list.Searched, list.Of = 1, 1
 	case len(list.Messages) == 0: // a message that was found by its offset id is the only one
-		var all *admin.KeySearch
-		if all, err = c.admin.SearchKey(ctx, c.target, query); errors.Is(err, admin.ErrNoSearch) {
+		var all *messageadmin.KeySearch
+		if all, err = messageadmin.SearchKey(ctx, c.admin, c.target, query); errors.Is(err, messageadmin.ErrNoSearch) {
 			all, err = c.searchTopics(ctx, query, searchTime)
 		}
 		if all != nil {
@@ -98,7 +99,7 @@ func (c *call) keyHits(ctx context.Context, list *messageList, query admin.KeyQu
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
-	_, err = c.admin.WaitingByKey(ctx, c.target, query)
+	_, err = messageadmin.WaitingByKey(ctx, c.admin, c.target, query)
 	if err = c.partial(err); err != nil && len(hits)+len(list.Messages) == 0 {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -70,14 +71,14 @@ func openKnownBrokers(dir string, log *slog.Logger) *knownBrokers {
 
 // update adds the registered brokers of a cluster, and returns all known ones. drained reports whether a broker group can be stopped for
 // good. Then its brokers are forgotten when they are not registered any more. It lacks groups that have not responded.
-func (k *knownBrokers) update(cluster string, nodes []admin.NodeInfo, drained map[string]bool, now time.Time) []knownBroker {
+func (k *knownBrokers) update(cluster string, nodes []clusteradmin.NodeInfo, drained map[string]bool, now time.Time) []knownBroker {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	changed := false
 	for i := range k.list {
 		b := &k.list[i]
 		if b.Cluster == cluster {
-			missing := !slices.ContainsFunc(nodes, func(n admin.NodeInfo) bool { return b.is(&n.Node) })
+			missing := !slices.ContainsFunc(nodes, func(n clusteradmin.NodeInfo) bool { return b.is(&n.Node) })
 			changed = changed || missing != b.missing
 			b.missing = missing
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -21,27 +22,27 @@ func TestMissingBrokers(t *testing.T) {
 	t.Parallel()
 	dir, now := t.TempDir(), time.Now()
 	k := openKnownBrokers(dir, slog.New(slog.DiscardHandler))
-	node := func(name string, id int64, addr string) admin.NodeInfo {
-		return admin.NodeInfo{Node: admin.Node{Broker: admin.Broker{Cluster: "c", Name: name, Addr: addr}, ID: id}, Table: map[string]string{}}
+	node := func(name string, id int64, addr string) clusteradmin.NodeInfo {
+		return clusteradmin.NodeInfo{Node: admin.Node{Broker: admin.Broker{Cluster: "c", Name: name, Addr: addr}, ID: id}, Table: map[string]string{}}
 	}
 	for i, step := range []struct {
 		what    string
-		nodes   []admin.NodeInfo
+		nodes   []clusteradmin.NodeInfo
 		after   time.Duration // since the step before
 		missing string
 		drained map[string]bool
 	}{
-		{"all run", []admin.NodeInfo{node("a", 0, "1"), node("a", 1, "2"), node("b", 0, "3")}, 0, "", nil},
-		{"the master fails, and the slave becomes the master", []admin.NodeInfo{node("a", 0, "2"), node("b", 0, "3")}, time.Minute, "a at 1", nil},
-		{"it starts again as a slave", []admin.NodeInfo{node("a", 0, "2"), node("a", 1, "1"), node("b", 0, "3")}, time.Minute, "", nil},
-		{"the slave starts again with another address and id", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("b", 0, "3")}, time.Minute, "", nil},
-		{"another group fails", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4")}, time.Minute, "b at 3", nil},
-		{"a new group does not replace it", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "b at 3", nil},
-		{"nobody says that it was removed", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, missingFor, "", nil},
-		{"a group is drained", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false, "c": true}},
-		{"it does not respond while it stops", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false}},
-		{"it was stopped", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4")}, time.Minute, "", map[string]bool{"a": false}},
-		{"it runs again", []admin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false, "c": false}},
+		{"all run", []clusteradmin.NodeInfo{node("a", 0, "1"), node("a", 1, "2"), node("b", 0, "3")}, 0, "", nil},
+		{"the master fails, and the slave becomes the master", []clusteradmin.NodeInfo{node("a", 0, "2"), node("b", 0, "3")}, time.Minute, "a at 1", nil},
+		{"it starts again as a slave", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 1, "1"), node("b", 0, "3")}, time.Minute, "", nil},
+		{"the slave starts again with another address and id", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("b", 0, "3")}, time.Minute, "", nil},
+		{"another group fails", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4")}, time.Minute, "b at 3", nil},
+		{"a new group does not replace it", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "b at 3", nil},
+		{"nobody says that it was removed", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, missingFor, "", nil},
+		{"a group is drained", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false, "c": true}},
+		{"it does not respond while it stops", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false}},
+		{"it was stopped", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4")}, time.Minute, "", map[string]bool{"a": false}},
+		{"it runs again", []clusteradmin.NodeInfo{node("a", 0, "2"), node("a", 5, "4"), node("c", 0, "3")}, time.Minute, "", map[string]bool{"a": false, "c": false}},
 		{"all fail", nil, time.Minute, "a at 2, a slave 5 at 4, c at 3", nil},
 	} {
 		now = now.Add(step.after)
@@ -82,7 +83,7 @@ func TestDrainedBrokerIsStopped(t *testing.T) {
 				return len(o.Brokers) == 2 && (!unread || o.Unread == 4)
 			})
 			removed := r.cluster.Brokers[1]
-			if err := r.console.admin.SetBrokerWritable(t.Context(), admin.Broker{Cluster: o.Cluster, Name: "broker-b", Addr: removed.Addr}, false); err != nil {
+			if err := clusteradmin.SetBrokerWritable(t.Context(), r.console.admin, admin.Broker{Cluster: o.Cluster, Name: "broker-b", Addr: removed.Addr}, false); err != nil {
 				t.Fatal(err)
 			}
 			eventually(t, "the console knows whether the broker is drained", func() bool {

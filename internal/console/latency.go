@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // addTimes adds the appends of a node since the last round to times, by the upper bound of their duration in ms.
-func (w *clusterWatch) addTimes(times map[float64]int64, n *admin.NodeInfo) {
+func (w *clusterWatch) addTimes(times map[float64]int64, n *clusteradmin.NodeInfo) {
 	text := n.Table[protocol.AppendTimesKey]
 	if text == "" {
 		for bound, count := range putTimes(n.Table["putMessageDistributeTime"]) {

@@ -7,7 +7,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,7 +26,7 @@ func TestLatencyOfEachRound(t *testing.T) {
 		{"unreadable", "putMessageDistributeTime", "[x~y]:z 1", 0, 0},
 	} {
 		times := map[float64]int64{}
-		w.addTimes(times, &admin.NodeInfo{Table: map[string]string{tt.key: tt.text}})
+		w.addTimes(times, &clusteradmin.NodeInfo{Table: map[string]string{tt.key: tt.text}})
 		half, _ := percentile(times, 0.5)
 		slow, _ := percentile(times, 0.99)
 		if math.Abs(half-tt.half) > 0.001 || math.Abs(slow-tt.slow) > 0.001 {

@@ -17,6 +17,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
@@ -100,7 +103,7 @@ func showMessage(ctx context.Context, c *call, in *messageQuery) (*messagePage, 
 }
 
 // describe returns the page of a message.
-func (c *call) describe(ctx context.Context, m *admin.Stored) *messagePage {
+func (c *call) describe(ctx context.Context, m *messageadmin.Stored) *messagePage {
 	p := &messagePage{
 		messageRow: rowOf(m), Origin: m.Origin(), Broker: m.Broker, Queue: m.QueueID, Offset: m.QueueOffset, Physical: m.PhysicalOffset, OffsetID: m.OffsetID(),
 		Born: time.UnixMilli(m.BornTimestamp), BornHost: m.BornHost.String(), Properties: []property{}, System: []property{}, Groups: []trackRow{},
@@ -149,7 +152,7 @@ func (c *call) waitOf(ctx context.Context, m *messageRow) *waiting {
 	case protocol.TopicTransHalf:
 		if _, err := c.transaction(ctx, m.ID); err == nil {
 			return &waiting{For: waitsForCommit}
-		} else if !errors.Is(err, admin.ErrNoTransaction) {
+		} else if !errors.Is(err, messageadmin.ErrNoTransaction) {
 			return later()
 		}
 	case protocol.TopicWheelTimer:
@@ -158,22 +161,22 @@ func (c *call) waitOf(ctx context.Context, m *messageRow) *waiting {
 		switch {
 		case err == nil:
 			return &waiting{waitsForTime, time.UnixMilli(t.DeliverAt), t.RecallHandle}
-		case errors.Is(err, admin.ErrNoTimerList) && m.slot.After(time.Now()):
+		case errors.Is(err, messageadmin.ErrNoTimerList) && m.slot.After(time.Now()):
 			later = func() *waiting { return &waiting{waitsForTime, m.slot, h.String()} }
-		case !errors.Is(err, admin.ErrNoTimerList) && !errors.Is(err, admin.ErrNoTimer):
+		case !errors.Is(err, messageadmin.ErrNoTimerList) && !errors.Is(err, messageadmin.ErrNoTimer):
 			return later()
 		}
 	}
-	query := admin.KeyQuery{Topic: m.For, Key: m.ID, Unique: true}
-	delivered, err := c.admin.ByKey(ctx, c.target, query)
+	query := messageadmin.KeyQuery{Topic: m.For, Key: m.ID, Unique: true}
+	delivered, err := messageadmin.ByKey(ctx, c.admin, c.target, query)
 	if err != nil {
 		return &waiting{For: isUnknown}
 	}
-	if slices.ContainsFunc(delivered, func(d *admin.Stored) bool { return !d.StoredAt().Before(m.Stored) }) {
+	if slices.ContainsFunc(delivered, func(d *messageadmin.Stored) bool { return !d.StoredAt().Before(m.Stored) }) {
 		return &waiting{For: wasDelivered}
 	}
 	// The index of keys has the copy itself. If it does not, brokers do not index messages, and the missing delivery means nothing.
-	copies, err := c.admin.WaitingByKey(ctx, c.target, query)
+	copies, err := messageadmin.WaitingByKey(ctx, c.admin, c.target, query)
 	switch {
 	case err != nil || len(copies) == 0:
 	case m.Topic == protocol.TopicSchedule: // these delays cannot be cancelled
@@ -181,7 +184,7 @@ func (c *call) waitOf(ctx context.Context, m *messageRow) *waiting {
 	case m.Topic == protocol.TopicWheelTimer && slices.ContainsFunc(copies, isCancellation):
 		return &waiting{For: wasCancelled}
 	case m.Topic == protocol.TopicTransHalf:
-		given, err := c.admin.ByKey(ctx, c.target, admin.KeyQuery{Topic: protocol.TopicTransCheckMax, Key: m.ID, Unique: true})
+		given, err := messageadmin.ByKey(ctx, c.admin, c.target, messageadmin.KeyQuery{Topic: protocol.TopicTransCheckMax, Key: m.ID, Unique: true})
 		if len(given) > 0 {
 			return &waiting{For: wasGivenUp}
 		}
@@ -193,9 +196,11 @@ func (c *call) waitOf(ctx context.Context, m *messageRow) *waiting {
 }
 
 // isCancellation reports whether a message among the timed ones cancels another one, which has the same id.
-func isCancellation(m *admin.Stored) bool { return m.Property(message.PropTimerDelUniqueKey) != "" }
+func isCancellation(m *messageadmin.Stored) bool {
+	return m.Property(message.PropTimerDelUniqueKey) != ""
+}
 
-func (p *messagePage) setBody(m *admin.Stored) {
+func (p *messagePage) setBody(m *messageadmin.Stored) {
 	body, err := m.Content()
 	if err != nil {
 		p.Fault, body = err.Error(), m.Body
@@ -248,7 +253,7 @@ func indented(b []byte) string {
 }
 
 // setGroups sets what each group has done with the message.
-func (p *messagePage) setGroups(ctx context.Context, c *call, m *admin.Stored) {
+func (p *messagePage) setGroups(ctx context.Context, c *call, m *messageadmin.Stored) {
 	switch kindOf(string(m.Topic)) {
 	case kindDead:
 		p.Groups = []trackRow{{Group: p.DeadOf, State: "dead-letter", Path: p.Path()}}
@@ -256,28 +261,28 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *admin.Stored) {
 	case kindSystem:
 		return
 	}
-	tracks, err := c.admin.Tracks(ctx, m)
+	tracks, err := messageadmin.Tracks(ctx, c.admin, m)
 	if err = c.partial(err); err != nil {
 		c.warnings = append(c.warnings, err.Error())
 		return
 	}
-	tracks = slices.DeleteFunc(tracks, func(t admin.Track) bool { return isSystemGroup(t.Group) })
+	tracks = slices.DeleteFunc(tracks, func(t messageadmin.Track) bool { return isSystemGroup(t.Group) })
 	p.Groups = make([]trackRow, len(tracks))
 	parallel(len(tracks), func(i int) {
 		group := tracks[i].Group
 		p.Groups[i] = trackRow{Group: group, State: "unknown"}
 		switch tracks[i].State {
-		case admin.TrackConsumed:
+		case messageadmin.TrackConsumed:
 			p.Groups[i].State = "passed"
-		case admin.TrackFiltered:
+		case messageadmin.TrackFiltered:
 			p.Groups[i].State = "filtered"
-		case admin.TrackBroadcast:
+		case messageadmin.TrackBroadcast:
 			p.Groups[i].State = "broadcast"
-		case admin.TrackNotConsumed:
+		case messageadmin.TrackNotConsumed:
 			p.Groups[i].State = "waiting"
-		case admin.TrackOffline, admin.TrackPull:
+		case messageadmin.TrackOffline, messageadmin.TrackPull:
 			// Without members, the offsets show whether the group has passed the message.
-			stats, err := c.admin.ConsumeStats(ctx, c.target, group, string(m.Topic))
+			stats, err := groupadmin.ConsumeStats(ctx, c.admin, c.target, group, string(m.Topic))
 			if err == nil {
 				p.Groups[i].State = "waiting"
 				if stats.OffsetTable[protocol.MessageQueue{BrokerName: m.Broker, QueueID: m.QueueID, Topic: string(m.Topic)}].ConsumerOffset > m.QueueOffset {
@@ -288,7 +293,7 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *admin.Stored) {
 		if c.snap.DeadLetters[group] == 0 {
 			return
 		}
-		dead, _ := c.admin.ByKey(ctx, c.target, admin.KeyQuery{Topic: protocol.DeadLetterTopic(group), Key: m.ID(), Unique: true})
+		dead, _ := messageadmin.ByKey(ctx, c.admin, c.target, messageadmin.KeyQuery{Topic: protocol.DeadLetterTopic(group), Key: m.ID(), Unique: true})
 		if len(dead) > 0 {
 			row := rowOf(dead[len(dead)-1])
 			p.Groups[i].State, p.Groups[i].Path = "dead-letter", row.Path()
@@ -300,11 +305,11 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *admin.Stored) {
 var eventOrder = map[string]int{"sent": -2, "stored": -1}
 
 // setEvents sets the events of the message: those that clients have reported, and those that the message itself shows.
-func (p *messagePage) setEvents(ctx context.Context, c *call, m *admin.Stored) {
+func (p *messagePage) setEvents(ctx context.Context, c *call, m *messageadmin.Stored) {
 	add := func(ms int64, kind, client string, took int64, text string) {
 		p.Events = append(p.Events, event{Time: time.UnixMilli(ms), Kind: kind, Text: text, Client: client, Took: took})
 	}
-	traces, err := c.admin.Trace(ctx, c.target, admin.TraceQuery{ID: m.ID()})
+	traces, err := messageadmin.Trace(ctx, c.admin, c.target, messageadmin.TraceQuery{ID: m.ID()})
 	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
 		c.warnings = append(c.warnings, err.Error())
 	}
@@ -352,8 +357,8 @@ const maxCopies = 10
 
 // setCopies adds the other messages of the original topic with the same id to the events, and reports whether one of them is older and in
 // the same topic. A message that is sent again keeps its id and the time at which it was sent first.
-func (p *messagePage) setCopies(ctx context.Context, c *call, m *admin.Stored) (again bool) {
-	copies, _ := c.admin.ByKey(ctx, c.target, admin.KeyQuery{Topic: m.Origin(), Key: m.ID(), Unique: true, Max: maxCopies}) // the topic may be deleted
+func (p *messagePage) setCopies(ctx context.Context, c *call, m *messageadmin.Stored) (again bool) {
+	copies, _ := messageadmin.ByKey(ctx, c.admin, c.target, messageadmin.KeyQuery{Topic: m.Origin(), Key: m.ID(), Unique: true, Max: maxCopies}) // the topic may be deleted
 	for _, other := range copies {
 		if other.Broker == m.Broker && other.PhysicalOffset == m.PhysicalOffset {
 			continue
@@ -365,7 +370,7 @@ func (p *messagePage) setCopies(ctx context.Context, c *call, m *admin.Stored) (
 	return again
 }
 
-func (p *messagePage) handled(c *call, h *admin.Handling) {
+func (p *messagePage) handled(c *call, h *messageadmin.Handling) {
 	e := event{Time: time.UnixMilli(h.Began), Kind: "consuming", Client: h.Client, Took: h.Cost}
 	switch {
 	case !h.Ended:
@@ -465,12 +470,12 @@ func resendMessage(ctx context.Context, c *call, in *resendMessageInput) (*done,
 	if err != nil {
 		return nil, err
 	}
-	job := &admin.ResendJob{Group: in.Group, ToTopic: in.Group == "", Spans: []admin.QueueSpan{span}}
+	job := &messageadmin.ResendJob{Group: in.Group, ToTopic: in.Group == "", Spans: []topicadmin.QueueSpan{span}}
 	if job.ToTopic && kindOf(in.Topic) == kindDead {
 		job.Group = groupOf(in.Topic)
 	}
-	var result admin.Resent
-	summary, err := c.admin.Resend(ctx, job, func(r admin.Resent) error {
+	var result messageadmin.Resent
+	summary, err := messageadmin.Resend(ctx, c.admin, job, func(r messageadmin.Resent) error {
 		result = r
 		return nil
 	})

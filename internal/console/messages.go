@@ -18,6 +18,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -68,7 +71,7 @@ func (m *messageRow) Path() string {
 
 const previewBytes = 160
 
-func rowOf(m *admin.Stored) messageRow {
+func rowOf(m *messageadmin.Stored) messageRow {
 	row := messageRow{
 		ID: m.ID(), Topic: string(m.Topic), Place: m.Place().String(), Tag: m.Tag(), Keys: m.Keys(), Stored: m.StoredAt(), Size: len(m.Body),
 		Attempts: m.ReconsumeTimes, Reason: m.FailureReason(), broker: m.Broker,
@@ -139,7 +142,7 @@ const (
 )
 
 // searchTopics searches one topic after another, for RocketMQ's brokers, and returns what it has found when the time is over.
-func (c *call) searchTopics(ctx context.Context, query admin.KeyQuery, limit time.Duration) (*admin.KeySearch, error) {
+func (c *call) searchTopics(ctx context.Context, query messageadmin.KeyQuery, limit time.Duration) (*messageadmin.KeySearch, error) {
 	select {
 	case c.searches <- struct{}{}:
 		defer func() { <-c.searches }()
@@ -149,7 +152,7 @@ func (c *call) searchTopics(ctx context.Context, query admin.KeyQuery, limit tim
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	topics := c.snap.searchOrder()
-	results, searched := make([][]*admin.Stored, len(topics)), atomic.Int64{}
+	results, searched := make([][]*messageadmin.Stored, len(topics)), atomic.Int64{}
 	parallel(len(topics), func(i int) {
 		if ctx.Err() != nil {
 			return
@@ -157,11 +160,11 @@ func (c *call) searchTopics(ctx context.Context, query admin.KeyQuery, limit tim
 		one := query
 		one.Topic = topics[i]
 		var err error
-		if results[i], err = c.admin.ByKey(ctx, c.target, one); someResponded(err) || errors.Is(err, admin.ErrNoTopic) {
+		if results[i], err = messageadmin.ByKey(ctx, c.admin, c.target, one); someResponded(err) || errors.Is(err, admin.ErrNoTopic) {
 			searched.Add(1)
 		}
 	})
-	return &admin.KeySearch{Messages: slices.Concat(results...), Topics: len(topics), Searched: int(searched.Load())}, nil
+	return &messageadmin.KeySearch{Messages: slices.Concat(results...), Topics: len(topics), Searched: int(searched.Load())}, nil
 }
 
 // setDelivery sets what messages wait for that are stored to be delivered later.
@@ -191,14 +194,14 @@ const defaultMaxRead = 50_000
 // browse sets the newest messages of a topic that match the query.
 func (c *call) browse(ctx context.Context, list *messageList) error {
 	in := &list.Query
-	spans, err := c.admin.Spans(ctx, c.target, in.Topic)
+	spans, err := topicadmin.Spans(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return err
 	}
 	if spans, err = c.within(ctx, spans, in.Since, in.Until); err != nil {
 		return err
 	}
-	found, read, older, err := newest(ctx, c.admin, spans, shownMessages, c.cfg.maxRead, func(m *admin.Stored) (messageRow, bool) {
+	found, read, older, err := newest(ctx, c.admin, spans, shownMessages, c.cfg.maxRead, func(m *messageadmin.Stored) (messageRow, bool) {
 		if in.Text != "" && !bodyContains(m, in.Text) {
 			return messageRow{}, false
 		}
@@ -217,10 +220,10 @@ func (c *call) browse(ctx context.Context, list *messageList) error {
 }
 
 // within limits spans to the messages that were stored in a time.
-func (c *call) within(ctx context.Context, spans []admin.QueueSpan, since, until time.Time) ([]admin.QueueSpan, error) {
-	all := &admin.DeadLetters{Spans: spans} // Narrow works for the queues of any topic
+func (c *call) within(ctx context.Context, spans []topicadmin.QueueSpan, since, until time.Time) ([]topicadmin.QueueSpan, error) {
+	all := &groupadmin.DeadLetters{Spans: spans} // Narrow works for the queues of any topic
 	if !until.IsZero() {
-		after, err := c.admin.Narrow(ctx, all, &admin.Selection{Since: until})
+		after, err := messageadmin.Narrow(ctx, c.admin, all, &messageadmin.Selection{Since: until})
 		if err != nil {
 			return nil, err
 		}
@@ -228,16 +231,16 @@ func (c *call) within(ctx context.Context, spans []admin.QueueSpan, since, until
 		for i := range spans {
 			spans[i].End = min(after[i].First, spans[i].End)
 		}
-		all = &admin.DeadLetters{Spans: spans}
+		all = &groupadmin.DeadLetters{Spans: spans}
 	}
-	return c.admin.Narrow(ctx, all, &admin.Selection{Since: since})
+	return messageadmin.Narrow(ctx, c.admin, all, &messageadmin.Selection{Since: since})
 }
 
 // newest returns what keep returns for the newest n messages of several queues and for all others of the same millisecond, the newest
 // first. It reads each queue backwards in parts. older is a time; all messages that were stored then or later were read. It is zero if there are no others. keep returns false for
 // messages to leave out; it is called concurrently.
 // Its result must not refer to the message: bodies have up to 4 MiB, and thousands of messages may be read.
-func newest[T any](ctx context.Context, a *admin.Admin, spans []admin.QueueSpan, n int, maxRead int64, keep func(*admin.Stored) (T, bool)) (found []T, read int64, older time.Time, err error) {
+func newest[T any](ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpan, n int, maxRead int64, keep func(*messageadmin.Stored) (T, bool)) (found []T, read int64, older time.Time, err error) {
 	began := time.Now()
 	queues := make([]backwards[T], len(spans))
 	for i := range spans {
@@ -249,7 +252,7 @@ func newest[T any](ctx context.Context, a *admin.Admin, spans []admin.QueueSpan,
 		part := q.rest
 		part.First = max(part.First, part.End-size)
 		first := true
-		for m, err := range a.Messages(ctx, part) {
+		for m, err := range messageadmin.Messages(ctx, a, part) {
 			if err != nil {
 				q.err = err
 				return
@@ -310,10 +313,10 @@ func newest[T any](ctx context.Context, a *admin.Admin, spans []admin.QueueSpan,
 
 // backwards is a queue that newest reads.
 type backwards[T any] struct {
-	rest   admin.QueueSpan // not read yet
-	oldest int64           // time of the oldest message that was read; math.MaxInt64 before the first
-	latest int64           // time of the newest one
-	part   []timedItem[T]  // not returned yet, in order
+	rest   topicadmin.QueueSpan // not read yet
+	oldest int64                // time of the oldest message that was read; math.MaxInt64 before the first
+	latest int64                // time of the newest one
+	part   []timedItem[T]       // not returned yet, in order
 	err    error
 }
 
@@ -326,30 +329,30 @@ type timedItem[T any] struct {
 func (q *backwards[T]) newest() int64 { return q.part[len(q.part)-1].stored }
 
 // parsePlace reads broker:queue@offset.
-func parsePlace(text string) (admin.Place, error) {
+func parsePlace(text string) (topicadmin.Place, error) {
 	i, j := strings.LastIndexByte(text, ':'), strings.LastIndexByte(text, '@')
 	if i <= 0 || j < i {
-		return admin.Place{}, invalid("%s: want BROKER:QUEUE@OFFSET", text)
+		return topicadmin.Place{}, invalid("%s: want BROKER:QUEUE@OFFSET", text)
 	}
 	queue, err := parseNumber(text[i+1 : j])
 	offset, err2 := parseNumber(text[j+1:])
 	if errors.Join(err, err2) != nil || int64(int32(queue)) != queue {
-		return admin.Place{}, invalid("%s: want BROKER:QUEUE@OFFSET", text)
+		return topicadmin.Place{}, invalid("%s: want BROKER:QUEUE@OFFSET", text)
 	}
-	return admin.Place{Broker: text[:i], QueueID: int32(queue), Offset: offset}, nil
+	return topicadmin.Place{Broker: text[:i], QueueID: int32(queue), Offset: offset}, nil
 }
 
 // spanAt returns the span with one message.
-func (c *call) spanAt(ctx context.Context, topic, place string) (admin.QueueSpan, error) {
+func (c *call) spanAt(ctx context.Context, topic, place string) (topicadmin.QueueSpan, error) {
 	p, err := parsePlace(place)
 	if err != nil {
-		return admin.QueueSpan{}, err
+		return topicadmin.QueueSpan{}, err
 	}
 	masters, err := c.admin.Readable(ctx, admin.Target{Cluster: c.target.Cluster, Broker: p.Broker})
 	if err != nil {
-		return admin.QueueSpan{}, err
+		return topicadmin.QueueSpan{}, err
 	}
-	return admin.QueueSpan{Broker: masters[0], Topic: topic, QueueID: p.QueueID, First: p.Offset, End: p.Offset + 1}, nil
+	return topicadmin.QueueSpan{Broker: masters[0], Topic: topic, QueueID: p.QueueID, First: p.Offset, End: p.Offset + 1}, nil
 }
 
 // logPlace returns the place of a message whose queue is unknown.
@@ -358,7 +361,7 @@ func logPlace(broker string, physicalOffset int64) string {
 }
 
 // messageAt returns the message at a place: broker:queue@offset, or broker:log@physicalOffset.
-func (c *call) messageAt(ctx context.Context, topic, place string) (*admin.Stored, error) {
+func (c *call) messageAt(ctx context.Context, topic, place string) (*messageadmin.Stored, error) {
 	if broker, text, found := strings.Cut(place, ":log@"); found {
 		at, err := parseNumber(text)
 		if err != nil {
@@ -368,7 +371,7 @@ func (c *call) messageAt(ctx context.Context, topic, place string) (*admin.Store
 		if err != nil {
 			return nil, err
 		}
-		m, err := c.admin.InLog(ctx, masters[0], at)
+		m, err := messageadmin.InLog(ctx, c.admin, masters[0], at)
 		if err == nil && string(m.Topic) != topic {
 			return nil, missing("topic %s has no message at %s", topic, place)
 		}
@@ -378,7 +381,7 @@ func (c *call) messageAt(ctx context.Context, topic, place string) (*admin.Store
 	if err != nil {
 		return nil, err
 	}
-	for m, err := range c.admin.Messages(ctx, span) {
+	for m, err := range messageadmin.Messages(ctx, c.admin, span) {
 		if protocol.CodeOf(err) == protocol.TopicNotExist {
 			return nil, missing("topic %s does not exist", topic)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -122,7 +123,7 @@ func number(text string) int64 {
 
 // placeText returns broker:queue@offset.
 func placeText(broker string, queue int, offset int64) string {
-	return admin.Place{Broker: broker, QueueID: int32(queue), Offset: offset}.String()
+	return topicadmin.Place{Broker: broker, QueueID: int32(queue), Offset: offset}.String()
 }
 
 // queueText returns broker:queue.

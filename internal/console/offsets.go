@@ -9,7 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 type resetInput struct {
@@ -42,11 +44,11 @@ type offsetChange struct {
 	Skipped int64  `json:"skipped"`
 }
 
-func (in *resetInput) plan(ctx context.Context, c *call) (*admin.OffsetPlan, error) {
+func (in *resetInput) plan(ctx context.Context, c *call) (*groupadmin.OffsetPlan, error) {
 	if in.To == "time" && in.Time.IsZero() {
 		return nil, invalid("enter the time at which the group continues")
 	}
-	return c.admin.PlanReset(ctx, c.target, in.Group, in.Topic, nil, admin.Position{At: in.Time, Latest: in.To == "end"})
+	return groupadmin.PlanReset(ctx, c.admin, c.target, in.Group, in.Topic, nil, groupadmin.Position{At: in.Time, Latest: in.To == "end"})
 }
 
 func previewReset(ctx context.Context, c *call, in *resetInput) (*resetPage, error) {
@@ -68,12 +70,12 @@ func previewReset(ctx context.Context, c *call, in *resetInput) (*resetPage, err
 }
 
 // setTimes sets when the first and the last message were stored that are consumed again or skipped. It leaves out those that cannot be read.
-func (p *resetPage) setTimes(ctx context.Context, c *call, changes []admin.OffsetChange) {
-	var ends []admin.QueueSpan // the first and the last message of each queue
+func (p *resetPage) setTimes(ctx context.Context, c *call, changes []groupadmin.OffsetChange) {
+	var ends []topicadmin.QueueSpan // the first and the last message of each queue
 	for i := range changes {
 		ch := &changes[i]
 		if first, end := max(min(ch.From, ch.To), ch.First), max(ch.From, ch.To); first < end {
-			s := admin.QueueSpan{Broker: ch.Broker, Topic: ch.Topic, QueueID: ch.QueueID, First: first, End: first + 1}
+			s := topicadmin.QueueSpan{Broker: ch.Broker, Topic: ch.Topic, QueueID: ch.QueueID, First: first, End: first + 1}
 			ends = append(ends, s)
 			s.First, s.End = end-1, end
 			ends = append(ends, s)
@@ -81,7 +83,7 @@ func (p *resetPage) setTimes(ctx context.Context, c *call, changes []admin.Offse
 	}
 	times := make([]time.Time, len(ends))
 	parallel(len(ends), func(i int) {
-		for m, err := range c.admin.Messages(ctx, ends[i]) {
+		for m, err := range messageadmin.Messages(ctx, c.admin, ends[i]) {
 			if err == nil {
 				times[i] = m.StoredAt()
 			}
@@ -109,12 +111,12 @@ func resetOffsets(ctx context.Context, c *call, in *resetInput) (*done, error) {
 }
 
 // setOffsets applies a plan, and records it for the page of the group and for the audit log.
-func (c *call) setOffsets(ctx context.Context, plan *admin.OffsetPlan) error {
+func (c *call) setOffsets(ctx context.Context, plan *groupadmin.OffsetPlan) error {
 	c.note("oldOffsets", oldOffsets(plan))
 	// The number of consumed messages is computed from offsets. This entry is for the case that they are read during the change.
-	c.watcher.resets.add(c.snap.Cluster, &admin.OffsetPlan{Group: plan.Group})
-	brokers, err := c.admin.SetOffsets(ctx, plan)
-	plan.Changes = slices.DeleteFunc(plan.Changes, func(ch admin.OffsetChange) bool { return !slices.Contains(brokers, ch.Broker) })
+	c.watcher.resets.add(c.snap.Cluster, &groupadmin.OffsetPlan{Group: plan.Group})
+	brokers, err := groupadmin.SetOffsets(ctx, c.admin, plan)
+	plan.Changes = slices.DeleteFunc(plan.Changes, func(ch groupadmin.OffsetChange) bool { return !slices.Contains(brokers, ch.Broker) })
 	c.watcher.resets.add(c.snap.Cluster, plan)
 	skipped, again := int64(0), int64(0)
 	for i := range plan.Changes {

@@ -15,6 +15,9 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -164,7 +167,7 @@ func (c *call) warnAbsent() {
 	if c.absent = c.snap.absent(c.admin.Silent); len(c.absent) > 0 {
 		var silent, masterless []string
 		for _, name := range c.absent {
-			if slices.ContainsFunc(c.snap.Nodes, func(n admin.NodeInfo) bool { return n.Name == name && n.Table != nil && !c.admin.Silent(n.Addr) }) {
+			if slices.ContainsFunc(c.snap.Nodes, func(n clusteradmin.NodeInfo) bool { return n.Name == name && n.Table != nil && !c.admin.Silent(n.Addr) }) {
 				masterless = append(masterless, name)
 			} else {
 				silent = append(silent, name)
@@ -215,8 +218,8 @@ func missing(format string, args ...any) error {
 
 // absences are the errors about things that do not exist.
 var absences = []error{
-	admin.ErrNoTopic, admin.ErrNoGroup, admin.ErrNoMessage, admin.ErrNoTimer, admin.ErrNoTransaction, admin.ErrNoMember,
-	admin.ErrNoSetting, admin.ErrUnknownOffsetID,
+	admin.ErrNoTopic, groupadmin.ErrNoGroup, messageadmin.ErrNoMessage, messageadmin.ErrNoTimer, messageadmin.ErrNoTransaction, groupadmin.ErrNoMember,
+	clusteradmin.ErrNoSetting, messageadmin.ErrUnknownOffsetID,
 }
 
 // fault returns the text of an error. Errors of other packages are in English; the most common ones get a translation before it.

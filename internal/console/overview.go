@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -145,8 +147,8 @@ func (s *snapshot) single() []string {
 	var names []string
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		if n.ID == 0 && !slices.ContainsFunc(s.Nodes, func(other admin.NodeInfo) bool { return other.Name == n.Name && other.ID != 0 }) &&
-			!slices.ContainsFunc(s.Replicas, func(r admin.Replication) bool { return r.Addr == n.Addr && len(r.Connections) > 0 }) {
+		if n.ID == 0 && !slices.ContainsFunc(s.Nodes, func(other clusteradmin.NodeInfo) bool { return other.Name == n.Name && other.ID != 0 }) &&
+			!slices.ContainsFunc(s.Replicas, func(r clusteradmin.Replication) bool { return r.Addr == n.Addr && len(r.Connections) > 0 }) {
 			names = append(names, n.Name)
 		}
 	}
@@ -208,7 +210,7 @@ func (c *call) problems() []problem {
 	for _, text := range slices.Concat(c.cfg.Notices, c.users.directory.Notices()) {
 		warnings = append(warnings, problem{Level: levelWarning, Text: c.say("Protection of this server: %s.", text)})
 	}
-	if open := admin.Unprotected(s.Nodes); len(open) > 0 {
+	if open := accessadmin.Unprotected(s.Nodes); len(open) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", ")), "/brokers"})
 	}
 	if len(s.Known) == 0 && !refusing {

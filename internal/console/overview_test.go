@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -65,15 +66,15 @@ func TestStoppedGroups(t *testing.T) {
 	}
 }
 
-func node(name string, id int64, table map[string]string) admin.NodeInfo {
-	return admin.NodeInfo{Node: admin.Node{Broker: admin.Broker{Name: name, Addr: name}, ID: id}, Table: table}
+func node(name string, id int64, table map[string]string) clusteradmin.NodeInfo {
+	return clusteradmin.NodeInfo{Node: admin.Node{Broker: admin.Broker{Name: name, Addr: name}, ID: id}, Table: table}
 }
 
 // Brokers report the rates of all topics, however many there are.
 func TestRatesOfTopicsWithoutGroups(t *testing.T) {
 	t.Parallel()
 	s := &snapshot{
-		Nodes: []admin.NodeInfo{
+		Nodes: []clusteradmin.NodeInfo{
 			node("a", 0, map[string]string{protocol.TopicRatesKey: "inventory:7.5 orders:3 "}),
 			node("b", 0, map[string]string{protocol.TopicRatesKey: "inventory:2.5 "}),
 		},
@@ -95,7 +96,7 @@ func TestRefusedMessagesAreReported(t *testing.T) {
 		count string
 		last  time.Time
 	}{{"5", time.Time{}}, {"5", time.Time{}}, {"8", now.Add(2 * time.Second)}, {"8", now.Add(2 * time.Second)}, {"0", now.Add(2 * time.Second)}} { // 0: after a restart
-		s := &snapshot{At: now.Add(time.Duration(i) * time.Second), Nodes: []admin.NodeInfo{node("a", 0, map[string]string{"putMessageFailedTimes": tt.count})}}
+		s := &snapshot{At: now.Add(time.Duration(i) * time.Second), Nodes: []clusteradmin.NodeInfo{node("a", 0, map[string]string{"putMessageFailedTimes": tt.count})}}
 		w.setRefused(s)
 		w.last = s
 		if got := s.Refused["a"].Last; !got.Equal(tt.last) {
@@ -106,7 +107,7 @@ func TestRefusedMessagesAreReported(t *testing.T) {
 
 func TestMastersWithoutReplica(t *testing.T) {
 	t.Parallel()
-	s := &snapshot{Nodes: []admin.NodeInfo{node("a", 0, nil), node("a", 1, nil), node("b", 0, nil)}}
+	s := &snapshot{Nodes: []clusteradmin.NodeInfo{node("a", 0, nil), node("a", 1, nil), node("b", 0, nil)}}
 	if got := s.single(); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("without a replica: %v, want b", got)
 	}
@@ -118,7 +119,7 @@ func TestRefusalIsNoAbsentBroker(t *testing.T) {
 	for _, refused := range []bool{false, true} {
 		n := node("a", 0, nil)
 		n.Table, n.Refused = nil, refused
-		problems := (&call{Console: r.console, snap: &snapshot{Nodes: []admin.NodeInfo{n}}}).problems()
+		problems := (&call{Console: r.console, snap: &snapshot{Nodes: []clusteradmin.NodeInfo{n}}}).problems()
 		has := func(text string) bool {
 			return slices.ContainsFunc(problems, func(p problem) bool { return strings.Contains(p.Text, text) })
 		}

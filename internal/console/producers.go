@@ -7,7 +7,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,11 +31,11 @@ type producerRow struct {
 }
 
 func listProducers(ctx context.Context, c *call, in *producersQuery) (*producerList, error) {
-	all, err := c.admin.Producers(ctx, c.target)
+	all, err := groupadmin.Producers(ctx, c.admin, c.target)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(x admin.Client) bool {
+	all = slices.DeleteFunc(all, func(x groupadmin.Client) bool {
 		return isSystemGroup(x.Group) || !contains(x.Group+" "+x.ClientID+" "+x.ClientAddr, in.Text)
 	})
 	list := &producerList{Query: *in, Producers: []producerRow{}}

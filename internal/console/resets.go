@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -37,7 +37,7 @@ type reset struct {
 const keptResets = 1000
 
 // add stores a reset instead of the one before of the same group and topic.
-func (r *resets) add(cluster string, plan *admin.OffsetPlan) {
+func (r *resets) add(cluster string, plan *groupadmin.OffsetPlan) {
 	x := &reset{Cluster: cluster, Group: plan.Group, At: time.Now(), offsets: map[protocol.MessageQueue]int64{}}
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
@@ -75,7 +75,7 @@ const maxOffsets = 4000
 
 // oldOffsets returns the offsets before a change as "broker-a 0:17 1:20, broker-b 0:4", so that the change can be undone. If the text
 // would be too long, it ends with the number of queues that are left out.
-func oldOffsets(plan *admin.OffsetPlan) string {
+func oldOffsets(plan *groupadmin.OffsetPlan) string {
 	var b strings.Builder
 	broker := ""
 	for i := range plan.Changes {

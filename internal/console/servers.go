@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -99,7 +99,7 @@ func (c *call) outage() *problem {
 	}
 	cause, remedy := o.Describe(c.say)
 	p := &problem{levelError, cause + "\n" + remedy, "/servers"}
-	if o.Cause == admin.ServersDown {
+	if o.Cause == clusteradmin.ServersDown {
 		p.Level = levelWarning
 	}
 	return p
@@ -124,7 +124,7 @@ func (s *snapshot) explained(group, addr string) bool {
 }
 
 // setState adds the state of the controllers to a snapshot, if they belong to its cluster. state may be nil.
-func (s *snapshot) setState(state *admin.ClusterState) {
+func (s *snapshot) setState(state *clusteradmin.ClusterState) {
 	s.State, s.Outage = nil, nil
 	if state != nil && (state.Cluster == s.Cluster || slices.ContainsFunc(state.Groups, func(g protocol.GroupState) bool { return g.Cluster == s.Cluster })) {
 		s.State, s.Outage = state, state.Outage()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -21,7 +21,7 @@ type tierState struct {
 }
 
 // tierStateOf returns nil for a broker without tiered storage.
-func tierStateOf(n *admin.NodeInfo) *tierState {
+func tierStateOf(n *clusteradmin.NodeInfo) *tierState {
 	if _, has := n.Table[protocol.TierBytesKey]; !has {
 		return nil
 	}
@@ -32,7 +32,7 @@ func tierStateOf(n *admin.NodeInfo) *tierState {
 }
 
 // tierProblems returns a warning if the uploads of a master fail, or are a minute late.
-func (c *call) tierProblems(n *admin.NodeInfo, path string) []problem {
+func (c *call) tierProblems(n *clusteradmin.NodeInfo, path string) []problem {
 	t := tierStateOf(n)
 	if t == nil || n.ID != protocol.MasterID || t.Fault == "" && t.Overdue < 60 {
 		return nil

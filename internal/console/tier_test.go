@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -23,8 +23,8 @@ func TestLateUploadsAreAProblem(t *testing.T) {
 		{"uploads hang", "300000", "", true},
 		{"an upload has failed", "900", "the bucket b does not exist", true},
 	} {
-		n := admin.NodeInfo{Table: map[string]string{protocol.TierBytesKey: "1", protocol.TierOverdueKey: test.overdue, protocol.TierFaultKey: test.fault}}
-		c := &call{Console: r.console, snap: &snapshot{Nodes: []admin.NodeInfo{n}}}
+		n := clusteradmin.NodeInfo{Table: map[string]string{protocol.TierBytesKey: "1", protocol.TierOverdueKey: test.overdue, protocol.TierFaultKey: test.fault}}
+		c := &call{Console: r.console, snap: &snapshot{Nodes: []clusteradmin.NodeInfo{n}}}
 		if shown := slices.ContainsFunc(c.problems(), func(p problem) bool {
 			return strings.Contains(p.Text, "late with its uploads") && strings.HasSuffix(p.Text, test.fault)
 		}); shown != test.shown {

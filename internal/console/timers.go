@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -52,14 +53,14 @@ func (t timerRow) Path() string {
 }
 
 // timer returns the waiting message with a recall handle.
-func (c *call) timer(ctx context.Context, h protocol.RecallHandle) (*admin.Timer, error) {
+func (c *call) timer(ctx context.Context, h protocol.RecallHandle) (*messageadmin.Timer, error) {
 	// The time in the handle is rounded.
-	around := admin.TimerQuery{Topic: h.Topic, From: time.UnixMilli(h.DeliverAt).Add(-2 * time.Second), Until: time.UnixMilli(h.DeliverAt).Add(2 * time.Second)}
-	timers, err := c.admin.Timers(ctx, admin.Target{Cluster: c.target.Cluster, Broker: h.Broker}, around)
-	if i := slices.IndexFunc(timers, func(t admin.Timer) bool { return t.UniqueID == h.ID }); i >= 0 {
+	around := messageadmin.TimerQuery{Topic: h.Topic, From: time.UnixMilli(h.DeliverAt).Add(-2 * time.Second), Until: time.UnixMilli(h.DeliverAt).Add(2 * time.Second)}
+	timers, err := messageadmin.Timers(ctx, c.admin, admin.Target{Cluster: c.target.Cluster, Broker: h.Broker}, around)
+	if i := slices.IndexFunc(timers, func(t messageadmin.Timer) bool { return t.UniqueID == h.ID }); i >= 0 {
 		return &timers[i], nil
 	}
-	return nil, cmp.Or(err, admin.ErrNoTimer)
+	return nil, cmp.Or(err, messageadmin.ErrNoTimer)
 }
 
 // maxTimers is the number of timed messages and of transactions in a list.
@@ -67,8 +68,8 @@ const maxTimers = 500
 
 func listTimers(ctx context.Context, c *call, in *timerQuery) (*timerList, error) {
 	list := &timerList{Query: *in, Timers: []timerRow{}, Topics: []topicCount{}}
-	counts, err := c.admin.TimerCounts(ctx, c.target)
-	if errors.Is(err, admin.ErrNoTimerList) {
+	counts, err := messageadmin.TimerCounts(ctx, c.admin, c.target)
+	if errors.Is(err, messageadmin.ErrNoTimerList) {
 		list.Unknown = true
 		return list, nil
 	}
@@ -79,7 +80,7 @@ func listTimers(ctx context.Context, c *call, in *timerQuery) (*timerList, error
 		list.Topics = append(list.Topics, topicCount{topic, counts[topic]})
 		list.Total += counts[topic]
 	}
-	timers, err := c.admin.Timers(ctx, c.target, admin.TimerQuery{Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
+	timers, err := messageadmin.Timers(ctx, c.admin, c.target, messageadmin.TimerQuery{Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func cancelTimer(ctx context.Context, c *call, in *timerHandle) (*done, error) {
 	if t, err := c.timer(ctx, h); err == nil && t.Keys != "" {
 		c.note("keys", t.Keys)
 	}
-	if err := c.admin.CancelTimer(ctx, c.target, in.Handle); err != nil {
+	if err := messageadmin.CancelTimer(ctx, c.admin, c.target, in.Handle); err != nil {
 		return nil, err
 	}
 	return &done{Message: c.say("The message will not be delivered.")}, nil

@@ -16,6 +16,10 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -65,7 +69,7 @@ func listTopics(ctx context.Context, c *call, in *topicsQuery) (*topicList, erro
 	parallel(len(names), func(i int) {
 		row := topicRow{Name: names[i], Kind: in.Kind, Groups: s.TopicGroups[names[i]]}
 		row.Rate, row.Rated = s.TopicRate[names[i]]
-		queues, err := c.admin.TopicStats(ctx, c.target, names[i])
+		queues, err := topicadmin.TopicStats(ctx, c.admin, c.target, names[i])
 		row.Unknown = !someResponded(err) && !errors.Is(err, admin.ErrNoTopic) // it may be deleted
 		for _, q := range queues {
 			row.Queues++
@@ -157,7 +161,7 @@ var accesses = map[int32]string{6: "read and write", 4: "read only", 2: "write o
 func (s topicSettings) Access() string { return accesses[s.Perm&6] }
 
 func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error) {
-	queues, err := c.admin.TopicStats(ctx, c.target, in.Topic)
+	queues, err := topicadmin.TopicStats(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -177,7 +181,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 		}
 		p.QueueRows = append(p.QueueRows, row)
 	}
-	groups, err := c.admin.TopicGroups(ctx, c.target, in.Topic)
+	groups, err := topicadmin.TopicGroups(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -185,7 +189,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 	p.Consumers = make([]topicGroup, len(groups))
 	parallel(len(groups), func(i int) {
 		p.Consumers[i].Name = groups[i]
-		stats, _ := c.admin.ConsumeStats(ctx, c.target, groups[i], in.Topic)
+		stats, _ := groupadmin.ConsumeStats(ctx, c.admin, c.target, groups[i], in.Topic)
 		if stats != nil {
 			for _, o := range stats.OffsetTable {
 				p.Consumers[i].Lag += o.Lag()
@@ -193,7 +197,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 		}
 	})
 	p.Groups = len(groups)
-	configs, err := c.admin.TopicConfigs(ctx, c.target, in.Topic)
+	configs, err := topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -218,18 +222,18 @@ func (c *call) storedSince(ctx context.Context, queues map[protocol.MessageQueue
 	if err != nil {
 		return 0, err
 	}
-	var spans []admin.QueueSpan
+	var spans []topicadmin.QueueSpan
 	for q, o := range queues {
 		i := slices.IndexFunc(masters, func(b admin.Broker) bool { return b.Name == q.BrokerName })
 		if i >= 0 && o.LastUpdateTimestamp >= since.UnixMilli() {
-			spans = append(spans, admin.QueueSpan{Broker: masters[i], Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
+			spans = append(spans, topicadmin.QueueSpan{Broker: masters[i], Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
 		}
 	}
 	var n atomic.Int64
 	errs := make([]error, len(spans))
 	parallel(len(spans), func(i int) {
-		var part []admin.QueueSpan
-		if part, errs[i] = c.admin.Narrow(ctx, &admin.DeadLetters{Spans: spans[i : i+1]}, &admin.Selection{Since: since}); errs[i] == nil {
+		var part []topicadmin.QueueSpan
+		if part, errs[i] = messageadmin.Narrow(ctx, c.admin, &groupadmin.DeadLetters{Spans: spans[i : i+1]}, &messageadmin.Selection{Since: since}); errs[i] == nil {
 			n.Add(part[0].Count())
 		}
 	})
@@ -264,8 +268,8 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
 		}
 		maps.Copy(cfg.Attributes, dedupAttributes(window))
 	}
-	_, err := c.admin.CreateTopic(ctx, target, cfg)
-	if _, exists := errors.AsType[*admin.ExistsError](err); exists {
+	_, err := topicadmin.CreateTopic(ctx, c.admin, target, cfg)
+	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
 		return nil, invalid("topic %s exists already", in.Name)
 	}
 	if err != nil {
@@ -283,7 +287,7 @@ type topicChange struct {
 
 // changeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
 func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
-	configs, err := c.admin.TopicConfigs(ctx, c.target, in.Topic)
+	configs, err := topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -332,16 +336,16 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 		return err
 	}
 	if fewer {
-		plan, err := c.admin.PlanExpand(ctx, c.target, in.Topic, in.Queues)
+		plan, err := clusteradmin.PlanExpand(ctx, c.admin, c.target, in.Topic, in.Queues)
 		if err != nil {
 			return nil, err
 		}
-		plan = slices.DeleteFunc(plan, func(q admin.QueueChange) bool { return configs[q.Broker.Name] == nil })
-		if _, err := c.admin.Expand(ctx, in.Topic, plan); err != nil {
+		plan = slices.DeleteFunc(plan, func(q topicadmin.QueueChange) bool { return configs[q.Broker.Name] == nil })
+		if _, err := clusteradmin.Expand(ctx, c.admin, in.Topic, plan); err != nil {
 			return nil, err
 		}
 		changed = append(changed, c.say("the number of queues to %d", in.Queues))
-		if configs, err = c.admin.TopicConfigs(ctx, c.target, in.Topic); err != nil {
+		if configs, err = topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic); err != nil {
 			return nil, failed(err)
 		}
 	}
@@ -358,7 +362,7 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 			changed = append(changed, c.say("the deduplication window at %s", broker))
 		}
 	}
-	if _, err := c.admin.UpdateTopic(ctx, c.target, updates); err != nil {
+	if _, err := topicadmin.UpdateTopic(ctx, c.admin, c.target, updates); err != nil {
 		return nil, failed(err)
 	}
 	if len(changed) == 0 {
@@ -389,7 +393,7 @@ func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {
 
 // deleteTopic deletes a topic of any kind.
 func (c *call) deleteTopic(ctx context.Context, topic string) error {
-	brokers, err := c.admin.DeleteTopic(ctx, c.target, topic)
+	brokers, err := topicadmin.DeleteTopic(ctx, c.admin, c.target, topic)
 	if kindOf(topic) == kindDead {
 		c.jobs.forget(groupOf(topic), brokers) // new dead letters get the same places
 	}

@@ -8,7 +8,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -39,7 +40,7 @@ type transactionRow struct {
 	Broker  string    `json:"broker"`
 }
 
-func transactionRowOf(t *admin.Transaction) transactionRow {
+func transactionRowOf(t *messageadmin.Transaction) transactionRow {
 	row := transactionRow{ID: t.ID, Topic: t.Topic, Group: t.Group, Began: time.UnixMilli(t.StoreTimestamp), Checks: t.Checks, Answer: t.LastAnswer, Broker: t.Broker.Name}
 	if t.LastCheck > 0 {
 		row.Checked = time.UnixMilli(t.LastCheck)
@@ -51,12 +52,12 @@ func transactionRowOf(t *admin.Transaction) transactionRow {
 const keysTime = time.Second
 
 func listTransactions(ctx context.Context, c *call, in *transactionsQuery) (*transactionList, error) {
-	found, err := c.admin.Transactions(ctx, c.target, admin.TransactionQuery{Topic: in.Topic, Group: in.Group, Max: maxTimers})
+	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{Topic: in.Topic, Group: in.Group, Max: maxTimers})
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
 	list := &transactionList{Query: *in, Transactions: []transactionRow{}}
-	given, _ := c.admin.Spans(ctx, c.target, protocol.TopicTransCheckMax) // it may not exist yet
+	given, _ := topicadmin.Spans(ctx, c.admin, c.target, protocol.TopicTransCheckMax) // it may not exist yet
 	for i := range given {
 		list.GivenUp += given[i].Count()
 	}
@@ -71,7 +72,7 @@ func listTransactions(ctx context.Context, c *call, in *transactionsQuery) (*tra
 		if ctx.Err() != nil {
 			return
 		}
-		if half, err := c.admin.HalfMessage(ctx, &found[i]); err == nil {
+		if half, err := messageadmin.HalfMessage(ctx, c.admin, &found[i]); err == nil {
 			list.Transactions[i].Keys = half.Keys()
 		}
 	})
@@ -82,10 +83,10 @@ type transactionID struct {
 	ID string `json:"transaction" doc:"id of the transaction"`
 }
 
-func (c *call) transaction(ctx context.Context, id string) (*admin.Transaction, error) {
-	found, err := c.admin.Transactions(ctx, c.target, admin.TransactionQuery{IDs: []string{id}})
+func (c *call) transaction(ctx context.Context, id string) (*messageadmin.Transaction, error) {
+	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{IDs: []string{id}})
 	if len(found) == 0 {
-		return nil, cmp.Or(err, admin.ErrNoTransaction)
+		return nil, cmp.Or(err, messageadmin.ErrNoTransaction)
 	}
 	return &found[0], nil
 }
@@ -100,7 +101,7 @@ func showTransaction(ctx context.Context, c *call, in *transactionID) (*transact
 	if err != nil {
 		return nil, err
 	}
-	half, err := c.admin.HalfMessage(ctx, t)
+	half, err := messageadmin.HalfMessage(ctx, c.admin, t)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +122,7 @@ func endTransaction(ctx context.Context, c *call, in *transactionEnd) (*done, er
 	}
 	c.note("topic", t.Topic)
 	c.note("producerGroup", t.Group)
-	if err := c.admin.EndTransaction(ctx, t, in.Outcome == "commit"); err != nil {
+	if err := messageadmin.EndTransaction(ctx, c.admin, t, in.Outcome == "commit"); err != nil {
 		return nil, err
 	}
 	if in.Outcome == "commit" {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -102,7 +103,7 @@ func TestTransactions(t *testing.T) {
 	} else if text := r.page("/transactions/" + pending.Transactions[0].ID); !strings.Contains(text, `<span class="tag">tx-1</span>`) {
 		t.Errorf("the page of the transaction does not show its key:\n%s", text)
 	}
-	if _, err := r.console.admin.SetBrokerSettings(t.Context(), admin.Target{}, false, map[string]string{"transactionCheckMax": "1"}); err != nil {
+	if _, err := clusteradmin.SetBrokerSettings(t.Context(), r.console.admin, admin.Target{}, false, map[string]string{"transactionCheckMax": "1"}); err != nil {
 		t.Fatal(err)
 	}
 	close(answer)

@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -22,7 +25,7 @@ import (
 // watcher asks the brokers of each cluster for rates, lag and disk usage, and stores the numbers in the history. What it costs does
 // not depend on how many pages are open.
 type watcher struct {
-	admin    *admin.Admin
+	admin    *admin.Conn
 	history  *history
 	known    *knownBrokers
 	interval time.Duration
@@ -46,20 +49,20 @@ type watcher struct {
 type snapshot struct {
 	Cluster     string
 	At          time.Time
-	Nodes       []admin.NodeInfo // registered at the name servers
-	Known       []knownBroker    // also those that are missing
-	Replicas    []admin.Replication
+	Nodes       []clusteradmin.NodeInfo // registered at the name servers
+	Known       []knownBroker           // also those that are missing
+	Replicas    []clusteradmin.Replication
 	Topics      []string           // all, sorted
 	TopicRate   map[string]float64 // without those that are not known yet
 	TopicGroups map[string]int     // number of groups with offsets
 	Groups      map[string]*groupState
 	DeadLetters map[string]int64 // by group
-	DeadSpans   map[string][]admin.QueueSpan
+	DeadSpans   map[string][]topicadmin.QueueSpan
 	Faults      []protocol.GroupFault
-	Refused     map[string]refusals // by address of the broker
-	Drained     map[string]bool     // whether a broker group can be stopped for good
-	State       *admin.ClusterState // nil: there are no controllers, or none responds
-	Outage      *admin.Outage       // nil: none, or no State
+	Refused     map[string]refusals        // by address of the broker
+	Drained     map[string]bool            // whether a broker group can be stopped for good
+	State       *clusteradmin.ClusterState // nil: there are no controllers, or none responds
+	Outage      *clusteradmin.Outage       // nil: none, or no State
 }
 
 // refusals are the messages that a broker refuses.
@@ -88,7 +91,7 @@ type clusterWatch struct {
 	watched  bool      // a request has read a snapshot lately
 	slowAt   time.Time // when it has last asked for all groups and topics
 	slowTook time.Duration
-	stopped  admin.StoppedGroups
+	stopped  groupadmin.StoppedGroups
 	ends     counters           // of topics: sums of the end offsets
 	consumed counters           // of groups: sums of the offsets
 	puts     map[string][]int64 // of nodes: appends by duration
@@ -146,7 +149,7 @@ func (c counters) rated(name string) bool {
 	return slices.ContainsFunc(c[name], func(r reading) bool { return r.rated })
 }
 
-func newWatcher(a *admin.Admin, h *history, known *knownBrokers, interval time.Duration, log *slog.Logger) *watcher {
+func newWatcher(a *admin.Conn, h *history, known *knownBrokers, interval time.Duration, log *slog.Logger) *watcher {
 	return &watcher{
 		admin: a, history: h, known: known, interval: interval, log: log, again: make(chan struct{}, 1), resets: &resets{}, changes: 1, round: make(chan struct{}), clusters: map[string]*clusterWatch{},
 	}
@@ -200,8 +203,8 @@ func (w *watcher) ask(ctx context.Context) {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, max(w.interval, defaultInterval))
 	defer cancel()
-	names, err := w.admin.ClusterNames(ctx)
-	state, _ := w.admin.ClusterState(ctx)              // without it, each missing broker is a problem of its own
+	names, err := clusteradmin.ClusterNames(ctx, w.admin)
+	state, _ := clusteradmin.State(ctx, w.admin)       // without it, each missing broker is a problem of its own
 	if state != nil && len(names) == 0 && err == nil { // without a leader, brokers that start cannot register
 		names = []string{state.Cluster}
 	}
@@ -241,14 +244,16 @@ func (w *watcher) ask(ctx context.Context) {
 func (w *watcher) forgetRemoved(ctx context.Context, s *snapshot) {
 	var groups []string
 	for _, b := range s.Known {
-		if b.missing && !slices.Contains(groups, b.Name) && slices.ContainsFunc(s.Nodes, func(n admin.NodeInfo) bool { return n.Name == b.Name && n.Table[protocol.GoddardVersionKey] != "" }) {
+		if b.missing && !slices.Contains(groups, b.Name) && slices.ContainsFunc(s.Nodes, func(n clusteradmin.NodeInfo) bool {
+			return n.Name == b.Name && n.Table[protocol.GoddardVersionKey] != ""
+		}) {
 			groups = append(groups, b.Name)
 		}
 	}
 	if len(groups) == 0 {
 		return
 	}
-	states, err := w.admin.SyncStates(ctx, groups)
+	states, err := clusteradmin.SyncStates(ctx, w.admin, groups)
 	if err != nil {
 		return // there are no controllers, or they have no leader now
 	}
@@ -283,26 +288,26 @@ func (w *watcher) snapshots(ctx context.Context) ([]*snapshot, error) {
 }
 
 // ask returns a new snapshot. Requests whose responses are large in large clusters are sent less often there, unless all is set.
-func (w *clusterWatch) ask(ctx context.Context, a *admin.Admin, name string, interval time.Duration, all bool) *snapshot {
+func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, interval time.Duration, all bool) *snapshot {
 	w.interval = interval
 	s := &snapshot{Cluster: name, At: time.Now()}
 	target := admin.Target{Cluster: name}
 	var err error
-	s.Nodes, err = a.ExtendedNodeInfos(ctx, target)
+	s.Nodes, err = clusteradmin.ExtendedNodeInfos(ctx, a, target)
 	if len(s.Nodes) == 0 && w.last != nil && (errors.Is(err, route.ErrNoNameServer) || errors.Is(err, context.DeadlineExceeded)) {
 		last := *w.last // the brokers are unknown, not gone
 		return &last
 	}
 	w.setRefused(s)
-	s.Replicas, _ = a.Replications(ctx, target) // RocketMQ 4 does not know the request; a broken node is reported above
+	s.Replicas, _ = clusteradmin.Replications(ctx, a, target) // RocketMQ 4 does not know the request; a broken node is reported above
 	if old := w.last; old != nil && !all && s.At.Sub(w.slowAt) < w.slowPause() && slices.Equal(s.masters(), old.masters()) {
 		s.Topics, s.TopicRate, s.TopicGroups, s.Groups, s.DeadLetters, s.DeadSpans, s.Faults, s.Drained = old.Topics, old.TopicRate, old.TopicGroups, old.Groups, old.DeadLetters, old.DeadSpans, old.Faults, old.Drained
 		w.last = s
 		return s
 	}
 	began := time.Now()
-	s.Topics, _ = a.TopicsOf(ctx, name)
-	progress, err := a.AllProgress(ctx, target)
+	s.Topics, _ = topicadmin.TopicsOf(ctx, a, name)
+	progress, err := groupadmin.AllProgress(ctx, a, target)
 	w.progress(s, progress)
 	stopped, _ := w.stopped.Ask(ctx, a, target)
 	for name, g := range s.Groups {
@@ -313,12 +318,12 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Admin, name string, int
 	}
 	w.delays(ctx, a, s)
 	w.deadLetters(ctx, a, s)
-	checks, _ := a.CheckGroups(ctx, target, "") // only Goddard's brokers know it
+	checks, _ := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
 	for _, c := range checks {
 		s.Faults = append(s.Faults, c.Faults...)
 	}
 	slices.SortFunc(s.Faults, func(a, b protocol.GroupFault) int { return cmp.Compare(b.Waiting, a.Waiting) })
-	s.Drained, _ = a.Drained(ctx, target)
+	s.Drained, _ = clusteradmin.Drained(ctx, a, target)
 	w.slowAt, w.slowTook = began, time.Since(began)
 	w.last = s
 	return s
@@ -435,7 +440,7 @@ const othersTime = 500 * time.Millisecond
 
 // otherTopics sets the rates of topics without a consumer group, which the progress of groups does not contain. RocketMQ's brokers need a
 // request for each topic, so they take turns.
-func (w *clusterWatch) otherTopics(ctx context.Context, a *admin.Admin, s *snapshot) {
+func (w *clusterWatch) otherTopics(ctx context.Context, a *admin.Conn, s *snapshot) {
 	var others []string
 	rates, reported := s.reportedRates()
 	for _, topic := range s.Topics {
@@ -464,7 +469,7 @@ func (w *clusterWatch) otherTopics(ctx context.Context, a *admin.Admin, s *snaps
 			return
 		}
 		asked.Add(1)
-		results[i], _ = a.TopicStats(ctx, admin.Target{Cluster: s.Cluster}, others[(w.turn+i)%len(others)])
+		results[i], _ = topicadmin.TopicStats(ctx, a, admin.Target{Cluster: s.Cluster}, others[(w.turn+i)%len(others)])
 	})
 	ends := map[protocol.MessageQueue]int64{}
 	for _, queues := range results {
@@ -479,7 +484,7 @@ func (w *clusterWatch) otherTopics(ctx context.Context, a *admin.Admin, s *snaps
 // lateGroups is the number of groups for which the age of the first unread message is requested.
 const lateGroups = 20
 
-func (w *clusterWatch) delays(ctx context.Context, a *admin.Admin, s *snapshot) {
+func (w *clusterWatch) delays(ctx context.Context, a *admin.Conn, s *snapshot) {
 	late := s.behind(lateGroups)
 	parallel(len(late), func(i int) {
 		s.Groups[late[i]].Behind = delayOf(ctx, a, admin.Target{Cluster: s.Cluster}, late[i], s.Groups[late[i]].Topics)
@@ -487,10 +492,10 @@ func (w *clusterWatch) delays(ctx context.Context, a *admin.Admin, s *snapshot) 
 }
 
 // delayOf returns the age of the first unread message of a group, 0 if it is unknown.
-func delayOf(ctx context.Context, a *admin.Admin, t admin.Target, group string, topics []string) time.Duration {
+func delayOf(ctx context.Context, a *admin.Conn, t admin.Target, group string, topics []string) time.Duration {
 	longest := int64(0)
 	for _, topic := range topics {
-		queues, _ := a.TimeSpans(ctx, t, group, topic)
+		queues, _ := groupadmin.TimeSpans(ctx, a, t, group, topic)
 		for _, q := range queues {
 			longest = max(longest, q.DelayTime)
 		}
@@ -522,8 +527,8 @@ func (s *snapshot) busiest(n int) []string {
 	return names[:min(n, len(names))]
 }
 
-func (w *clusterWatch) deadLetters(ctx context.Context, a *admin.Admin, s *snapshot) {
-	s.DeadLetters, s.DeadSpans = map[string]int64{}, map[string][]admin.QueueSpan{}
+func (w *clusterWatch) deadLetters(ctx context.Context, a *admin.Conn, s *snapshot) {
+	s.DeadLetters, s.DeadSpans = map[string]int64{}, map[string][]topicadmin.QueueSpan{}
 	var groups []string
 	for _, topic := range s.Topics {
 		if protocol.IsDeadLetterTopic(topic) {
@@ -538,18 +543,18 @@ func (w *clusterWatch) deadLetters(ctx context.Context, a *admin.Admin, s *snaps
 	for _, b := range brokers {
 		addrs[b.Name] = b.Addr
 	}
-	spans := make([][]admin.QueueSpan, len(groups))
+	spans := make([][]topicadmin.QueueSpan, len(groups))
 	parallel(len(groups), func(i int) {
-		queues, _ := a.TopicStats(ctx, admin.Target{Cluster: s.Cluster}, protocol.DeadLetterTopic(groups[i]))
+		queues, _ := topicadmin.TopicStats(ctx, a, admin.Target{Cluster: s.Cluster}, protocol.DeadLetterTopic(groups[i]))
 		for q, o := range queues {
-			spans[i] = append(spans[i], admin.QueueSpan{Broker: admin.Broker{Name: q.BrokerName, Addr: addrs[q.BrokerName]}, Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
+			spans[i] = append(spans[i], topicadmin.QueueSpan{Broker: admin.Broker{Name: q.BrokerName, Addr: addrs[q.BrokerName]}, Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
 		}
 		if len(spans[i]) > 0 && w.jobs != nil {
 			_ = w.jobs.load(ctx, a, groups[i], spans[i]) // the next round asks again
 		}
 	})
 	for i, all := range spans {
-		if n := (&admin.DeadLetters{Spans: all}).Count(); n > 0 {
+		if n := (&groupadmin.DeadLetters{Spans: all}).Count(); n > 0 {
 			s.DeadLetters[groups[i]], s.DeadSpans[groups[i]] = n, all
 		}
 	}

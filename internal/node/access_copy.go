@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
@@ -34,7 +35,7 @@ func (n *node) copyUsers(ctx context.Context) error {
 	defer func() { _ = a.Close() }()
 	var failed faultlog.Fault
 	for ; ctx.Err() == nil; sleep.For(ctx, copyInterval) {
-		users, err := a.CopyUsers(ctx, from)
+		users, err := accessadmin.CopyUsers(ctx, a, from)
 		if err == nil {
 			err = n.users.ReplaceAll(ctx, users)
 		}

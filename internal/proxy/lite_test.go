@@ -193,7 +193,7 @@ func TestToolsShowLiteTopics(t *testing.T) {
 	run := func(line string) string {
 		t.Helper()
 		var out strings.Builder
-		open := func(string) (*admin.Admin, error) {
+		open := func(string) (*admin.Conn, error) {
 			return admin.New(admin.Config{NameServers: []string{r.NameServer}, Timeout: patience})
 		}
 		must(t, mqadmin.Run(context.Background(), open, strings.Fields(line), &out))

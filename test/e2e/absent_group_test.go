@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -150,15 +151,15 @@ func TestShrinkFollowsAFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = a.Close() }()
-	changes, err := a.PlanShrink(t.Context(), admin.Target{}, "orders", 1)
+	changes, err := clusteradmin.PlanShrink(t.Context(), a, admin.Target{}, "orders", 1)
 	if err == nil {
-		err = a.StopWrites(t.Context(), "orders", changes)
+		err = clusteradmin.StopWrites(t.Context(), a, "orders", changes)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	master.kill()
-	eventually(t, "the queue is removed at the next master", func() bool { return a.RemoveQueues(t.Context(), "orders", changes, 0) == nil })
+	eventually(t, "the queue is removed at the next master", func() bool { return clusteradmin.RemoveQueues(t.Context(), a, "orders", changes, 0) == nil })
 }
 
 // Without a majority of the controllers, nothing would delete a topic in the groups that do not run.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -33,7 +33,7 @@ func TestWindowSurvivesRebalanceAndMove(t *testing.T) {
 	first := send()
 
 	c.grow(1)
-	if out := c.mustRun("cluster", "rebalance"); !strings.Contains(out, admin.LeftDedup) {
+	if out := c.mustRun("cluster", "rebalance"); !strings.Contains(out, clusteradmin.LeftDedup) {
 		t.Errorf("the rebalance does not list the topic:\n%s", out)
 	}
 	p := c.settled(4, 1)

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
 const aliceSecret = "the-secret-key-of-alice"
@@ -119,7 +119,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 	if err := json.Unmarshal([]byte(o.must("", "cluster rebalance --rate 0 -o json")), &plan); err != nil {
 		t.Fatal(err)
 	}
-	left := map[string]string{"fifo": admin.LeftOrdered, "lite": admin.LeftOrdered, "listed": admin.LeftOrdered, "once": admin.LeftDedup, "twice": admin.LeftDedup}
+	left := map[string]string{"fifo": clusteradmin.LeftOrdered, "lite": clusteradmin.LeftOrdered, "listed": clusteradmin.LeftOrdered, "once": clusteradmin.LeftDedup, "twice": clusteradmin.LeftDedup}
 	if !slices.Equal(plan.ExpandedTopics, []string{"archive", "plain"}) || !maps.Equal(plan.LeftTopics, left) {
 		t.Errorf("plan: %+v", plan)
 	}

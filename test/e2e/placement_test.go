@@ -25,6 +25,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -127,7 +128,7 @@ func (c *placedCluster) await(what string, reached func(*protocol.Placement) boo
 	defer tick.Stop()
 	eventually(c.t, what, func() bool {
 		<-tick.C
-		p, err = a.Placement(c.t.Context())
+		p, err = clusteradmin.Placement(c.t.Context(), a)
 		return err == nil && reached(p)
 	})
 	done = true
@@ -381,7 +382,7 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 		if err := json.Unmarshal([]byte(c.mustRun("cluster", "rebalance", "--dry-run", "--keep", "keyed", "-o", "json")), &plan); err != nil {
 			t.Fatal(err)
 		}
-		left := map[string]string{"ordered": admin.LeftOrdered, "keyed": admin.LeftByUser, "pinned": admin.LeftPartial}
+		left := map[string]string{"ordered": clusteradmin.LeftOrdered, "keyed": clusteradmin.LeftByUser, "pinned": clusteradmin.LeftPartial}
 		if len(plan.NewGroups) != 3 || len(plan.Moves) != 3 || plan.Moves[0].Bytes < 8<<20 || !slices.Equal(plan.ExpandedTopics, []string{"load"}) || !maps.Equal(plan.LeftTopics, left) {
 			t.Errorf("plan: %+v", plan)
 		}
@@ -507,7 +508,7 @@ func TestRackFails(t *testing.T) {
 	}
 	defer func() { _ = a.Close() }()
 	eventually(t, "the server in the third rack votes, and one in the first no longer", func() bool {
-		state, err := a.ClusterState(t.Context())
+		state, err := clusteradmin.State(t.Context(), a)
 		return err == nil && slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return s.Addr == added.nameServer && s.Votes }) &&
 			slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return !s.Votes })
 	})

@@ -8,18 +8,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func emptyCluster() *admin.Defined {
+func emptyCluster() *clusteradmin.Defined {
 	running := map[string]string{"fileReservedTime": "72", "messageDelayLevel": "1s"}
-	return &admin.Defined{Brokers: []string{"a", "b"}, Topics: map[string]map[string]*topicConfig{}, Groups: map[string]admin.GroupConfigs{},
+	return &clusteradmin.Defined{Brokers: []string{"a", "b"}, Topics: map[string]map[string]*topicConfig{}, Groups: map[string]groupadmin.GroupConfigs{},
 		Settings: map[string]string{}, Running: map[string]map[string]string{"a": running, "b": running}}
 }
 
 // apply makes the changes of a file in d, and returns them as text.
-func apply(d *admin.Defined, text string) (string, error) {
+func apply(d *clusteradmin.Defined, text string) (string, error) {
 	f, err := Parse([]byte(text))
 	if err != nil {
 		return "", err

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -32,7 +32,7 @@ type Change struct {
 }
 
 // Plan compares the file with a cluster. The error is Faults.
-func (f *File) Plan(d *admin.Defined) (*Plan, error) {
+func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 	p := &Plan{Definitions: protocol.Definitions{Settings: map[string]string{}}}
 	var faults Faults
 	for _, s := range f.settings {
@@ -58,7 +58,7 @@ func (f *File) Plan(d *admin.Defined) (*Plan, error) {
 	return p, faults.orNil()
 }
 
-func (p *Plan) planSetting(faults *Faults, d *admin.Defined, s setting) {
+func (p *Plan) planSetting(faults *Faults, d *clusteradmin.Defined, s setting) {
 	var old []string
 	for _, b := range d.Brokers {
 		value, known := d.Running[b][s.key]
@@ -136,7 +136,7 @@ func (p *Plan) Line(kind, name string) int {
 }
 
 // Refused returns the faults that brokers have found, with their lines.
-func (p *Plan) Refused(e *admin.RefusedError) (faults Faults) {
+func (p *Plan) Refused(e *clusteradmin.RefusedError) (faults Faults) {
 	for _, f := range e.Faults {
 		faults.add(p.Line(f.Kind, f.Name), "%s %s: %s", f.Kind, f.Name, f.Reason)
 	}

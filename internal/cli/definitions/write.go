@@ -14,11 +14,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
 // Write returns the file for a cluster. It leaves out defaults, and the brokers of what all of them have in the same way.
-func Write(d *admin.Defined) ([]byte, error) {
+func Write(d *clusteradmin.Defined) ([]byte, error) {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	add(root, "settings", mapping(d.Settings))
 	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers))

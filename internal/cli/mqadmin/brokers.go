@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -34,7 +37,7 @@ func (c *call) repeat(f func() error) error {
 
 func clusterList(c *call) error {
 	return c.repeat(func() error {
-		infos, err := c.admin.NodeInfos(c.ctx, c.cluster())
+		infos, err := clusteradmin.NodeInfos(c.ctx, c.admin, c.cluster())
 		if infos == nil {
 			return err
 		}
@@ -77,7 +80,7 @@ func brokerStatus(c *call) error {
 	if err != nil {
 		return err
 	}
-	infos, err := c.admin.NodeInfos(c.ctx, t)
+	infos, err := clusteradmin.NodeInfos(c.ctx, c.admin, t)
 	for _, n := range infos {
 		for _, key := range slices.Sorted(maps.Keys(n.Table)) {
 			if t.Broker == "" {
@@ -96,7 +99,7 @@ func haStatus(c *call) error {
 		return err
 	}
 	return c.repeat(func() error {
-		states, err := c.admin.Replications(c.ctx, t)
+		states, err := clusteradmin.Replications(c.ctx, c.admin, t)
 		for _, s := range states {
 			if !s.Master {
 				c.printf("\n#MasterAddr\t%s\n#CommitLogMaxOffset\t%d\n#TransferSpeed(KB/s)\t%.2f\n#LastReadTime\t%s\n#LastWriteTime\t%s\n#MasterFlushOffset\t%d\n",
@@ -162,7 +165,7 @@ func updateBrokerConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	changes, err := c.admin.SetBrokerSettings(c.ctx, t, c.has("a"), map[string]string{c.values["k"]: c.values["v"]})
+	changes, err := clusteradmin.SetBrokerSettings(c.ctx, c.admin, t, c.has("a"), map[string]string{c.values["k"]: c.values["v"]})
 	for _, change := range changes {
 		c.printf("update broker config success, %s\n", change.Addr)
 	}
@@ -171,7 +174,7 @@ func updateBrokerConfig(c *call) error {
 
 func updateNamesrvConfig(c *call) error {
 	key, value := c.values["k"], c.values["v"]
-	changes, err := c.admin.SetNameServerSettings(c.ctx, map[string]string{key: value})
+	changes, err := clusteradmin.SetNameServerSettings(c.ctx, c.admin, map[string]string{key: value})
 	var addrs []string
 	for _, change := range changes {
 		addrs = append(addrs, change.Addr)
@@ -202,22 +205,22 @@ func wipeWritePerm(c *call) error { return c.writePerm("wipe", false) }
 func addWritePerm(c *call) error  { return c.writePerm("add", true) }
 
 func (c *call) writePerm(verb string, writable bool) error {
-	done, err := c.admin.SetWritePerm(c.ctx, c.values["b"], writable)
+	done, err := clusteradmin.SetWritePerm(c.ctx, c.admin, c.values["b"], writable)
 	for _, d := range done {
 		c.printf("%s write perm of broker[%s] in name server[%s] OK, %d\n", verb, c.values["b"], d.NameServer, d.Topics)
 	}
 	return err
 }
 
-func cleanExpiredCQ(c *call) error         { return c.clean(admin.CleanExpiredQueues) }
-func cleanUnusedTopic(c *call) error       { return c.clean(admin.CleanUnusedTopics) }
-func deleteExpiredCommitLog(c *call) error { return c.clean(admin.CleanExpiredLog) }
+func cleanExpiredCQ(c *call) error         { return c.clean(clusteradmin.CleanExpiredQueues) }
+func cleanUnusedTopic(c *call) error       { return c.clean(clusteradmin.CleanUnusedTopics) }
+func deleteExpiredCommitLog(c *call) error { return c.clean(clusteradmin.CleanExpiredLog) }
 
 // clean runs a task at the selected brokers; without -b and -c at all brokers of all clusters.
-func (c *call) clean(task admin.Cleaning) error {
+func (c *call) clean(task clusteradmin.Cleaning) error {
 	targets := []admin.Target{{Broker: c.get("b", ""), Cluster: c.get("c", "")}}
 	if targets[0] == (admin.Target{}) {
-		clusters, err := c.admin.ClusterNames(c.ctx)
+		clusters, err := clusteradmin.ClusterNames(c.ctx, c.admin)
 		if err != nil {
 			return err
 		}
@@ -228,7 +231,7 @@ func (c *call) clean(task admin.Cleaning) error {
 	}
 	var errs []error
 	for _, t := range targets {
-		_, err := c.admin.Clean(c.ctx, t, task)
+		_, err := clusteradmin.Clean(c.ctx, c.admin, t, task)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -240,7 +243,7 @@ func (c *call) clean(task admin.Cleaning) error {
 }
 
 func statsAll(c *call) error {
-	topics, err := c.admin.Topics(c.ctx)
+	topics, err := topicadmin.Topics(c.ctx, c.admin)
 	if err != nil {
 		return err
 	}
@@ -263,11 +266,11 @@ func statsAll(c *call) error {
 }
 
 func (c *call) statsOf(topic string) error {
-	in, err := c.admin.Traffic(c.ctx, topic, admin.CounterTopicIn, topic)
+	in, err := clusteradmin.ReadTraffic(c.ctx, c.admin, topic, clusteradmin.CounterTopicIn, topic)
 	if err != nil {
 		return err
 	}
-	groups, err := c.admin.TopicGroups(c.ctx, admin.Target{}, topic)
+	groups, err := topicadmin.TopicGroups(c.ctx, c.admin, admin.Target{}, topic)
 	if err != nil {
 		return err
 	}
@@ -275,14 +278,14 @@ func (c *call) statsOf(topic string) error {
 		c.printf("%-64s  %-64s %12d %11.2f %11s %14d %14s\n", topic, "", 0, in.Rate, "", in.Day, "NO_CONSUMER")
 	}
 	for _, group := range groups {
-		out, err := c.admin.Traffic(c.ctx, topic, admin.CounterGroupOut, topic+"@"+group)
+		out, err := clusteradmin.ReadTraffic(c.ctx, c.admin, topic, clusteradmin.CounterGroupOut, topic+"@"+group)
 		if err != nil {
 			return err
 		}
 		if c.has("a") && in.Day == 0 && out.Day == 0 {
 			continue
 		}
-		stats, err := c.admin.ConsumeStats(c.ctx, admin.AllClusters, group, topic)
+		stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, admin.AllClusters, group, topic)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -17,7 +18,7 @@ func (c *call) controllers() []string {
 }
 
 func getControllerMetaData(c *call) error {
-	info, err := c.admin.Controllers(c.ctx, c.controllers()...)
+	info, err := clusteradmin.ReadControllers(c.ctx, c.admin, c.controllers()...)
 	if err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func getSyncStateSet(c *call) error {
 		names = slices.Compact(names)
 	}
 	return c.repeat(func() error {
-		groups, err := c.admin.SyncStates(c.ctx, names, c.controllers()...)
+		groups, err := clusteradmin.SyncStates(c.ctx, c.admin, names, c.controllers()...)
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ func getBrokerEpoch(c *call) error {
 		return err
 	}
 	return c.repeat(func() error {
-		all, err := c.admin.LogEpochs(c.ctx, t)
+		all, err := clusteradmin.ReadLogEpochs(c.ctx, c.admin, t)
 		for _, e := range all {
 			c.printf("\n\n#clusterName\t%s\n#brokerName\t%s\n#brokerAddr\t%s\n#brokerId\t%d", e.EpochCache.Cluster, e.EpochCache.Name, e.Addr, e.EpochCache.ID)
 			for i, part := range e.Epochs {
@@ -97,7 +98,7 @@ func electMaster(c *call) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.admin.ElectMaster(c.ctx, c.values["c"], c.values["bn"], id, c.controllers()...)
+	m, err := clusteradmin.ElectMaster(c.ctx, c.admin, c.values["c"], c.values["bn"], id, c.controllers()...)
 	if err != nil {
 		return err
 	}
@@ -111,7 +112,7 @@ func cleanBrokerMetadata(c *call) error {
 		return usageError("use -c CLUSTER, or -l to remove brokers that run")
 	}
 	ids := strings.FieldsFunc(c.get("b", ""), func(r rune) bool { return r == ';' || r == ',' })
-	if err := c.admin.ForgetReplicas(c.ctx, c.get("c", ""), c.values["bn"], ids, c.has("l"), c.controllers()...); err != nil {
+	if err := clusteradmin.ForgetReplicas(c.ctx, c.admin, c.get("c", ""), c.values["bn"], ids, c.has("l"), c.controllers()...); err != nil {
 		return err
 	}
 	c.printf("clear broker %s metadata from controller success! \n", c.values["bn"])

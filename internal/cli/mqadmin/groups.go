@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -63,7 +64,7 @@ func updateSubGroup(c *call) error {
 		}
 	}
 	addAttributes(cfg.Attributes, c.get("attributes", ""))
-	brokers, err := c.admin.SetGroup(c.ctx, t, cfg)
+	brokers, err := groupadmin.SetGroup(c.ctx, c.admin, t, cfg)
 	for _, b := range brokers {
 		c.printf("create subscription group to %s success.\n", b.Addr)
 	}
@@ -124,7 +125,7 @@ func deleteSubGroup(c *call) error {
 	if err != nil {
 		return err
 	}
-	brokers, err := c.admin.DeleteGroup(c.ctx, t, c.values["g"], c.isTrue("r", false))
+	brokers, err := groupadmin.DeleteGroup(c.ctx, c.admin, t, c.values["g"], c.isTrue("r", false))
 	for _, b := range brokers {
 		if t.Cluster == "" {
 			c.printf("delete subscription group [%s] from broker [%s] success.\n", c.values["g"], b.Addr)
@@ -140,7 +141,7 @@ func getConsumerConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	configs, err := c.admin.Group(c.ctx, admin.AllClusters, c.values["g"])
+	configs, err := groupadmin.Group(c.ctx, c.admin, admin.AllClusters, c.values["g"])
 	if err != nil {
 		return err
 	}
@@ -167,7 +168,7 @@ func consumerProgress(c *call) error {
 	}
 	c.printf("%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s\n", "#Group", "#Count", "#Version", "#Type", "#Model", "#TPS", "#Diff Total")
 	t := c.cluster()
-	groups, err := c.admin.Groups(c.ctx, t)
+	groups, err := groupadmin.Groups(c.ctx, c.admin, t)
 	if err != nil {
 		return err
 	}
@@ -175,11 +176,11 @@ func consumerProgress(c *call) error {
 		if protocol.IsPredefinedGroup(group) || strings.HasPrefix(group, protocol.SystemGroupPrefix) {
 			continue
 		}
-		stats, err := c.admin.ConsumeStats(c.ctx, t, group, "")
+		stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, t, group, "")
 		if err != nil {
 			return err
 		}
-		members, err := c.admin.Members(c.ctx, t, group)
+		members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
 		if err != nil {
 			return err
 		}
@@ -205,7 +206,7 @@ func consumerProgress(c *call) error {
 
 func (c *call) progressOfGroup(group string) error {
 	t, topic := c.cluster(), c.get("t", "")
-	if _, err := c.admin.Group(c.ctx, t, group); err != nil {
+	if _, err := groupadmin.Group(c.ctx, c.admin, t, group); err != nil {
 		return err
 	}
 	if topic != "" {
@@ -213,7 +214,7 @@ func (c *call) progressOfGroup(group string) error {
 			return err
 		}
 	}
-	stats, err := c.admin.ConsumeStats(c.ctx, t, group, topic)
+	stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, t, group, topic)
 	if err != nil {
 		return err
 	}
@@ -221,11 +222,11 @@ func (c *call) progressOfGroup(group string) error {
 	column := func(string) string { return "" }
 	if c.isTrue("s", false) {
 		column = func(text string) string { return fmt.Sprintf("%-20s ", text) }
-		members, err := c.admin.Members(c.ctx, t, group)
+		members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
 		if err != nil {
 			return err
 		}
-		for _, m := range c.admin.Consumers(c.ctx, members, group, false) {
+		for _, m := range groupadmin.Consumers(c.ctx, c.admin, members, group, false) {
 			if m.Info != nil {
 				for q := range m.Info.MQTable {
 					holders[q], _, _ = strings.Cut(m.ClientID, "@")
@@ -252,15 +253,15 @@ func (c *call) progressOfGroup(group string) error {
 }
 
 // members returns the members of the group in -g, or the error that RocketMQ's tool shows if there are none.
-func (c *call) members() (*admin.Members, error) {
+func (c *call) members() (*groupadmin.Members, error) {
 	t, group := admin.AllClusters, c.values["g"]
 	if c.has("b") {
 		t = admin.Target{Broker: c.values["b"]}
 	}
-	if _, err := c.admin.Group(c.ctx, t, group); err != nil {
+	if _, err := groupadmin.Group(c.ctx, c.admin, t, group); err != nil {
 		return nil, err
 	}
-	members, err := c.admin.Members(c.ctx, t, group)
+	members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
 	if err == nil && len(members.Clients) == 0 {
 		err = protocol.Errorf(protocol.ConsumerNotOnline, "the consumer group[%s] not online", group)
 	}
@@ -289,7 +290,7 @@ func producerConnection(c *call) error {
 	if _, err := c.admin.TopicRoute(c.ctx, c.values["t"]); err != nil {
 		return err
 	}
-	producers, err := c.admin.Producers(c.ctx, admin.AllClusters)
+	producers, err := groupadmin.Producers(c.ctx, c.admin, admin.AllClusters)
 	if err != nil {
 		return err
 	}
@@ -313,10 +314,10 @@ func consumerStatus(c *call) error {
 	}
 	if id, one := c.values["i"]; one {
 		if _, ok := members.Clients[id]; !ok {
-			return fmt.Errorf("client %s: %w %s", id, admin.ErrNoMember, c.values["g"])
+			return fmt.Errorf("client %s: %w %s", id, groupadmin.ErrNoMember, c.values["g"])
 		}
 		maps.DeleteFunc(members.Clients, func(other string, _ protocol.Connection) bool { return other != id })
-		m := c.admin.Consumers(c.ctx, members, c.values["g"], c.has("s"))[0]
+		m := groupadmin.Consumers(c.ctx, c.admin, members, c.values["g"], c.has("s"))[0]
 		if m.Err == nil {
 			c.printf("%s", infoText(m.Info))
 		}
@@ -328,7 +329,7 @@ func consumerStatus(c *call) error {
 		return err
 	}
 	var errs []error
-	consumers := c.admin.Consumers(c.ctx, members, c.values["g"], c.has("s"))
+	consumers := groupadmin.Consumers(c.ctx, c.admin, members, c.values["g"], c.has("s"))
 	for i, m := range consumers {
 		if m.Err != nil {
 			errs = append(errs, m.Err)
@@ -347,7 +348,7 @@ func consumerStatus(c *call) error {
 }
 
 // groupVerdict reports whether the members have the same subscriptions, and whether each queue has one member.
-func groupVerdict(consumers []admin.Consumer) string {
+func groupVerdict(consumers []groupadmin.Consumer) string {
 	var first map[string]string
 	holders := map[protocol.MessageQueue]int{}
 	for _, m := range consumers {
@@ -382,8 +383,8 @@ func resetOffsetByTime(c *call) error {
 	if err != nil {
 		return err
 	}
-	to := admin.Position{At: at, Latest: at.UnixMilli() < 0 && strings.HasPrefix(c.values["s"], "-")}
-	var queue *admin.QueueRef
+	to := groupadmin.Position{At: at, Latest: at.UnixMilli() < 0 && strings.HasPrefix(c.values["s"], "-")}
+	var queue *groupadmin.QueueRef
 	t := c.cluster()
 	if c.has("q") {
 		if !c.has("b") {
@@ -397,13 +398,13 @@ func resetOffsetByTime(c *call) error {
 		if err != nil {
 			return err
 		}
-		queue = &admin.QueueRef{Broker: masters[0].Name, ID: id}
+		queue = &groupadmin.QueueRef{Broker: masters[0].Name, ID: id}
 		if c.has("o") {
 			offset, err := c.number("o", 0)
 			if err != nil {
 				return err
 			}
-			to = admin.Position{Offset: &offset}
+			to = groupadmin.Position{Offset: &offset}
 		}
 	}
 	which := fmt.Sprintf("force[%t]", c.isTrue("f", true))
@@ -416,15 +417,15 @@ func resetOffsetByTime(c *call) error {
 }
 
 func skipAccumulatedMessage(c *call) error {
-	return c.reset(c.cluster(), nil, admin.Position{Latest: true})
+	return c.reset(c.cluster(), nil, groupadmin.Position{Latest: true})
 }
 
-func (c *call) reset(t admin.Target, queue *admin.QueueRef, to admin.Position) error {
-	plan, err := c.admin.PlanReset(c.ctx, t, c.values["g"], c.values["t"], queue, to)
+func (c *call) reset(t admin.Target, queue *groupadmin.QueueRef, to groupadmin.Position) error {
+	plan, err := groupadmin.PlanReset(c.ctx, c.admin, t, c.values["g"], c.values["t"], queue, to)
 	if err != nil {
 		return err
 	}
-	if _, err := c.admin.SetOffsets(c.ctx, plan); err != nil {
+	if _, err := groupadmin.SetOffsets(c.ctx, c.admin, plan); err != nil {
 		return err
 	}
 	if queue != nil {
@@ -439,11 +440,11 @@ func (c *call) reset(t admin.Target, queue *admin.QueueRef, to admin.Position) e
 }
 
 func cloneGroupOffset(c *call) error {
-	plan, err := c.admin.PlanClone(c.ctx, admin.AllClusters, c.values["s"], c.values["d"], c.values["t"])
+	plan, err := groupadmin.PlanClone(c.ctx, c.admin, admin.AllClusters, c.values["s"], c.values["d"], c.values["t"])
 	if err != nil {
 		return err
 	}
-	if _, err := c.admin.SetOffsets(c.ctx, plan); err != nil {
+	if _, err := groupadmin.SetOffsets(c.ctx, c.admin, plan); err != nil {
 		return err
 	}
 	c.printf("clone group offset success. srcGroup[%s], destGroup=[%s], topic[%s]", c.values["s"], c.values["d"], c.values["t"])

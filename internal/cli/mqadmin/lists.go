@@ -10,6 +10,10 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -54,10 +58,10 @@ func updateTopicList(c *call) error {
 			changes["+"+key] = value
 		}
 		cfg.Attributes = changes
-		if brokers, err = c.admin.SetTopic(c.ctx, t, cfg); err != nil {
+		if brokers, err = topicadmin.SetTopic(c.ctx, c.admin, t, cfg); err != nil {
 			return err
 		}
-		c.admin.NoticeDedup(c.ctx, cfg)
+		topicadmin.NoticeDedup(c.ctx, c.admin, cfg)
 	}
 	c.submitted("topic", brokers)
 	return nil
@@ -74,7 +78,7 @@ func updateSubGroupList(c *call) error {
 	}
 	var brokers []admin.Broker
 	for _, cfg := range list {
-		if brokers, err = c.admin.SetGroup(c.ctx, t, cfg); err != nil {
+		if brokers, err = groupadmin.SetGroup(c.ctx, c.admin, t, cfg); err != nil {
 			return err
 		}
 	}
@@ -115,7 +119,7 @@ func updateOrderConf(c *call) error {
 }
 
 func producer(c *call) error {
-	producers, err := c.admin.Producers(c.ctx, admin.Target{Broker: c.values["b"]})
+	producers, err := groupadmin.Producers(c.ctx, c.admin, admin.Target{Broker: c.values["b"]})
 	for _, p := range producers {
 		c.printf("producer group (%s) instance : clientId=%s,remoteIP=/%s, language=%s, version=%d, lastUpdateTimestamp=%d\n",
 			p.Group, p.ClientID, p.ClientAddr, p.Language, p.Version, p.Seen)
@@ -128,7 +132,7 @@ func brokerConsumeStats(c *call) error {
 	if err != nil {
 		return err
 	}
-	stats, err := c.admin.BrokerStats(c.ctx, admin.Target{Broker: c.values["b"]}, c.isTrue("o", false))
+	stats, err := clusteradmin.BrokerStats(c.ctx, c.admin, admin.Target{Broker: c.values["b"]}, c.isTrue("o", false))
 	if err != nil {
 		return err
 	}
@@ -155,16 +159,16 @@ func queryMsgTraceByID(c *call) error {
 	if err != nil {
 		return err
 	}
-	q := admin.TraceQuery{Topic: c.get("t", ""), ID: c.values["i"], Max: int(limit)}
+	q := messageadmin.TraceQuery{Topic: c.get("t", ""), ID: c.values["i"], Max: int(limit)}
 	if q.Since, q.Until, err = c.times("b", "e"); err != nil {
 		return err
 	}
-	traces, err := c.admin.Trace(c.ctx, admin.Target{}, q)
+	traces, err := messageadmin.Trace(c.ctx, c.admin, admin.Target{}, q)
 	if err != nil {
 		return err
 	}
 	if len(traces.Messages) == 0 {
-		return fmt.Errorf("trace of message %s: %w", q.ID, admin.ErrNoMessage)
+		return fmt.Errorf("trace of message %s: %w", q.ID, messageadmin.ErrNoMessage)
 	}
 	const row = "%-10s %-20s %-20s %-20s %-10s %-10s\n"
 	state := func(success bool) string {
@@ -181,7 +185,7 @@ func queryMsgTraceByID(c *call) error {
 			c.printf(row, "Pub", s.Group, s.Client, secondsText(s.Time), fmt.Sprintf("%dms", s.Cost), state(s.Success))
 		}
 		c.printf("\n")
-		byGroup := map[string][]admin.Handling{}
+		byGroup := map[string][]messageadmin.Handling{}
 		for _, h := range m.Handled {
 			byGroup[h.Group] = append(byGroup[h.Group], h)
 		}

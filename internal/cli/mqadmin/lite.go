@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -23,7 +24,7 @@ var (
 )
 
 // answering returns the brokers that have answered, and prints a line for each other one.
-func answering[T any](c *call, answers []admin.LiteAnswer[T]) iter.Seq2[admin.Broker, *T] {
+func answering[T any](c *call, answers []groupadmin.LiteAnswer[T]) iter.Seq2[admin.Broker, *T] {
 	return func(yield func(admin.Broker, *T) bool) {
 		for _, a := range answers {
 			if a.Info == nil {
@@ -56,7 +57,7 @@ func getBrokerLiteInfo(c *call) error {
 	if err != nil {
 		return err
 	}
-	answers, err := c.admin.LiteBrokers(c.ctx, t)
+	answers, err := groupadmin.LiteBrokers(c.ctx, c.admin, t)
 	if answers == nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func getBrokerLiteInfo(c *call) error {
 }
 
 func getParentTopicInfo(c *call) error {
-	answers, err := c.admin.LiteParent(c.ctx, c.values["p"])
+	answers, err := groupadmin.LiteParent(c.ctx, c.admin, c.values["p"])
 	if answers == nil {
 		return err
 	}
@@ -87,7 +88,7 @@ func getParentTopicInfo(c *call) error {
 
 func getLiteTopicInfo(c *call) error {
 	parent, name := c.values["p"], c.values["l"]
-	answers, err := c.admin.LiteTopic(c.ctx, parent, name)
+	answers, err := groupadmin.LiteTopic(c.ctx, c.admin, parent, name)
 	if answers == nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func getLiteTopicInfo(c *call) error {
 }
 
 func getLiteClientInfo(c *call) error {
-	answers, err := c.admin.LiteClient(c.ctx, c.values["p"], c.values["g"], c.values["c"])
+	answers, err := groupadmin.LiteClient(c.ctx, c.admin, c.values["p"], c.values["g"], c.values["c"])
 	if answers == nil {
 		return err
 	}
@@ -134,7 +135,7 @@ func getLiteGroupInfo(c *call) error {
 		return usageError("-k " + c.values["k"] + ": want a whole number, at least 0")
 	}
 	name := c.get("l", "")
-	answers, err := c.admin.LiteGroup(c.ctx, c.values["p"], c.values["g"], name, int32(top))
+	answers, err := groupadmin.LiteGroup(c.ctx, c.admin, c.values["p"], c.values["g"], name, int32(top))
 	if answers == nil {
 		return err
 	}
@@ -175,7 +176,7 @@ func printLags(c *call, title string, lags []protocol.LiteLag, order func(a, b p
 }
 
 func triggerLiteDispatch(c *call) error {
-	answers, err := c.admin.DispatchLite(c.ctx, c.values["p"], c.values["g"], c.get("c", ""), c.get("b", ""))
+	answers, err := groupadmin.DispatchLite(c.ctx, c.admin, c.values["p"], c.values["g"], c.get("c", ""), c.get("b", ""))
 	if answers == nil {
 		return err
 	}

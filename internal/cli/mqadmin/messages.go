@@ -15,12 +15,15 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // propertiesText formats properties as Java does, in the order in which they are stored.
-func propertiesText(m *admin.Stored) string {
+func propertiesText(m *messageadmin.Stored) string {
 	var parts []string
 	message.EachProperty(m.Properties, func(name, value []byte) bool {
 		parts = append(parts, string(name)+"="+string(value))
@@ -30,7 +33,7 @@ func propertiesText(m *admin.Stored) string {
 }
 
 // show prints a message, writes its body to a file, and prints what the groups have done with it.
-func (c *call) show(m *admin.Stored) error {
+func (c *call) show(m *messageadmin.Stored) error {
 	file, err := saveBody(m)
 	if err != nil {
 		return err
@@ -47,7 +50,7 @@ func (c *call) show(m *admin.Stored) error {
 	} {
 		c.printf("%-20s %v\n", f.name, f.value)
 	}
-	tracks, err := c.admin.Tracks(c.ctx, m)
+	tracks, err := messageadmin.Tracks(c.ctx, c.admin, m)
 	if err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (c *call) show(m *admin.Stored) error {
 }
 
 // saveBody writes the body of a message to the file that RocketMQ's tool uses, and returns its name. Only its owner can read it.
-func saveBody(m *admin.Stored) (string, error) {
+func saveBody(m *messageadmin.Stored) (string, error) {
 	body, err := m.Content()
 	if err != nil {
 		return "", err
@@ -104,18 +107,18 @@ func fileName(id string) string {
 }
 
 // find returns the messages with an offset id or a unique id.
-func (c *call) find(id string, all bool) ([]*admin.Stored, error) {
+func (c *call) find(id string, all bool) ([]*messageadmin.Stored, error) {
 	t := admin.Target{Cluster: c.get("c", "")}
-	m, err := c.admin.ByOffsetID(c.ctx, t, id)
+	m, err := messageadmin.ByOffsetID(c.ctx, c.admin, t, id)
 	if err == nil && strings.EqualFold(m.OffsetID(), id) {
-		return []*admin.Stored{m}, nil
+		return []*messageadmin.Stored{m}, nil
 	}
-	if err != nil && !errors.Is(err, admin.ErrUnknownOffsetID) && !errors.Is(err, admin.ErrNoMessage) {
+	if err != nil && !errors.Is(err, messageadmin.ErrUnknownOffsetID) && !errors.Is(err, messageadmin.ErrNoMessage) {
 		return nil, err
 	}
-	found, err := c.admin.ByKey(c.ctx, t, admin.KeyQuery{Topic: c.values["t"], Key: id, Unique: true})
+	found, err := messageadmin.ByKey(c.ctx, c.admin, t, messageadmin.KeyQuery{Topic: c.values["t"], Key: id, Unique: true})
 	if len(found) == 0 {
-		return nil, cmp.Or(err, fmt.Errorf("CODE: %d  DESC: query message by id %s finished, but %w", protocol.NoMessage, id, admin.ErrNoMessage))
+		return nil, cmp.Or(err, fmt.Errorf("CODE: %d  DESC: query message by id %s finished, but %w", protocol.NoMessage, id, messageadmin.ErrNoMessage))
 	}
 	if !all { // the newest of several copies
 		found = found[len(found)-1:]
@@ -124,13 +127,13 @@ func (c *call) find(id string, all bool) ([]*admin.Stored, error) {
 }
 
 // act shows messages, or lets a client consume them, or sends them again.
-func (c *call) act(found []*admin.Stored) error {
+func (c *call) act(found []*messageadmin.Stored) error {
 	for _, m := range found {
 		var err error
 		switch {
 		case c.has("g") && c.has("d"):
 			var r *protocol.ConsumeDirectlyResult
-			if r, _, err = c.admin.ConsumeDirectly(c.ctx, m, c.values["g"], c.values["d"]); err == nil {
+			if r, _, err = messageadmin.ConsumeDirectly(c.ctx, c.admin, m, c.values["g"], c.values["d"]); err == nil {
 				c.printf("ConsumeMessageDirectlyResult [order=%t, autoCommit=%t, consumeResult=%s, remark=%s, spentTimeMills=%d]\n",
 					r.Order, r.AutoCommit, r.ConsumeResult, cmp.Or(r.Remark, "null"), r.SpentTimeMills)
 			}
@@ -147,15 +150,15 @@ func (c *call) act(found []*admin.Stored) error {
 }
 
 // again sends a copy of a message to its topic.
-func (c *call) again(m *admin.Stored) error {
+func (c *call) again(m *messageadmin.Stored) error {
 	masters, err := c.admin.Readable(c.ctx, admin.Target{Broker: m.Broker})
 	if err != nil {
 		return err
 	}
-	job := &admin.ResendJob{ToTopic: true, Spans: []admin.QueueSpan{
+	job := &messageadmin.ResendJob{ToTopic: true, Spans: []topicadmin.QueueSpan{
 		{Broker: masters[0], Topic: string(m.Topic), QueueID: m.QueueID, First: m.QueueOffset, End: m.QueueOffset + 1},
 	}}
-	_, err = c.admin.Resend(c.ctx, job, func(r admin.Resent) error {
+	_, err = messageadmin.Resend(c.ctx, c.admin, job, func(r messageadmin.Resent) error {
 		if r.Err == nil {
 			to := protocol.MessageQueue{Topic: r.Topic, BrokerName: r.To.Broker, QueueID: r.To.QueueID}
 			c.printf("prepare resend msg. originalMsgId=%s\nSendResult [sendStatus=%s, msgId=%s, messageQueue=%s, queueOffset=%d]\n",
@@ -204,10 +207,10 @@ func queryMsgByKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	q := admin.KeyQuery{Topic: c.values["t"], Key: c.values["k"], Since: from, Until: until, Max: int(limit)}
-	found, err := c.admin.ByKey(c.ctx, admin.Target{Cluster: c.get("c", "")}, q)
+	q := messageadmin.KeyQuery{Topic: c.values["t"], Key: c.values["k"], Since: from, Until: until, Max: int(limit)}
+	found, err := messageadmin.ByKey(c.ctx, c.admin, admin.Target{Cluster: c.get("c", "")}, q)
 	if len(found) == 0 {
-		return cmp.Or(err, fmt.Errorf("CODE: %d  DESC: query message by key %s finished, but %w", protocol.NoMessage, q.Key, admin.ErrNoMessage))
+		return cmp.Or(err, fmt.Errorf("CODE: %d  DESC: query message by key %s finished, but %w", protocol.NoMessage, q.Key, messageadmin.ErrNoMessage))
 	}
 	c.printf("%-50s %4s %40s %-200s\n", "#Message ID", "#QID", "#Offset", "#IndexKey")
 	for _, m := range found {
@@ -233,26 +236,26 @@ func queryMsgByOffset(c *call) error {
 	}
 	s := spans[0]
 	if offset < s.First || offset >= s.End {
-		return fmt.Errorf("queue %d of topic %s at broker %s has the offsets %d to %d: %w", queue, s.Topic, c.values["b"], s.First, s.End-1, admin.ErrNoMessage)
+		return fmt.Errorf("queue %d of topic %s at broker %s has the offsets %d to %d: %w", queue, s.Topic, c.values["b"], s.First, s.End-1, messageadmin.ErrNoMessage)
 	}
 	s.First, s.End = offset, offset+1
-	for m, err := range c.admin.Messages(c.ctx, s) {
+	for m, err := range messageadmin.Messages(c.ctx, c.admin, s) {
 		if err != nil {
 			return err
 		}
 		return c.show(m)
 	}
-	return admin.ErrNoMessage
+	return messageadmin.ErrNoMessage
 }
 
 // spans returns the queues of the topic in -t: all, or those of one broker, or one queue.
-func (c *call) spans(broker string, queue *int32) ([]admin.QueueSpan, error) {
-	spans, err := c.admin.Spans(c.ctx, admin.Target{Broker: broker}, c.values["t"])
+func (c *call) spans(broker string, queue *int32) ([]topicadmin.QueueSpan, error) {
+	spans, err := topicadmin.Spans(c.ctx, c.admin, admin.Target{Broker: broker}, c.values["t"])
 	if err != nil {
 		return nil, err
 	}
 	if queue != nil {
-		spans = slices.DeleteFunc(spans, func(s admin.QueueSpan) bool { return s.QueueID != *queue })
+		spans = slices.DeleteFunc(spans, func(s topicadmin.QueueSpan) bool { return s.QueueID != *queue })
 		if len(spans) == 0 {
 			return nil, fmt.Errorf("topic %s has no queue %d", c.values["t"], *queue)
 		}
@@ -269,18 +272,18 @@ type selection struct {
 }
 
 // ended reports whether a message, and all later ones, were stored too late.
-func (s *selection) ended(m *admin.Stored) bool {
+func (s *selection) ended(m *messageadmin.Stored) bool {
 	return !s.until.IsZero() && m.StoredAt().After(s.until)
 }
 
 // has reports whether a message is selected, unless ended.
-func (s *selection) has(m *admin.Stored) bool {
+func (s *selection) has(m *messageadmin.Stored) bool {
 	return !m.StoredAt().Before(s.from) && (s.tags.SubString == protocol.SubscribeAll || slices.Contains(s.tags.TagsSet, m.Tag()))
 }
 
 // printQueue prints the selected messages of a queue and reduces the limit by their number. It returns false when the limit is reached.
-func (c *call) printQueue(s admin.QueueSpan, sel *selection) (more bool, err error) {
-	for m, err := range c.admin.Messages(c.ctx, s) {
+func (c *call) printQueue(s topicadmin.QueueSpan, sel *selection) (more bool, err error) {
+	for m, err := range messageadmin.Messages(c.ctx, c.admin, s) {
 		if err != nil {
 			return false, err
 		}
@@ -305,7 +308,7 @@ func (c *call) printQueue(s admin.QueueSpan, sel *selection) (more bool, err err
 }
 
 // messageText formats a message as RocketMQ's MessageExt.
-func messageText(m *admin.Stored, withBody bool) (string, error) {
+func messageText(m *messageadmin.Stored, withBody bool) (string, error) {
 	body, err := m.Content()
 	if err != nil {
 		return "", err
@@ -374,7 +377,7 @@ func printMsgByQueue(c *call) error {
 		return nil
 	}
 	tags := map[string]int{}
-	for m, err := range c.admin.Messages(c.ctx, spans[0]) {
+	for m, err := range messageadmin.Messages(c.ctx, c.admin, spans[0]) {
 		if err != nil {
 			return err
 		}
@@ -430,17 +433,17 @@ func consumeMessage(c *call) error {
 const sendRow = "%-32s  %-4v  %-20s    %s\n"
 
 func sendMessage(c *call) error {
-	n := &admin.Note{Topic: c.values["t"], Tag: c.get("c", ""), Keys: c.get("k", ""), Body: []byte(c.values["p"])}
+	n := &messageadmin.Note{Topic: c.values["t"], Tag: c.get("c", ""), Keys: c.get("k", ""), Body: []byte(c.values["p"])}
 	if c.has("i") || c.has("b") {
 		if !c.has("i") || !c.has("b") {
 			return usageError("-b and -i, the name of a broker and a queue id, must be used together")
 		}
-		n.Queue = &admin.QueueRef{Broker: c.values["b"]}
+		n.Queue = &groupadmin.QueueRef{Broker: c.values["b"]}
 		if err := c.numbers(map[string]*int32{"i": &n.Queue.ID}); err != nil {
 			return err
 		}
 	}
-	sent, err := c.admin.Send(c.ctx, n)
+	sent, err := messageadmin.Send(c.ctx, c.admin, n)
 	if err != nil {
 		return err
 	}
@@ -463,7 +466,7 @@ func checkMsgSendRT(c *call) error {
 	total, n := time.Duration(0), 0
 	for i := range amount {
 		start := time.Now()
-		sent, err := c.admin.Send(c.ctx, &admin.Note{Topic: c.values["t"], Body: slices.Repeat([]byte("a"), int(size))})
+		sent, err := messageadmin.Send(c.ctx, c.admin, &messageadmin.Note{Topic: c.values["t"], Body: slices.Repeat([]byte("a"), int(size))})
 		if errors.Is(err, admin.ErrNoTopic) || c.ctx.Err() != nil {
 			return err
 		}

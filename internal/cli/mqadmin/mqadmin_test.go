@@ -21,6 +21,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -76,7 +77,7 @@ func (c *cluster) run(line string) (string, error) {
 		args[i] = strings.ReplaceAll(args[i], "~", " ")
 	}
 	var out bytes.Buffer
-	open := func(string) (*admin.Admin, error) {
+	open := func(string) (*admin.Conn, error) {
 		return admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Timeout: time.Minute})
 	}
 	err := Run(c.Context(), open, args, &out)
@@ -335,7 +336,7 @@ func TestTwoClusters(t *testing.T) {
 	}
 	full, text := io.Pipe()
 	_ = full.CloseWithError(errors.New("disk full"))
-	open := func(string) (*admin.Admin, error) {
+	open := func(string) (*admin.Conn, error) {
 		return admin.New(admin.Config{NameServers: []string{c.NameServerText()}})
 	}
 	if err := Run(t.Context(), open, []string{"topicList"}, text); err == nil || !strings.Contains(err.Error(), "disk full") {
@@ -358,7 +359,7 @@ func TestBodiesStayInTheTemporaryDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &admin.Stored{Record: message.Record{Body: []byte("foreign"), Properties: message.AppendProperty(nil, message.PropUniqueKey, "authorized_keys")}}
+	m := &messageadmin.Stored{Record: message.Record{Body: []byte("foreign"), Properties: message.AppendProperty(nil, message.PropUniqueKey, "authorized_keys")}}
 	if file, err := saveBody(m); err == nil {
 		t.Errorf("a body was written to %s", file)
 	}

@@ -14,6 +14,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -37,7 +38,7 @@ var nameServers = option{short: "n", long: "namesrvAddr", about: "name servers, 
 // call is one running command.
 type call struct {
 	ctx    context.Context
-	admin  *admin.Admin
+	admin  *admin.Conn
 	out    io.Writer
 	values map[string]string // by short name of the option
 }
@@ -86,7 +87,7 @@ var ErrUsage = errors.New("invalid arguments")
 func (e usageError) Is(target error) bool { return target == ErrUsage }
 
 // Run runs one command line. open returns a client for name servers; an empty list means the default ones.
-func Run(ctx context.Context, open func(nameServers string) (*admin.Admin, error), args []string, out io.Writer) error {
+func Run(ctx context.Context, open func(nameServers string) (*admin.Conn, error), args []string, out io.Writer) error {
 	help := len(args) == 0
 	if len(args) > 0 && (args[0] == "help" || args[0] == "-h" || args[0] == "--help") {
 		args, help = args[1:], true
@@ -139,7 +140,7 @@ func withCode(err error) error {
 		return errors.New(strings.Replace(err.Error(), answer.Error(), text, 1))
 	case errors.Is(err, admin.ErrNoTopic):
 		return fmt.Errorf("CODE: %d  DESC: %w", protocol.TopicNotExist, err)
-	case errors.Is(err, admin.ErrNoGroup):
+	case errors.Is(err, groupadmin.ErrNoGroup):
 		return fmt.Errorf("CODE: %d  DESC: %w", protocol.SubscriptionGroupNotExist, err)
 	}
 	return err

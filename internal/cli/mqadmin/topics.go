@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/assign"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
@@ -69,14 +70,14 @@ func updateTopic(c *call) error {
 	}
 	cfg.Order = c.isTrue("o", false)
 	addAttributes(cfg.Attributes, c.get("a", ""))
-	brokers, err := c.admin.SetTopic(c.ctx, t, cfg)
+	brokers, err := topicadmin.SetTopic(c.ctx, c.admin, t, cfg)
 	for _, b := range brokers {
 		c.printf("create topic to %s success.\n", b.Addr)
 	}
 	if err != nil {
 		return err
 	}
-	c.admin.NoticeDedup(c.ctx, cfg)
+	topicadmin.NoticeDedup(c.ctx, c.admin, cfg)
 	if cfg.Order {
 		conf, err := c.addOrder(t, cfg, brokers)
 		if err != nil {
@@ -128,7 +129,7 @@ func mapText(m map[string]string) string {
 
 func deleteTopic(c *call) error {
 	topic, cluster := c.values["t"], c.values["c"]
-	if _, err := c.admin.DeleteTopic(c.ctx, admin.Target{Cluster: cluster}, topic); err != nil {
+	if _, err := topicadmin.DeleteTopic(c.ctx, c.admin, admin.Target{Cluster: cluster}, topic); err != nil {
 		return err
 	}
 	c.printf("delete topic [%s] from cluster [%s] success.\ndelete topic [%s] from NameServer success.\n", topic, cluster, topic)
@@ -144,7 +145,7 @@ func updateTopicPerm(c *call) error {
 	if err := c.numbers(map[string]*int32{"p": &perm}); err != nil {
 		return err
 	}
-	configs, err := c.admin.TopicConfigs(c.ctx, t, c.values["t"])
+	configs, err := topicadmin.TopicConfigs(c.ctx, c.admin, t, c.values["t"])
 	if err != nil {
 		return err
 	}
@@ -156,7 +157,7 @@ func updateTopicPerm(c *call) error {
 		}
 		old := cfg.Perm
 		cfg.Perm, cfg.Attributes = perm, nil
-		brokers, err := c.admin.SetTopic(c.ctx, admin.Target{Broker: name}, cfg)
+		brokers, err := topicadmin.SetTopic(c.ctx, c.admin, admin.Target{Broker: name}, cfg)
 		if err != nil {
 			return err
 		}
@@ -166,7 +167,7 @@ func updateTopicPerm(c *call) error {
 }
 
 func topicList(c *call) error {
-	topics, err := c.admin.Topics(c.ctx)
+	topics, err := topicadmin.Topics(c.ctx, c.admin)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,7 @@ func topicList(c *call) error {
 		if err != nil {
 			return err
 		}
-		groups, err := c.admin.TopicGroups(c.ctx, admin.Target{}, topic)
+		groups, err := topicadmin.TopicGroups(c.ctx, c.admin, admin.Target{}, topic)
 		if err != nil {
 			return err
 		}
@@ -306,7 +307,7 @@ func indent(text []byte) []byte {
 }
 
 func topicStatus(c *call) error {
-	queues, err := c.admin.TopicStats(c.ctx, admin.Target{Cluster: c.get("c", "")}, c.values["t"])
+	queues, err := topicadmin.TopicStats(c.ctx, c.admin, admin.Target{Cluster: c.get("c", "")}, c.values["t"])
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -68,12 +69,12 @@ func (c *call) list(short string) []string {
 }
 
 // changeAuth sends a change to the brokers of -b or -c. what begins the line for each of them.
-func (c *call) changeAuth(what string, q admin.JavaAuth) error {
+func (c *call) changeAuth(what string, q accessadmin.JavaAuth) error {
 	t, err := c.target()
 	if err != nil {
 		return err
 	}
-	done, err := c.admin.ChangeJavaAuth(c.ctx, t, q)
+	done, err := accessadmin.ChangeJavaAuth(c.ctx, c.admin, t, q)
 	for _, b := range done {
 		c.printf("%s to %s success.\n", what, b.Addr)
 	}
@@ -81,20 +82,20 @@ func (c *call) changeAuth(what string, q admin.JavaAuth) error {
 }
 
 // showAuth prints the results of a query to the brokers of -b or -c.
-func showAuth[T any](c *call, what string, q admin.JavaAuth, show func(T)) error {
+func showAuth[T any](c *call, what string, q accessadmin.JavaAuth, show func(T)) error {
 	t, err := c.target()
 	if err != nil {
 		return err
 	}
-	return admin.ReadJavaAuth(c.ctx, c.admin, t, q, func(b admin.Broker, result T) {
+	return accessadmin.ReadJavaAuth(c.ctx, c.admin, t, q, func(b admin.Broker, result T) {
 		if show(result); t.Cluster != "" {
 			c.printf("get %s from %s success.\n", what, b.Addr)
 		}
 	})
 }
 
-func userRequest(code int32, u auth.JavaUser) admin.JavaAuth {
-	q := admin.JavaAuth{Code: code, Fields: map[string]string{"username": u.Name}}
+func userRequest(code int32, u auth.JavaUser) accessadmin.JavaAuth {
+	q := accessadmin.JavaAuth{Code: code, Fields: map[string]string{"username": u.Name}}
 	if code == protocol.AuthCreateUser || code == protocol.AuthUpdateUser {
 		q.Body = u
 	}
@@ -136,7 +137,7 @@ func getUser(c *call) error {
 		return err
 	}
 	var found []auth.JavaUser
-	err = admin.ReadJavaAuth(c.ctx, c.admin, t, userRequest(protocol.AuthGetUser, c.user()), func(_ admin.Broker, u auth.JavaUser) {
+	err = accessadmin.ReadJavaAuth(c.ctx, c.admin, t, userRequest(protocol.AuthGetUser, c.user()), func(_ admin.Broker, u auth.JavaUser) {
 		if u.Name != "" && !slices.Contains(found, u) {
 			found = append(found, u)
 		}
@@ -148,11 +149,11 @@ func getUser(c *call) error {
 }
 
 func listUser(c *call) error {
-	return showAuth(c, "user", admin.JavaAuth{Code: protocol.AuthListUser, Fields: map[string]string{"filter": c.get("f", "")}}, c.printUsers)
+	return showAuth(c, "user", accessadmin.JavaAuth{Code: protocol.AuthListUser, Fields: map[string]string{"filter": c.get("f", "")}}, c.printUsers)
 }
 
-func aclRequest(code int32, acl auth.JavaACL) admin.JavaAuth {
-	return admin.JavaAuth{Code: code, Fields: map[string]string{"subject": acl.Subject}, Body: acl}
+func aclRequest(code int32, acl auth.JavaACL) accessadmin.JavaAuth {
+	return accessadmin.JavaAuth{Code: code, Fields: map[string]string{"subject": acl.Subject}, Body: acl}
 }
 
 func (c *call) setACL(code int32, verb string) error {
@@ -166,7 +167,7 @@ func (c *call) setACL(code int32, verb string) error {
 }
 
 func deleteACL(c *call) error {
-	return c.changeAuth("delete acl", admin.JavaAuth{Code: protocol.AuthDeleteACL, Fields: map[string]string{"subject": c.get("s", ""), "resource": c.get("r", "")}})
+	return c.changeAuth("delete acl", accessadmin.JavaAuth{Code: protocol.AuthDeleteACL, Fields: map[string]string{"subject": c.get("s", ""), "resource": c.get("r", "")}})
 }
 
 func (c *call) printACLs(acls []auth.JavaACL) {
@@ -194,7 +195,7 @@ func getACL(c *call) error {
 	if err != nil {
 		return err
 	}
-	return admin.ReadJavaAuth(c.ctx, c.admin, t, admin.JavaAuth{Code: protocol.AuthGetACL, Fields: map[string]string{"subject": c.get("s", "")}},
+	return accessadmin.ReadJavaAuth(c.ctx, c.admin, t, accessadmin.JavaAuth{Code: protocol.AuthGetACL, Fields: map[string]string{"subject": c.get("s", "")}},
 		func(_ admin.Broker, acl auth.JavaACL) {
 			if acl.Subject != "" {
 				c.printACLs([]auth.JavaACL{acl})
@@ -204,15 +205,15 @@ func getACL(c *call) error {
 
 func listACL(c *call) error {
 	fields := map[string]string{"subjectFilter": c.get("s", ""), "resourceFilter": c.get("r", "")}
-	return showAuth(c, "acl", admin.JavaAuth{Code: protocol.AuthListACL, Fields: fields}, c.printACLs)
+	return showAuth(c, "acl", accessadmin.JavaAuth{Code: protocol.AuthListACL, Fields: fields}, c.printACLs)
 }
 
 // copyAuth copies the users or the ACLs with some names, or all, from the broker of -f to that of -t.
-func copyAuth[T any](c *call, what string, listCode int32, names []string, nameOf func(T) string, write func(item T, exists bool) admin.JavaAuth) error {
+func copyAuth[T any](c *call, what string, listCode int32, names []string, nameOf func(T) string, write func(item T, exists bool) accessadmin.JavaAuth) error {
 	from, to := admin.Target{Broker: c.get("f", "")}, admin.Target{Broker: c.get("t", "")}
 	var source, present []T
 	for t, list := range map[admin.Target]*[]T{from: &source, to: &present} {
-		if err := admin.ReadJavaAuth(c.ctx, c.admin, t, admin.JavaAuth{Code: listCode}, func(_ admin.Broker, all []T) { *list = all }); err != nil {
+		if err := accessadmin.ReadJavaAuth(c.ctx, c.admin, t, accessadmin.JavaAuth{Code: listCode}, func(_ admin.Broker, all []T) { *list = all }); err != nil {
 			return err
 		}
 	}
@@ -229,7 +230,7 @@ func copyAuth[T any](c *call, what string, listCode int32, names []string, nameO
 		if len(names) > 0 && !slices.Contains(names, name) {
 			continue
 		}
-		if _, err := c.admin.ChangeJavaAuth(c.ctx, to, write(item, has(present, name))); err != nil {
+		if _, err := accessadmin.ChangeJavaAuth(c.ctx, c.admin, to, write(item, has(present, name))); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		c.printf("copy %s of %s from %s to %s success.\n", what, name, from.Broker, to.Broker)
@@ -248,7 +249,7 @@ func copyUser(c *call) error {
 	if err := c.checkCopy(); err != nil {
 		return err
 	}
-	return copyAuth(c, "user", protocol.AuthListUser, c.list("u"), func(u auth.JavaUser) string { return u.Name }, func(u auth.JavaUser, exists bool) admin.JavaAuth {
+	return copyAuth(c, "user", protocol.AuthListUser, c.list("u"), func(u auth.JavaUser) string { return u.Name }, func(u auth.JavaUser, exists bool) accessadmin.JavaAuth {
 		if exists {
 			return userRequest(protocol.AuthUpdateUser, u)
 		}
@@ -260,7 +261,7 @@ func copyACL(c *call) error {
 	if err := c.checkCopy(); err != nil {
 		return err
 	}
-	return copyAuth(c, "acl", protocol.AuthListACL, c.list("s"), func(acl auth.JavaACL) string { return acl.Subject }, func(acl auth.JavaACL, exists bool) admin.JavaAuth {
+	return copyAuth(c, "acl", protocol.AuthListACL, c.list("s"), func(acl auth.JavaACL) string { return acl.Subject }, func(acl auth.JavaACL, exists bool) accessadmin.JavaAuth {
 		if exists {
 			return aclRequest(protocol.AuthUpdateACL, acl)
 		}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// BeginBackup makes the master at an address take a snapshot.
+func BeginBackup(ctx context.Context, a *admin.Conn, addr string) (*protocol.BackupSnapshot, error) {
+	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.BeginBackup})
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		return nil, fmt.Errorf("the broker is a Java broker or an older Goddard, which cannot be backed up while it runs: %w", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.BackupSnapshot](resp, "the snapshot")
+}
+
+// ReadBackup returns a part of a snapshot, and where it continues.
+func ReadBackup(ctx context.Context, a *admin.Conn, addr string, req *protocol.ReadBackupHeader) (data []byte, next int64, err error) {
+	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.ReadBackup, Header: header.Of(req)})
+	if err != nil {
+		return nil, 0, err
+	}
+	var h protocol.ReadBackupResponse
+	err = header.Decode(resp.Fields, &h)
+	return resp.Body, h.Next, err
+}
+
+// EveryGroup is Masters for a whole cluster. It also returns the groups that the controllers know and the name servers do not, because all
+// their brokers are down. These have no address.
+func EveryGroup(ctx context.Context, a *admin.Conn, cluster string) ([]admin.Broker, error) {
+	masters, err := a.Masters(ctx, admin.Target{Cluster: cluster})
+	if err != nil {
+		return nil, err
+	}
+	state, err := State(ctx, a)
+	if errors.Is(err, ErrNoController) {
+		return masters, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find out which broker groups the cluster has: %w", err)
+	}
+	for _, g := range state.Groups {
+		if g.Cluster == masters[0].Cluster && g.Epoch > 0 && !slices.ContainsFunc(masters, func(b admin.Broker) bool { return b.Name == g.Name }) {
+			masters = append(masters, admin.Broker{Cluster: g.Cluster, Name: g.Name})
+		}
+	}
+	slices.SortFunc(masters, func(a, b admin.Broker) int { return strings.Compare(a.Name, b.Name) })
+	return masters, nil
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// WithoutMaster returns the first slave of each group of which nodes has only slaves. nodes is sorted like the result of Nodes.
+func WithoutMaster(nodes []admin.Node) (slaves []admin.Node) {
+	for i, n := range nodes {
+		if n.ID != protocol.MasterID && (i == 0 || nodes[i-1].Name != n.Name) {
+			slaves = append(slaves, n)
+		}
+	}
+	return slaves
+}
+
+// NodeInfo is the state of a node. Table has the names and texts of GET_BROKER_RUNTIME_INFO; it is nil if the node did not respond,
+// or refused.
+type NodeInfo struct {
+	admin.Node
+	Table   map[string]string
+	Refused bool // the caller has no right to read the state
+}
+
+// Number returns a number from the table, 0 if there is none.
+func (n *NodeInfo) Number(key string) float64 {
+	f, _ := strconv.ParseFloat(strings.TrimSpace(n.Table[key]), 64)
+	return f
+}
+
+// Rate returns the first of the averages in the table, that of the last 10 seconds.
+func (n *NodeInfo) Rate(key string) float64 {
+	first, _, _ := strings.Cut(strings.TrimSpace(n.Table[key]), " ")
+	f, _ := strconv.ParseFloat(first, 64)
+	return f
+}
+
+// TopicRates returns the topics with new messages in the last minute, and how many there were per second. known is false if the broker does not
+// report it.
+func (n *NodeInfo) TopicRates() (rates map[string]float64, known bool) {
+	text, known := n.Table[protocol.TopicRatesKey]
+	rates = map[string]float64{}
+	for part := range strings.FieldsSeq(text) {
+		topic, number, _ := strings.Cut(part, ":")
+		rates[topic], _ = strconv.ParseFloat(number, 64)
+	}
+	return rates, known
+}
+
+// NodeInfos returns the state of all nodes of a target. If some did not respond, their tables are nil and the error names them.
+func NodeInfos(ctx context.Context, a *admin.Conn, t admin.Target) ([]NodeInfo, error) {
+	return nodeInfos(ctx, a, t, &protocol.RuntimeInfoHeader{})
+}
+
+// ExtendedNodeInfos is NodeInfos with the values that only Goddard has, see protocol.RuntimeInfoHeader.
+func ExtendedNodeInfos(ctx context.Context, a *admin.Conn, t admin.Target) ([]NodeInfo, error) {
+	return nodeInfos(ctx, a, t, &protocol.RuntimeInfoHeader{Extended: true})
+}
+
+// Ping returns an error if the broker at addr does not respond. A refusal is a response.
+func Ping(ctx context.Context, a *admin.Conn, addr string) error {
+	_, err := a.Call(ctx, addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+	return err
+}
+
+func nodeInfos(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.RuntimeInfoHeader) ([]NodeInfo, error) {
+	nodes, err := a.Nodes(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return admin.Each("ask for the state of the brokers", nodes, func(n admin.Node) (NodeInfo, error) {
+		resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(h)})
+		if err != nil {
+			return NodeInfo{Node: n, Refused: protocol.HasCode(err, protocol.NoPermission)}, err
+		}
+		info, err := admin.Read[protocol.KVTable](resp, "the state of "+n.String())
+		if err != nil {
+			return NodeInfo{Node: n}, err
+		}
+		return NodeInfo{Node: n, Table: info.Table}, nil
+	})
+}
+
+// Replication is the replication state of a node.
+type Replication struct {
+	admin.Node
+	protocol.HAStatus
+}
+
+// Replications returns the replication state of all nodes of a target. If some did not respond, the result contains the others.
+func Replications(ctx context.Context, a *admin.Conn, t admin.Target) ([]Replication, error) {
+	nodes, err := a.Nodes(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	states, err := admin.Each("ask for the replication state", nodes, func(n admin.Node) (*protocol.HAStatus, error) {
+		resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerHAStatus})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.HAStatus](resp, "the replication state of "+n.String())
+	})
+	var all []Replication
+	for i, s := range states {
+		if s != nil {
+			all = append(all, Replication{nodes[i], *s})
+		}
+	}
+	return all, err
+}
+
+// Cleaning is a task of brokers that removes files.
+type Cleaning int32
+
+// The cleaning tasks.
+const (
+	CleanExpiredQueues = Cleaning(protocol.CleanExpiredConsumeQueue) // queue files without messages in the log
+	CleanUnusedTopics  = Cleaning(protocol.CleanUnusedTopic)         // queues of topics that do not exist
+	CleanExpiredLog    = Cleaning(protocol.DeleteExpiredCommitLog)   // log files older than fileReservedTime, at any hour
+)
+
+// Clean runs a cleaning task at all masters of a target. CleanExpiredLog returns before the files are removed.
+func Clean(ctx context.Context, a *admin.Conn, t admin.Target, task Cleaning) ([]admin.Broker, error) {
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return admin.Change("remove files", masters, func(b admin.Broker) error {
+		_, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: int32(task)})
+		return err
+	})
+}
+
+// ClusterNames returns the names of all clusters, sorted.
+func ClusterNames(ctx context.Context, a *admin.Conn) ([]string, error) {
+	info, err := a.Clusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Sorted(maps.Keys(info.ClusterAddrTable)), nil
+}
+
+// NameServerState is the result of a query to one name server.
+type NameServerState struct {
+	Addr     string
+	Responds bool
+	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
+}
+
+// NameServerStates returns the state of each name server. It queries them concurrently.
+func NameServerStates(ctx context.Context, a *admin.Conn) ([]NameServerState, error) {
+	addrs, err := a.NameServers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	states := make([]NameServerState, len(addrs))
+	var asking sync.WaitGroup
+	for i, addr := range addrs {
+		asking.Go(func() {
+			resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
+			states[i] = NameServerState{Addr: addr, Responds: err == nil, Outdated: err == nil && route.IsOutdated(resp)}
+		})
+	}
+	asking.Wait()
+	return states, nil
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+)
+
+// Outage is the one cause of the many things that go wrong when servers fail.
+type Outage struct {
+	Cause           Cause
+	Servers, Groups int      // of the cluster
+	Down            []string // addresses of servers
+	Refusing        []string // groups that accept no messages
+	Start           []string // addresses of servers or brokers whose return ends it
+	NoOther         bool     // the first group of Refusing has no broker besides those of Start
+	Needed          int      // with NoMajority: how many of Start
+}
+
+// Cause is a kind of Outage.
+type Cause string
+
+// Causes, the gravest first.
+const (
+	NoMajority  Cause = "noMajority"  // too many controllers that vote are down
+	NoLeader    Cause = "noLeader"    // enough of them run, but they have no leader
+	NoMaster    Cause = "noMaster"    // the leader cannot elect the master of a group
+	ServersDown Cause = "serversDown" // all groups accept messages nevertheless
+)
+
+// Describe returns the cause and the remedy as sentences. say is fmt.Sprintf, or a function that translates the format first.
+func (o *Outage) Describe(say func(format string, args ...any) string) (cause, remedy string) {
+	var parts []string
+	if len(o.Down) > 0 {
+		parts = append(parts, say("Servers that are down: %d of %d (%s).", len(o.Down), o.Servers, admin.FirstOf(o.Down)))
+	}
+	switch o.Cause {
+	case NoMajority:
+		parts = append(parts, say("The controllers have no majority, so they cannot elect masters."))
+		remedy = say("Start at least %d of these servers: %s. If they have new addresses, put those into --join. If they are lost for good, see 'goddard cluster recover --help'.", o.Needed, admin.FirstOf(o.Start))
+	case NoLeader:
+		parts = append(parts, say("Enough controllers run, but they have no leader, so they cannot elect masters."))
+		remedy = say("If this lasts longer than some seconds, check the network between the servers, their cluster keys, and the free space on their disks.")
+	case NoMaster:
+		parts = append(parts, say("The group %s has no master.", o.Refusing[0]))
+		remedy = say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", o.Refusing[0])
+		if o.NoOther {
+			remedy = say("Start %s: no other server has the messages. If they are lost for good, see 'goddard cluster remove-group %s --force'.", admin.FirstOf(o.Start), o.Refusing[0])
+		} else if len(o.Start) > 0 {
+			remedy = say("Start %s: no running broker has all messages. If that is not possible, see 'goddard cluster elect %s --lossy'.", admin.FirstOf(o.Start), o.Refusing[0])
+		}
+	case ServersDown:
+		remedy = say("Start them again. For a server that will not return, run 'goddard cluster remove %s'.", o.Down[0])
+	}
+	switch {
+	case len(o.Refusing) > 1 || len(o.Refusing) == 1 && o.Cause != NoMaster:
+		parts = append(parts, say("Broker groups that accept no messages: %d of %d (%s).", len(o.Refusing), o.Groups, admin.FirstOf(o.Refusing)))
+	case len(o.Refusing) == 0:
+		parts = append(parts, say("All broker groups still accept messages."))
+	}
+	return strings.Join(parts, " "), remedy
+}
+
+// Error returns cause and remedy in English.
+func (o *Outage) Error() string {
+	cause, remedy := o.Describe(fmt.Sprintf)
+	return cause + "\n" + remedy
+}

@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
+// get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
+// brokers only with 0, or if the target names one.
+func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, error) {
+	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
+		return nil, err
+	}
+	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
+	if err != nil {
+		return nil, err
+	}
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	var template *protocol.TopicConfig
+	highest := int32(0)
+	for _, c := range configs {
+		template, highest = c, max(highest, c.WriteQueueNums)
+	}
+	if template != nil && protocol.DedupOf(template.Attributes).On() && queues != 0 && t.Broker == "" {
+		masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
+	}
+	if queues == 0 {
+		queues = highest
+	}
+	var changes []topicadmin.QueueChange
+	for _, b := range masters {
+		c := topicadmin.QueueChange{Broker: b, To: queues, Config: configs[b.Name]}
+		if c.Config != nil {
+			c.From = c.Config.WriteQueueNums
+		} else {
+			c.Config = template.Clone()
+			c.Config.WriteQueueNums, c.Config.ReadQueueNums = 0, 0
+		}
+		if c.From < queues {
+			changes = append(changes, c)
+		}
+	}
+	if len(changes) == 0 {
+		return nil, admin.Invalid("topic %s already has %d queues or more at each broker", topic, queues)
+	}
+	return changes, nil
+}
+
+// Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every
+// group gets an offset in them, and then producers can write to them.
+//
+// Broadcasting consumers store their offsets themselves. Those that start at the end of a queue miss messages that are sent before
+// they know the queue.
+func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange) ([]admin.Broker, error) {
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	cluster := admin.Target{Cluster: changes[0].Broker.Cluster}
+	groups, err := topicadmin.TopicGroups(ctx, a, cluster, topic)
+	if err != nil {
+		return nil, err
+	}
+	settings := map[string]*protocol.SubscriptionGroupConfig{}
+	if len(groups) > 0 {
+		all, err := groupadmin.Groups(ctx, a, cluster)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range groups {
+			for _, c := range all[g] {
+				settings[g] = c
+			}
+		}
+	}
+	order := topicadmin.OrderConfOf(ctx, a, topic)
+	done, err := admin.Change("add queues to topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
+		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
+		final := c.Config.Clone()
+		final.Attributes = nil // unchanged, or given by the first request
+		final.ReadQueueNums, final.WriteQueueNums = max(c.Config.ReadQueueNums, c.To), c.To
+		readable := final.Clone()
+		readable.WriteQueueNums = c.From
+		if c.From == 0 {
+			readable.WriteQueueNums, readable.Perm, readable.Attributes = c.To, final.Perm&^protocol.PermWrite, topicadmin.Creation(c.Config.Attributes)
+		}
+		if err := topicadmin.SetTopicAt(ctx, a, &b, readable); err != nil {
+			return err
+		}
+		c.Broker = b // another master after a failover
+		for g, cfg := range settings {
+			if err := startAt(ctx, a, c, cfg, topic); err != nil {
+				return fmt.Errorf("the new queues can be read, but not written yet: set the offsets of group %s: %w", g, err)
+			}
+		}
+		if err := topicadmin.SetTopicAt(ctx, a, &b, final); err != nil {
+			return err
+		}
+		topicadmin.AwaitRoute(ctx, a, final, []admin.Broker{b})
+		return nil
+	})
+	if failed := order.Follow(ctx, done, topicadmin.QueuesAfter(changes), true); failed != nil {
+		err = errors.Join(err, failed)
+	}
+	return done, err
+}
+
+func queueBrokers(changes []topicadmin.QueueChange) []admin.Broker {
+	var brokers []admin.Broker
+	for _, c := range changes {
+		brokers = append(brokers, c.Broker)
+	}
+	return brokers
+}
+
+// startAt sets the offset of a group in the new queues of a topic, unless it has one. It creates the group if the broker does not have it.
+func startAt(ctx context.Context, a *admin.Conn, c topicadmin.QueueChange, group *protocol.SubscriptionGroupConfig, topic string) error {
+	b := c.Broker
+	for q := c.From; q < c.To; q++ {
+		at, err := startOf(ctx, a, c, group.GroupName, topic, q)
+		if err != nil {
+			return err
+		}
+		err = groupadmin.Commit(ctx, a, b, group.GroupName, topic, q, at)
+		if admin.IsCode(err, protocol.SubscriptionGroupNotExist) {
+			if _, err = groupadmin.SetGroup(ctx, a, admin.Target{Cluster: b.Cluster, Broker: b.Name}, group); err == nil {
+				err = groupadmin.Commit(ctx, a, b, group.GroupName, topic, q, at)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startOf returns where the group continues in a new queue. If the queue was removed earlier, its messages were consumed. If it can still be
+// read, as after an interrupted removal, they may not be.
+func startOf(ctx context.Context, a *admin.Conn, c topicadmin.QueueChange, group, topic string, queue int32) (int64, error) {
+	resp, err := a.Ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.QueryConsumerOffset, Header: &protocol.QueryOffsetHeader{
+		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: queue,
+	}})
+	if admin.IsCode(err, protocol.QueryNotFound) {
+		if queue >= c.Config.ReadQueueNums {
+			return endOf(ctx, a, c.Broker, topic, queue)
+		}
+		resp, err = a.Ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.GetMinOffset, Header: header.Of(&protocol.QueueHeader{Topic: topic, QueueID: queue})})
+	}
+	if err != nil {
+		return 0, err
+	}
+	return offsetIn(resp)
+}
+
+// endOf returns the offset after the last message of a queue, also of one that clients no longer see.
+func endOf(ctx context.Context, a *admin.Conn, b admin.Broker, topic string, queue int32) (int64, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetMaxOffset, Header: header.Of(&protocol.QueueHeader{Topic: topic, QueueID: queue})})
+	if err != nil {
+		return 0, err
+	}
+	return offsetIn(resp)
+}
+
+func offsetIn(resp *remoting.Command) (int64, error) {
+	var answer struct {
+		Offset int64 `header:"offset,required"`
+	}
+	err := header.Decode(resp.Fields, &answer)
+	return answer.Offset, err
+}
+
+// PlanShrink returns the brokers of the target at which a topic has more than the given number of queues.
+func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, error) {
+	if queues < 1 {
+		return nil, admin.Invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
+	}
+	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
+		return nil, err
+	}
+	brokers, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	configs, err := topicadmin.TopicConfigs(ctx, a, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	var changes []topicadmin.QueueChange
+	for _, b := range brokers {
+		if c := configs[b.Name]; c != nil && max(c.ReadQueueNums, c.WriteQueueNums) > queues {
+			changes = append(changes, topicadmin.QueueChange{Broker: b, From: max(c.ReadQueueNums, c.WriteQueueNums), To: queues, Config: c})
+		}
+	}
+	if len(changes) == 0 {
+		return nil, admin.Invalid("topic %s already has %d queues or fewer at each broker", topic, queues)
+	}
+	return changes, nil
+}
+
+// StopWrites is the first phase of removing queues: producers no longer write to them, and consumers still read them.
+func StopWrites(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange) error {
+	if err := topicadmin.OrderConfOf(ctx, a, topic).Follow(ctx, queueBrokers(changes), topicadmin.QueuesAfter(changes), false); err != nil {
+		return err
+	}
+	_, err := admin.Change("stop writes to queues of topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
+		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
+		return setQueues(ctx, a, &c, max(c.Config.ReadQueueNums, c.From), c.To)
+	})
+	return err
+}
+
+// setQueues changes the numbers of queues. After a failover, it stores the address of the new master in c.
+func setQueues(ctx context.Context, a *admin.Conn, c *topicadmin.QueueChange, read, write int32) error {
+	cfg := c.Config.Clone()
+	cfg.Attributes, cfg.ReadQueueNums, cfg.WriteQueueNums = nil, read, write
+	if err := topicadmin.SetTopicAt(ctx, a, &c.Broker, cfg); err != nil {
+		return err
+	}
+	topicadmin.AwaitRoute(ctx, a, cfg, []admin.Broker{c.Broker})
+	return nil
+}
+
+// NotEmptyError is returned for queues that cannot be removed yet.
+type NotEmptyError struct {
+	Unread    map[string]int64 // messages by group; "" if the topic has no group
+	LastWrite time.Time        // when the last message was stored in one of the queues; zero if there is none
+}
+
+// Error names the groups.
+func (e *NotEmptyError) Error() string {
+	if len(e.Unread) == 0 {
+		return "the queues received a message at " + e.LastWrite.Format(time.RFC3339)
+	}
+	text := ""
+	for _, g := range admin.SortedKeys(e.Unread) {
+		if text != "" {
+			text += ", "
+		}
+		if g == "" {
+			text += fmt.Sprintf("no group consumes the topic, and the queues have %d messages", e.Unread[g])
+		} else {
+			text += fmt.Sprintf("group %s has %d messages to consume", g, e.Unread[g])
+		}
+	}
+	return text
+}
+
+// RemoveQueues is the second phase: it removes the queues when every group has consumed them and no producer has written to them for
+// the time quiet. Otherwise the error is a *NotEmptyError, and the caller tries again later.
+//
+// Producers update their routes every 30 s by default. One that writes to a queue while it is being removed gets an error. If a
+// message arrives between the check and the removal, the queue returns, so that the message can be consumed.
+func RemoveQueues(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange, quiet time.Duration) error {
+	ends, err := removable(ctx, a, topic, changes, quiet)
+	if err != nil {
+		return err
+	}
+	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: changes[0].Broker.Cluster}, topic) // the wait may have taken hours
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if now := configs[c.Broker.Name]; now == nil || now.WriteQueueNums != c.To || now.ReadQueueNums > c.From {
+			return fmt.Errorf("the queues of topic %s at %s were changed meanwhile, so none are removed: see 'goddard topic describe %[1]s'", topic, c.Broker.Name)
+		}
+	}
+	_, err = admin.Change("remove queues of topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
+		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
+		c.Config = configs[b.Name]
+		if err := setQueues(ctx, a, &c, c.To, c.To); err != nil {
+			return err
+		}
+		for q := c.To; q < c.From; q++ {
+			end, err := endOf(ctx, a, c.Broker, topic, q)
+			if err == nil && end == ends[groupadmin.QueueRef{b.Name, q}] {
+				continue
+			}
+			if back := setQueues(ctx, a, &c, c.From, c.To); back != nil {
+				return fmt.Errorf("queue %d may have a message that no group has consumed, and it cannot be restored: "+
+					"set --read-queues %d with 'goddard topic update': %w", q, c.From, errors.Join(err, back))
+			}
+			if err != nil {
+				return err
+			}
+			return &NotEmptyError{LastWrite: time.Now()}
+		}
+		return nil
+	})
+	if late := (*NotEmptyError)(nil); errors.As(err, &late) {
+		return late
+	}
+	return err
+}
+
+// removable returns the ends of the queues that will be removed, or a *NotEmptyError.
+func removable(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange, quiet time.Duration) (map[groupadmin.QueueRef]int64, error) {
+	removed := func(q protocol.MessageQueue) bool {
+		return q.Topic == topic && slices.ContainsFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker.Name == q.BrokerName && q.QueueID >= c.To })
+	}
+	cluster := admin.Target{Cluster: changes[0].Broker.Cluster}
+	stats, err := topicadmin.TopicStats(ctx, a, cluster, topic)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := topicadmin.TopicGroups(ctx, a, cluster, topic)
+	if err != nil {
+		return nil, err
+	}
+	e := &NotEmptyError{Unread: map[string]int64{}}
+	ends := map[groupadmin.QueueRef]int64{}
+	last := int64(0)
+	for q, s := range stats {
+		if !removed(q) {
+			continue
+		}
+		ends[groupadmin.QueueRef{q.BrokerName, q.QueueID}] = s.MaxOffset
+		last = max(last, s.LastUpdateTimestamp)
+		if len(groups) == 0 && s.MaxOffset > s.MinOffset {
+			e.Unread[""] += s.MaxOffset - s.MinOffset
+		}
+	}
+	for _, g := range groups {
+		progress, err := groupadmin.Progress(ctx, a, cluster, g)
+		if err != nil {
+			return nil, err
+		}
+		members, err := groupadmin.ReadMembers(ctx, a, cluster, g)
+		if err != nil {
+			return nil, err
+		}
+		for q, s := range stats { // also those in which the group has no offset yet
+			p, known := progress[q]
+			if !known && members.Model == protocol.Broadcasting {
+				continue // only its members know their offsets
+			}
+			if from := max(p.ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
+				e.Unread[g] += s.MaxOffset - from
+			}
+		}
+	}
+	if last > 0 {
+		e.LastWrite = time.UnixMilli(last)
+	}
+	if len(e.Unread) > 0 || time.Since(e.LastWrite) < quiet {
+		return nil, e
+	}
+	return ends, nil
+}

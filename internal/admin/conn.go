@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Config is the configuration of a Conn.
+type Config struct {
+	// NameServers of the cluster, in any form that route.ParseAddresses reads.
+	NameServers []string
+	// Timeout of one request to one server. 0 means 5 s.
+	Timeout time.Duration
+	// Patience is the time without a response after which a server is checked with another request. If it does not respond to this one
+	// in the same time, all requests to it fail at once until it does. 0: each request waits until its timeout.
+	Patience time.Duration
+	Logger   *slog.Logger // nil: discards
+	TLS      *tls.Config  // nil: plain
+	Dial     func(ctx context.Context, addr string) (net.Conn, error)
+	// Credentials sign all requests. The zero value sends no signatures.
+	Credentials signing.Credentials
+	// Notice is called with what the user should know although it is no error: that a change waits for a broker group to get a
+	// master, that a slave is asked instead, that no broker of a group runs, or that a name server does not respond. It may be nil.
+	Notice func(text string)
+}
+
+const defaultTimeout = 5 * time.Second
+
+// Conn is a connection to the servers of a cluster. It is safe for concurrent use.
+type Conn struct {
+	timeout  time.Duration
+	patience time.Duration
+	conns    signedConns
+	servers  *route.NameServers
+	live     liveness
+	notice   func(text string)
+	shared   atomic.Bool                // the last name server that returned the brokers has shared metadata
+	absent   atomic.Pointer[url.Values] // its protocol.AbsentField
+	told     sync.Map                   // addresses of the slaves, and names of the absent groups, about which the user has been told
+}
+
+// signedConns signs the requests that it sends.
+type signedConns struct {
+	*remoting.Client
+	credentials signing.Credentials
+}
+
+// Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
+// and later ones do not, so such a query may be sent twice.
+func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	resp, err := c.Client.Call(ctx, addr, c.credentials.Sign(req))
+	if err == nil && req.Code == protocol.QueryMessage && strings.Contains(resp.Remark, "Check signature failed") { // the text of RocketMQ 4
+		return c.Client.Call(ctx, addr, c.credentials.SignExcept(req, protocol.UniqueKeyQuery))
+	}
+	return resp, err
+}
+
+// New returns a Conn. It connects to no server yet. An invalid address is an error.
+func New(cfg Config) (*Conn, error) {
+	addrs, err := route.ParseAddresses(cfg.NameServers...)
+	if err != nil {
+		return nil, err
+	}
+	wire := remoting.DefaultConfig()
+	wire.Language = remoting.LanguageGo
+	wire.TLS = cfg.TLS
+	wire.Logger = cfg.Logger
+	a := &Conn{timeout: cfg.Timeout, patience: cfg.Patience, conns: signedConns{remoting.NewClient(nil, cfg.Dial, wire), cfg.Credentials},
+		live: liveness{servers: map[string]*serverState{}}, notice: cfg.Notice}
+	if a.timeout <= 0 {
+		a.timeout = defaultTimeout
+	}
+	perServer := a.timeout
+	if a.patience > 0 {
+		perServer = min(2*a.patience, a.timeout) // another name server is asked after this time
+	}
+	a.servers = route.NewNameServers(addrs, a.conns, perServer)
+	return a, nil
+}
+
+// SetNameServers replaces the name servers by addresses in the form HOST:PORT.
+func (a *Conn) SetNameServers(addrs []string) { a.servers.SetAddresses(addrs) }
+
+// Close closes the connections. Calls that wait for a response fail.
+func (a *Conn) Close() error { return a.conns.Close() }
+
+// Ask sends a request to one server. Any response but SUCCESS is a *protocol.Error.
+func (a *Conn) Ask(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	return SuccessOf(a.Call(ctx, addr, req))
+}
+
+// AskNameServer sends a request to the first name server that responds.
+func (a *Conn) AskNameServer(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
+	return SuccessOf(a.servers.Call(ctx, req))
+}
+
+func SuccessOf(resp *remoting.Command, err error) (*remoting.Command, error) {
+	if err != nil {
+		return nil, err
+	}
+	if resp.Code != protocol.Success {
+		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	return resp, nil
+}
+
+// Read decodes the body of a response.
+func Read[T any](resp *remoting.Command, what string) (*T, error) {
+	body := new(T)
+	if err := javajson.Unmarshal(resp.Body, body); err != nil {
+		return nil, fmt.Errorf("read %s: %w", what, err)
+	}
+	return body, nil
+}
+
+// IsCode reports whether err is a response with a code. A timeout is none, although protocol.CodeOf returns SystemError for it.
+func IsCode(err error, code int32) bool {
+	response, ok := errors.AsType[*protocol.Error](err)
+	return ok && response.Code == code
+}
+
+const (
+	tierPatience = 10 * time.Second // for which a request is repeated while the broker fetches messages from the tiered store
+	tierPause    = 100 * time.Millisecond
+)
+
+// Call sends a request to a broker. It repeats the request while the broker waits for a slow tiered store.
+func (a *Conn) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	for began := time.Now(); ; {
+		resp, err := a.callOnce(ctx, addr, req)
+		if err != nil || resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, protocol.TierFetching) || time.Since(began) > tierPatience {
+			return resp, err
+		}
+		select {
+		case <-ctx.Done():
+			return resp, nil
+		case <-time.After(tierPause):
+		}
+	}
+}
+
+// CallUntilDone sends a request for which only ctx limits the wait.
+func (a *Conn) CallUntilDone(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	return a.conns.Call(ctx, addr, req)
+}
+
+// Connect returns the connection to a server, for callers that must know whether a request was sent. They sign it with Sign.
+func (a *Conn) Connect(ctx context.Context, addr string) (*remoting.Conn, error) {
+	return a.conns.Conn(ctx, addr)
+}
+
+// Sign returns a request with the signature of Config.Credentials.
+func (a *Conn) Sign(req *remoting.Command) *remoting.Command { return a.conns.credentials.Sign(req) }
+
+// Timeout returns the timeout of one request.
+func (a *Conn) Timeout() time.Duration { return a.timeout }

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// AllProgress returns the offsets of all consumer groups by queue. Groups without offsets have an empty table. If some brokers
+// failed, the result contains the responses of the others.
+func AllProgress(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]map[protocol.MessageQueue]protocol.OffsetWrapper, error) {
+	masters, err := a.Readable(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for the progress of all groups", masters, func(b admin.Broker) (*protocol.ConsumeStatsList, error) {
+		return ConsumeStatsAt(ctx, a, b.Addr, false)
+	})
+	all := map[string]map[protocol.MessageQueue]protocol.OffsetWrapper{}
+	for _, r := range results {
+		if r == nil {
+			continue
+		}
+		for _, groups := range r.ConsumeStatsList {
+			for group, topics := range groups {
+				if all[group] == nil {
+					all[group] = map[protocol.MessageQueue]protocol.OffsetWrapper{}
+				}
+				for _, t := range topics {
+					for q, o := range t.OffsetTable {
+						all[group][q] = o
+					}
+				}
+			}
+		}
+	}
+	return all, err
+}
+
+// TimeSpans returns when the messages of a topic were stored: for each queue the first and the last message, and the one that a
+// group consumed last. If some brokers failed, the result contains the responses of the others.
+func TimeSpans(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string) (map[protocol.MessageQueue]protocol.QueueTimeSpan, error) {
+	brokers, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for the times of topic "+topic, brokers, func(b admin.Broker) (*protocol.ConsumeTimeSpans, error) {
+		return timeSpansAt(ctx, a, b, group, topic)
+	})
+	spans := map[protocol.MessageQueue]protocol.QueueTimeSpan{}
+	for _, r := range results {
+		if r != nil {
+			for _, s := range r.ConsumeTimeSpanSet {
+				spans[s.MessageQueue] = s
+			}
+		}
+	}
+	return spans, err
+}
+
+func timeSpansAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic string) (*protocol.ConsumeTimeSpans, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		Code: protocol.QueryConsumeTimeSpan, Header: header.Of(&protocol.GroupTopicHeader{Group: group, Topic: topic}),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.ConsumeTimeSpans](resp, "the times of topic "+topic)
+}
+
+// ConsumeStatsAt returns the progress of all groups at one broker.
+func ConsumeStatsAt(ctx context.Context, a *admin.Conn, addr string, ordered bool) (*protocol.ConsumeStatsList, error) {
+	resp, err := a.Ask(ctx, addr, &remoting.Command{
+		Code: protocol.GetBrokerConsumeStats, Header: header.Of(&protocol.BrokerConsumeStatsHeader{IsOrder: ordered, Committed: true}),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.ConsumeStatsList](resp, "the progress of the groups")
+}

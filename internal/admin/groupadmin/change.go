@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// CreateGroup is CreateTopic for a consumer group.
+func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
+	if err := protocol.CheckGroup(cfg.GroupName); err != nil {
+		return nil, err
+	}
+	there, err := Group(ctx, a, t, cfg.GroupName)
+	if err != nil && !errors.Is(err, ErrNoGroup) {
+		return nil, err
+	}
+	same := true
+	for _, old := range there {
+		same = same && old.RetryMaxTimes == cfg.RetryMaxTimes && old.RetryQueueNums == cfg.RetryQueueNums && old.ConsumeEnable == cfg.ConsumeEnable &&
+			old.ConsumeBroadcastEnable == cfg.ConsumeBroadcastEnable && old.ConsumeMessageOrderly == cfg.ConsumeMessageOrderly
+	}
+	missing, err := topicadmin.WhereToCreate(ctx, a, t, &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}, func() (bool, error) { return same, nil })
+	if err != nil {
+		return nil, err
+	}
+	return setGroupAtAll(ctx, a, missing, t.IsWhole() && len(there) == 0, cfg)
+}
+
+// UpdateGroup is UpdateTopic for a consumer group.
+func UpdateGroup(ctx context.Context, a *admin.Conn, t admin.Target, configs GroupConfigs) ([]admin.Broker, error) {
+	return topicadmin.UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
+		return setGroupAtAll(ctx, a, masters, all, cfg)
+	})
+}

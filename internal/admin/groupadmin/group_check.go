@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ErrNoCheck is wrapped by the error about brokers that do not check consumer groups, such as RocketMQ's.
+var ErrNoCheck = errors.New("this broker does not check consumer groups; only Goddard brokers do")
+
+// CheckGroups returns the problems of one consumer group, or of all if group is "", by broker name. Brokers check
+// groups every few seconds and return the last result. If some brokers failed, the result contains the responses of the
+// others.
+func CheckGroups(ctx context.Context, a *admin.Conn, t admin.Target, group string) (map[string]*protocol.GroupCheck, error) {
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("check the consumer groups", masters, func(b admin.Broker) (*protocol.GroupCheck, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+			Code: protocol.CheckConsumerGroups, Header: header.Of(&protocol.CheckGroupsHeader{Group: group}),
+		})
+		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+			return nil, ErrNoCheck
+		}
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.GroupCheck](resp, "the faults of the groups")
+	})
+	checks := map[string]*protocol.GroupCheck{}
+	for i, r := range results {
+		if r != nil {
+			checks[masters[i].Name] = r
+		}
+	}
+	return checks, err
+}

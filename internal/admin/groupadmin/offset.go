@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// OffsetPlan lists new offsets of a group. PlanReset, PlanSkip and PlanClone create it, and SetOffsets applies it.
+type OffsetPlan struct {
+	Group   string
+	Changes []OffsetChange // sorted by topic, broker and queue
+
+	// at is the time that the offsets were calculated from, in ms, or latest. It is set if the plan contains all queues of a topic.
+	// Brokers then calculate the offsets again when they apply the plan.
+	at *int64
+	// notify is set if members get the offsets at once. A member that is stuck at a message stops pulling when its cache is full, and
+	// would never get them with a pull.
+	notify bool
+}
+
+// latest is the time that brokers read as the end of a queue.
+const latest int64 = -1
+
+// OffsetChange is the change of a group's offset in one queue.
+type OffsetChange struct {
+	Broker     admin.Broker
+	Topic      string
+	QueueID    int32
+	From, To   int64 // From is 0 if the group has no offset
+	First, End int64 // offsets of the first message in the queue and after the last one
+
+	ahead finishedAhead
+}
+
+// finishedAhead is what a group that pops has finished behind its offset: count of the messages before end.
+type finishedAhead struct{ count, end int64 }
+
+// forgotten returns how many messages behind From are finished, and are consumed again. If To is among them, that is an upper limit.
+func (c *OffsetChange) forgotten() int64 {
+	return min(c.ahead.count, max(c.ahead.end-max(c.To, c.First), 0))
+}
+
+// Again returns the number of messages that the group consumes again.
+func (c *OffsetChange) Again() int64 {
+	return max(max(c.From, c.First)-max(c.To, c.First), 0) + c.forgotten()
+}
+
+// Skipped returns the number of messages that the group does not consume.
+func (c *OffsetChange) Skipped() int64 {
+	return max(max(c.To, c.First)-max(c.From, c.First)-(c.ahead.count-c.forgotten()), 0)
+}
+
+// Position is a position in a queue. The zero value is the first message.
+type Position struct {
+	At     time.Time // the first message that was stored then or later
+	Latest bool      // after the last message
+	Offset *int64
+}
+
+// QueueRef selects a queue of a topic at one broker. nil selects all queues.
+type QueueRef struct {
+	Broker string // by name
+	ID     int32
+}
+
+// queueState is the state of a group in one queue.
+type queueState struct {
+	broker     admin.Broker
+	id         int32
+	committed  int64
+	ahead      finishedAhead
+	first, end int64
+}
+
+// queuesOf returns the state of a group in the queues of a topic at the brokers of the target. Groups and topics that do not exist
+// are errors.
+func queuesOf(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string, queue *QueueRef) ([]queueState, error) {
+	if _, err := Group(ctx, a, t.Around(topic), group); err != nil {
+		return nil, err
+	}
+	brokers, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	if queue != nil {
+		i := slices.IndexFunc(brokers, func(b admin.Broker) bool { return b.Name == queue.Broker })
+		if i < 0 {
+			return nil, admin.UnknownName("topic %s has no queue at broker %s", topic, queue.Broker)
+		}
+		brokers = brokers[i : i+1]
+	}
+	results, err := admin.Each("ask for the offsets of group "+group+" in topic "+topic, brokers, func(b admin.Broker) ([]queueState, error) {
+		return queuesAt(ctx, a, b, group, topic)
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(results...)
+	if queue != nil {
+		all = slices.DeleteFunc(all, func(q queueState) bool { return q.id != queue.ID })
+		if len(all) == 0 {
+			return nil, admin.UnknownName("topic %s has no queue %d at broker %s", topic, queue.ID, queue.Broker)
+		}
+	}
+	return all, nil
+}
+
+func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic string) ([]queueState, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
+	if err != nil {
+		return nil, err
+	}
+	stats, err := admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+	if err != nil {
+		return nil, err
+	}
+	progress, err := ProgressAt(ctx, a, b, group, topic)
+	if err != nil {
+		return nil, err
+	}
+	var all []queueState
+	for q, o := range stats.OffsetTable {
+		p := progress.OffsetTable[q]
+		state := queueState{broker: b, id: q.QueueID, committed: max(p.ConsumerOffset, 0), first: o.MinOffset, end: o.MaxOffset}
+		if n := p.FinishedAhead(); n > 0 {
+			state.ahead = finishedAhead{n, p.PullOffset}
+		}
+		all = append(all, state)
+	}
+	slices.SortFunc(all, func(a, b queueState) int { return int(a.id - b.id) })
+	return all, nil
+}
+
+// PlanReset returns the changes that set the offsets of a group in a topic to a position. With a queue, only this queue changes.
+func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string, queue *QueueRef, to Position) (*OffsetPlan, error) {
+	queues, err := queuesOf(ctx, a, t, group, topic, queue)
+	if err != nil {
+		return nil, err
+	}
+	plan := &OffsetPlan{Group: group}
+	for _, q := range queues {
+		c := OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: q.first, First: q.first, End: q.end, ahead: q.ahead}
+		switch {
+		case to.Offset != nil && (*to.Offset < q.first || *to.Offset > q.end):
+			return nil, admin.Invalid("offset %d is outside of queue %s:%d of topic %s, which has %d to %d", *to.Offset, q.broker.Name, q.id, topic, q.first, q.end)
+		case to.Offset != nil:
+			c.To = *to.Offset
+		case to.Latest:
+			c.To = q.end
+		case !to.At.IsZero():
+			if c.To, err = topicadmin.OffsetAt(ctx, a, &topicadmin.QueueSpan{Broker: q.broker, Topic: topic, QueueID: q.id}, to.At); err != nil {
+				return nil, err
+			}
+		}
+		plan.Changes = append(plan.Changes, c)
+	}
+	if queue == nil && to.Offset == nil {
+		at := int64(0)
+		switch {
+		case to.Latest:
+			at = latest
+		case !to.At.IsZero():
+			at = to.At.UnixMilli()
+		}
+		plan.at = &at
+	}
+	return plan, nil
+}
+
+// PlanSkip returns the changes by which a group skips the next count messages of one queue.
+func PlanSkip(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string, queue QueueRef, count int64) (*OffsetPlan, error) {
+	queues, err := queuesOf(ctx, a, t, group, topic, &queue)
+	if err != nil {
+		return nil, err
+	}
+	q := queues[0]
+	from := max(q.committed, q.first)
+	if from+count > q.end {
+		return nil, admin.Invalid("group %s cannot skip %d messages: queue %s:%d has %d more", group, count, queue.Broker, queue.ID, q.end-from)
+	}
+	return &OffsetPlan{Group: group, notify: true, Changes: []OffsetChange{
+		{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: from + count, First: q.first, End: q.end, ahead: q.ahead},
+	}}, nil
+}
+
+// PlanClone returns the changes that set the offsets of a group to those of another group. Without topics, these are all topics of
+// the other group except its retry topic.
+func PlanClone(ctx context.Context, a *admin.Conn, t admin.Target, from, to string, topics ...string) (*OffsetPlan, error) {
+	if len(topics) == 0 {
+		if _, err := Group(ctx, a, t, from); err != nil {
+			return nil, err
+		}
+		progress, err := Progress(ctx, a, t, from)
+		if err != nil {
+			return nil, err
+		}
+		for q := range progress {
+			if !slices.Contains(topics, q.Topic) && !protocol.IsRetryTopic(q.Topic) {
+				topics = append(topics, q.Topic)
+			}
+		}
+		if len(topics) == 0 {
+			return nil, admin.Invalid("group %s has no offsets that could be copied", from)
+		}
+		slices.Sort(topics)
+	}
+	plan := &OffsetPlan{Group: to}
+	for _, topic := range topics {
+		source, err := queuesOf(ctx, a, t, from, topic, nil)
+		if err != nil {
+			return nil, err
+		}
+		target, err := queuesOf(ctx, a, t, to, topic, nil)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range source {
+			for _, q := range target {
+				if q.broker == s.broker && q.id == s.id {
+					plan.Changes = append(plan.Changes, OffsetChange{
+						Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: min(max(s.committed, q.first), q.end), First: q.first, End: q.end, ahead: q.ahead,
+					})
+				}
+			}
+		}
+	}
+	return plan, nil
+}
+
+// SetOffsets applies a plan and returns the brokers that applied it completely. Running members continue at the new offsets. Brokers
+// that lack the group get it, with its settings at another one.
+func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.Broker, error) {
+	var brokers []admin.Broker
+	for i := range plan.Changes {
+		if b := plan.Changes[i].Broker; !slices.Contains(brokers, b) {
+			brokers = append(brokers, b)
+		}
+	}
+	return admin.Change("set the offsets of group "+plan.Group, brokers, func(b admin.Broker) error {
+		var changes []*OffsetChange
+		for i := range plan.Changes {
+			if plan.Changes[i].Broker == b {
+				changes = append(changes, &plan.Changes[i])
+			}
+		}
+		err := setOffsetsAt(ctx, a, b, plan, changes)
+		if !admin.IsCode(err, protocol.SubscriptionGroupNotExist) {
+			return err
+		}
+		settings, err := Group(ctx, a, admin.Target{Cluster: b.Cluster}, plan.Group)
+		if len(settings) == 0 {
+			return err
+		}
+		if _, err := setGroupAtAll(ctx, a, []admin.Broker{b}, false, settings[admin.SortedKeys(settings)[0]]); err != nil {
+			return err
+		}
+		return setOffsetsAt(ctx, a, b, plan, changes)
+	})
+}
+
+// setOffsetsAt applies the changes at one broker.
+//
+// Brokers since 5.2 (useServerSideResetOffset) set the offsets themselves and tell running members. Older ones send them to the
+// members, and only by time for all queues; if there are no members, the offsets are committed as a member would do it.
+func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *OffsetPlan, changes []*OffsetChange) error {
+	if plan.at != nil {
+		table, err := resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: changes[0].Topic, Group: plan.Group, Timestamp: *plan.at, IsForce: true})
+		if err == nil {
+			for _, c := range changes {
+				if to, ok := table[protocol.MessageQueue{BrokerName: b.Name, QueueID: c.QueueID, Topic: c.Topic}]; ok {
+					c.To = to
+				}
+			}
+			return nil
+		}
+		if !admin.IsCode(err, protocol.ConsumerNotOnline) && !admin.IsCode(err, protocol.SystemError) {
+			return err
+		}
+	}
+	settings, err := a.SettingsAt(ctx, admin.NodeSettings(admin.Node{Broker: b}))
+	if err != nil {
+		return err
+	}
+	if settings["useServerSideResetOffset"] != "true" {
+		members, err := MembersAt(ctx, a, b, plan.Group)
+		if err != nil {
+			return err
+		}
+		if members != nil {
+			return fmt.Errorf("the broker cannot set the offsets of single queues while the group has members: stop them first")
+		}
+	}
+	for _, c := range changes {
+		if settings["useServerSideResetOffset"] == "true" {
+			_, err = resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: c.Topic, Group: plan.Group, IsForce: true, QueueID: &c.QueueID, Offset: &c.To, Notify: plan.notify})
+		} else {
+			err = Commit(ctx, a, b, plan.Group, c.Topic, c.QueueID, c.To)
+		}
+		if err != nil {
+			return fmt.Errorf("queue %d of topic %s: %w", c.QueueID, c.Topic, err)
+		}
+	}
+	return nil
+}
+
+func resetAt(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+	resp, err := a.ChangeMaster(ctx, &b, &remoting.Command{Code: protocol.InvokeBrokerToResetOffset, Header: header.Of(h)})
+	if err != nil {
+		return nil, err
+	}
+	body, err := admin.Read[protocol.ResetOffsetBody](resp, "the new offsets")
+	if err != nil {
+		return nil, err
+	}
+	return body.OffsetTable, nil
+}
+
+// Commit stores an offset of a group as its members do.
+func Commit(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic string, queue int32, offset int64) error {
+	_, err := a.ChangeMaster(ctx, &b, &remoting.Command{Code: protocol.UpdateConsumerOffset, Header: &protocol.UpdateOffsetHeader{
+		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: queue, CommitOffset: offset,
+	}})
+	return err
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// PlanSkipAll returns the changes by which a group skips all messages of a topic. If the group pops, these include its retries.
+func PlanSkipAll(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string) (*OffsetPlan, error) {
+	plan, err := PlanReset(ctx, a, t, group, topic, nil, Position{Latest: true})
+	if err != nil {
+		return nil, err
+	}
+	var brokers []admin.Broker
+	for i := range plan.Changes {
+		brokers = append(brokers, plan.Changes[i].Broker)
+	}
+	for _, b := range slices.Compact(brokers) {
+		progress, err := ProgressAt(ctx, a, b, group, "")
+		if err != nil {
+			return nil, err
+		}
+		for q, p := range progress.OffsetTable {
+			if origin, mark := protocol.SplitPopRetryTopic(group, q.Topic); mark != protocol.NotRetried && origin == topic && p.ConsumerOffset < p.BrokerOffset {
+				plan.Changes = append(plan.Changes, OffsetChange{
+					Broker: b, Topic: q.Topic, QueueID: q.QueueID, From: max(p.ConsumerOffset, 0), To: p.BrokerOffset, End: p.BrokerOffset,
+					ahead: finishedAhead{p.FinishedAhead(), p.PullOffset},
+				})
+				plan.at = nil // the time applies to one topic
+			}
+		}
+	}
+	return plan, nil
+}

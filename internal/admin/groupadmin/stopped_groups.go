@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+	"maps"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// StoppedGroups finds the consumer groups whose settings let them receive no messages, for a caller that asks again and again. The zero value
+// is ready for use. It is not safe for concurrent use.
+type StoppedGroups struct{ last map[admin.Broker]*stoppedAt }
+
+// stoppedAt has the stopped groups of one broker.
+type stoppedAt struct {
+	version *protocol.DataVersion // of its groups, read before them; nil: not read
+	total   int
+	names   map[string]bool
+}
+
+// manyGroups is the number of groups from which they are read only if their version has changed.
+const manyGroups = 500
+
+// Ask returns the groups that are stopped at some broker of a target. If some did not respond, the result has those of the others.
+func (s *StoppedGroups) Ask(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]bool, error) {
+	brokers, err := a.Readable(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("list the groups", brokers, func(b admin.Broker) (*stoppedAt, error) { return readStoppedAt(ctx, a, b.Addr, s.last[b]) })
+	stopped := map[string]bool{}
+	s.last = map[admin.Broker]*stoppedAt{}
+	for i, r := range results {
+		if r != nil {
+			s.last[brokers[i]] = r
+			maps.Copy(stopped, r.names)
+		}
+	}
+	return stopped, err
+}
+
+// readStoppedAt returns last, which may be nil, if the groups of a broker have not changed since.
+func readStoppedAt(ctx context.Context, a *admin.Conn, addr string, last *stoppedAt) (*stoppedAt, error) {
+	next := &stoppedAt{names: map[string]bool{}}
+	if last != nil && last.total >= manyGroups {
+		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllSubscriptionGroupConfig, Header: header.Of(
+			&protocol.AllGroupConfigHeader{GroupSeq: new(int32(0)), MaxGroupNum: new(int32(1))})})
+		if err != nil {
+			return nil, err
+		}
+		first, err := admin.Read[protocol.SubscriptionGroupWrapper](resp, "the groups")
+		if err != nil {
+			return nil, err
+		}
+		if next.version = &first.DataVersion; last.version != nil && last.version.Equal(first.DataVersion) {
+			return last, nil
+		}
+	}
+	groups, err := GroupsAt(ctx, a, addr)
+	if err != nil {
+		return nil, err
+	}
+	next.total = len(groups)
+	for name, cfg := range groups {
+		if cfg != nil && !cfg.ConsumeEnable {
+			next.names[name] = true
+		}
+	}
+	return next, nil
+}

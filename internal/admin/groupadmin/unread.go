@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+import (
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Unread returns the number of unread messages in each queue of a topic: for the consumer group that is furthest behind, or
+// all messages if the topic has no group.
+func Unread(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[protocol.MessageQueue]int64, error) {
+	groups, err := topicadmin.TopicGroups(ctx, a, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	unread := map[protocol.MessageQueue]int64{}
+	for _, group := range groups {
+		progress, err := Progress(ctx, a, t.Around(topic), group)
+		if err != nil {
+			return nil, err
+		}
+		for q, p := range progress {
+			if q.Topic == topic {
+				unread[q] = max(unread[q], p.Lag())
+			}
+		}
+	}
+	if len(groups) > 0 {
+		return unread, nil
+	}
+	stats, err := topicadmin.TopicStats(ctx, a, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	for q, s := range stats {
+		unread[q] = s.MaxOffset - s.MinOffset
+	}
+	return unread, nil
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messageadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Messages iterates over the messages of a span in order. It belongs to no group and changes nothing. After an error
+// the iteration ends.
+//
+// It also reads topics without read permission, such as the dead-letter topics of brokers before RocketMQ 4.9.2: it
+// reads their queue entries and then the records at the physical offsets.
+func Messages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan) iter.Seq2[*Stored, error] {
+	return func(yield func(*Stored, error) bool) {
+		read := pull
+		for at := s.First; at < s.End; {
+			msgs, next, err := read(ctx, a, &s, at)
+			if refused := err; admin.IsCode(err, protocol.NoPermission) {
+				read = readByEntries
+				if msgs, next, err = read(ctx, a, &s, at); admin.IsCode(err, protocol.NoPermission) {
+					err = refused // it names the right that is usually meant
+				}
+			}
+			if err != nil {
+				yield(nil, fmt.Errorf("read %s of topic %s: %w", s.At(at), s.Topic, err))
+				return
+			}
+			for _, m := range msgs {
+				if m.QueueOffset >= s.End || !yield(m, nil) {
+					return
+				}
+			}
+			if next <= at {
+				return // the queue ends earlier than it was
+			}
+			at = next
+		}
+	}
+}
+
+// readAtATime is the number of messages of one pull.
+const readAtATime = 32
+
+func pull(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
+	resp, err := callWithinQuota(ctx, a, s.Broker.Addr, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
+		Group: []byte(protocol.GroupTools), Topic: []byte(s.Topic), QueueID: s.QueueID, QueueOffset: at,
+		MaxMessages: readAtATime, SysFlag: protocol.PullSubscription, Subscription: []byte("*"), RequestSource: -1,
+		BrokerName: []byte(s.Broker.Name),
+	}})
+	if err != nil {
+		return nil, 0, err
+	}
+	var h protocol.PullResponse
+	switch resp.Code {
+	case protocol.Success, protocol.PullRetryImmediately, protocol.PullOffsetMoved, protocol.PullNotFound:
+		if err := h.Decode(resp.Fields); err != nil {
+			return nil, 0, err
+		}
+	default:
+		return nil, 0, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	if resp.Code == protocol.Success {
+		msgs, err = readStored(resp.Body, s.Broker.Name)
+	}
+	return msgs, h.NextBeginOffset, err
+}
+
+// flowControlDelay is the pause after the response FLOW_CONTROL.
+const flowControlDelay = 100 * time.Millisecond
+
+// callWithinQuota is call, but repeats a request for as long as the broker answers FLOW_CONTROL. If ctx ends first, that is the response.
+func callWithinQuota(ctx context.Context, a *admin.Conn, addr string, req *remoting.Command) (*remoting.Command, error) {
+	for began, told := time.Now(), false; ; {
+		resp, err := a.Call(ctx, addr, req)
+		if err != nil || resp.Code != protocol.FlowControl {
+			return resp, err
+		}
+		if !told && time.Since(began) > a.Timeout() {
+			told = true
+			a.Notice("%s", "waiting: "+resp.Remark)
+		}
+		select {
+		case <-ctx.Done():
+			return resp, nil
+		case <-time.After(flowControlDelay):
+		}
+	}
+}
+
+// readByEntries reads a queue that cannot be pulled.
+func readByEntries(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
+	resp, err := a.Ask(ctx, s.Broker.Addr, &remoting.Command{
+		Code:   protocol.QueryConsumeQueue,
+		Header: header.Of(&protocol.QueryConsumeQueueHeader{Topic: s.Topic, QueueID: s.QueueID, Index: at, Count: readAtATime}),
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	entries, err := admin.Read[protocol.ConsumeQueueData](resp, "the entries of the queue")
+	if err != nil {
+		return nil, 0, err
+	}
+	switch {
+	case len(entries.QueueData) > 0:
+	case at < entries.MinQueueIndex:
+		return nil, entries.MinQueueIndex, nil
+	case at < entries.MaxQueueIndex:
+		return nil, 0, errors.New("the topic has no read permission, without which messages in the tiered store cannot be read: see 'goddard topic update --help'")
+	}
+	for _, e := range entries.QueueData {
+		m, err := view(ctx, a, s.Broker, s.Topic, e.PhysicOffset)
+		if admin.IsCode(err, protocol.SystemError) && !strings.Contains(err.Error(), "view message at") { // which begins a failure to read
+			continue // its log file was removed meanwhile
+		}
+		if err != nil {
+			return msgs, 0, err
+		}
+		msgs = append(msgs, m)
+	}
+	return msgs, at + int64(len(entries.QueueData)), nil
+}
+
+// view returns the message at a physical offset of a broker's log. If there is none, the broker responds SYSTEM_ERROR.
+func view(ctx context.Context, a *admin.Conn, b admin.Broker, topic string, physicalOffset int64) (*Stored, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		Code: protocol.ViewMessageByID, Header: header.Of(&protocol.ViewRequest{Offset: physicalOffset, Topic: topic}),
+	})
+	if err != nil {
+		return nil, err
+	}
+	msgs, err := readStored(resp.Body, b.Name)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(msgs) == 0:
+		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the response contains no message"}
+	}
+	return msgs[0], nil
+}

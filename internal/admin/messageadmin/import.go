@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messageadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messagefile"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	importPatience = 30 * time.Second // for a broker group that refuses messages, as during a failover
+	importPause    = 250 * time.Millisecond
+	compressAbove  = 4 << 10 // bytes, as in RocketMQ's clients
+)
+
+// Errors of Importer.Send.
+var (
+	ErrRefused     = errors.New("the broker refuses this message")
+	ErrMaybeStored = errors.New("the broker did not respond, so the message may be stored")
+)
+
+// Importer sends messages of a file to one topic. It sends one at a time, so the stored messages are always the beginning of the file. It is
+// not safe for concurrent use.
+type Importer struct {
+	a      *admin.Conn
+	layout *route.Route // from the start, so that the queue of a key does not change during a failover
+	latest *route.Route // for addresses
+	moved  map[protocol.MessageQueue]protocol.MessageQueue
+	turn   int
+	limit  int // of a body, bytes; 0: not requested yet
+}
+
+// NewImporter returns an Importer for an existing topic.
+func NewImporter(ctx context.Context, a *admin.Conn, topic string) (*Importer, error) {
+	if protocol.IsSystemTopic(topic) || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
+		return nil, admin.Invalid("only brokers write to topic %s: name a topic of an application", topic)
+	}
+	data, err := a.TopicRoute(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	rt := route.New(topic, data)
+	if len(rt.Write) == 0 {
+		return nil, fmt.Errorf("topic %s: %w", topic, ErrNotWritable)
+	}
+	return &Importer{a: a, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
+}
+
+// Send stores a message for immediate delivery, also if a deduplication window has its id or keys. confirmed is false if the message is stored,
+// but not yet on disk or on replicas. The end of ctx does not interrupt a request.
+//
+// After ErrRefused, other messages can be sent. After any error but ErrMaybeStored, the message is not stored.
+func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed bool, err error) {
+	properties := maps.Clone(m.Properties)
+	if properties[message.PropUniqueKey] == "" {
+		properties[message.PropUniqueKey] = message.NewUniqueID()
+	}
+	if properties[message.PropLiteTopic] != "" {
+		delete(properties, message.PropMultiDispatch) // names the lite queue below the old topic
+	}
+	q := im.queueOf(m, properties)
+	o, err := outgoingOf(m, properties)
+	if err != nil {
+		return false, err
+	}
+	for deadline := time.Now().Add(importPatience); ; {
+		code, err := im.sendTo(context.WithoutCancel(ctx), q, o)
+		switch {
+		case err == nil:
+			return code == protocol.Success, nil
+		case errors.As(err, new(unanswered)):
+			return false, fmt.Errorf("%w: %w", ErrMaybeStored, err)
+		case admin.IsCode(err, protocol.MessageIllegal):
+			return false, fmt.Errorf("%w: %w", ErrRefused, err)
+		case !passes(err) || time.Now().After(deadline):
+			return false, err
+		}
+		select {
+		case <-ctx.Done():
+			return false, ctx.Err()
+		case <-time.After(importPause):
+		}
+		if data, err := im.a.TopicRoute(ctx, q.Topic); err == nil {
+			im.latest = route.New(q.Topic, data)
+		}
+	}
+}
+
+// CheckSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
+// to this user.
+func (im *Importer) CheckSize(ctx context.Context, m *messagefile.Message) error {
+	if len(m.Body) <= compressAbove {
+		return nil
+	}
+	if im.limit == 0 {
+		im.limit = im.bodyLimit(ctx)
+	}
+	if len(m.Body) <= im.limit {
+		return nil
+	}
+	o, err := outgoingOf(m, nil)
+	if err == nil && len(o.body) > im.limit {
+		err = fmt.Errorf("the body has %d bytes, and is too large also when compressed: the limit is %d (maxMessageSize)", len(m.Body), im.limit)
+	}
+	return err
+}
+
+// bodyLimit returns the highest maxMessageSize of the masters of the topic, or math.MaxInt if one is not known.
+func (im *Importer) bodyLimit(ctx context.Context) (highest int) {
+	asked := map[string]bool{}
+	for _, q := range im.layout.Write {
+		if asked[q.BrokerName] {
+			continue
+		}
+		asked[q.BrokerName] = true
+		b, _ := im.layout.Broker(q.BrokerName)
+		values, _ := im.a.SettingsAt(ctx, admin.SettingsServer{Addr: b.Master(), Get: protocol.GetBrokerConfig})
+		limit, err := strconv.Atoi(values["maxMessageSize"])
+		if err != nil {
+			return math.MaxInt
+		}
+		highest = max(highest, limit)
+	}
+	return highest
+}
+
+// passes reports whether the cause of a failed send usually ends by itself.
+func passes(err error) bool {
+	response, ok := errors.AsType[*protocol.Error](err)
+	return !ok || slices.Contains([]int32{protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.FlowControl}, response.Code)
+}
+
+func (im *Importer) sendTo(ctx context.Context, q protocol.MessageQueue, o *outgoing) (code int32, err error) {
+	b, _ := im.latest.Broker(q.BrokerName)
+	if b.Master() == "" {
+		return 0, fmt.Errorf("%s has no master", q.BrokerName)
+	}
+	_, code, _, err = store(ctx, im.a, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, o)
+	return code, err
+}
+
+func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing, error) {
+	o := &outgoing{flag: m.Flag, born: time.Now().UnixMilli(), body: m.Body, properties: copiedProperties(message.AppendProperties(nil, properties))}
+	if !m.Born.IsZero() {
+		o.born = m.Born.UnixMilli()
+	}
+	if len(m.Body) > compressAbove { // the original may have fitted into the broker's limit only this way
+		packed, err := message.Compress(m.Body, message.CompressionZlib)
+		if err != nil {
+			return nil, err
+		}
+		if len(packed) < len(m.Body) {
+			o.body, o.sysFlag = packed, message.FlagCompressed|message.CompressionZlib
+		}
+	}
+	return o, nil
+}
+
+// queueOf selects a queue. Messages with the same sharding key, or else from the same queue, stay in one queue. In a topic with a deduplication
+// window, other messages go to the group at which a producer would repeat them.
+func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string) protocol.MessageQueue {
+	rt := im.layout
+	if key := properties[message.PropShardingKey]; key != "" {
+		return rt.Write[message.QueueOfKey(key, len(rt.Write))]
+	}
+	if m.Queue >= 0 {
+		return im.successor(protocol.MessageQueue{Topic: rt.Topic, BrokerName: m.Broker, QueueID: m.Queue})
+	}
+	return im.next(topicadmin.HomeQueues(rt, properties[message.PropUniqueKey], properties[message.PropKeys]))
+}
+
+// successor returns the queue for the messages of an exported queue: the one with the same name if the topic has it.
+func (im *Importer) successor(old protocol.MessageQueue) protocol.MessageQueue {
+	queues := im.layout.Write
+	q, ok := im.moved[old]
+	if ok {
+		return q
+	}
+	if i := slices.IndexFunc(queues, func(q protocol.MessageQueue) bool {
+		return q.QueueID == old.QueueID && (q.BrokerName == old.BrokerName || old.BrokerName == "")
+	}); i >= 0 {
+		q = queues[i]
+	} else { // not by turns, so that an import that is continued chooses the same
+		q = queues[(message.QueueOfKey(old.BrokerName, len(queues))+int(old.QueueID))%len(queues)]
+	}
+	if len(im.moved) < protocol.MaxQueues {
+		im.moved[old] = q
+	}
+	return q
+}
+
+func (im *Importer) next(queues []protocol.MessageQueue) protocol.MessageQueue {
+	im.turn++
+	return queues[(im.turn-1)%len(queues)]
+}

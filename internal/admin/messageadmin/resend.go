@@ -1,0 +1,357 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messageadmin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ResendJob describes which messages to send again, and how. They are usually dead letters.
+type ResendJob struct {
+	Group  string
+	Spans  []topicadmin.QueueSpan // see Narrow
+	Choice Selection              // among them
+	// ToTopic sends to the original topic, where all groups receive the message. Otherwise it is sent to the retry
+	// topic, and only the group receives it. Attempts are counted from zero in both cases.
+	ToTopic bool
+	// Rate is the maximum number of messages per second; 0 means no limit.
+	Rate float64
+	// DryRun reports what would be sent, and sends nothing.
+	DryRun bool
+	// Command is set by the command line, see protocol.ResentRange.
+	Command bool
+	// Skip, if set, reports whether a message is left out.
+	Skip func(topicadmin.Place) bool
+}
+
+// Resent is the result for one dead letter.
+type Resent struct {
+	*Stored
+	Topic string           // that the copy went to; the original one, also when it went there by way of the group's retry topic
+	To    topicadmin.Place // where the copy is; the zero Place when it was not sent
+	// Code is SUCCESS, or the reason why a stored copy is not yet on disk or on replicas.
+	Code int32
+	Err  error // why it was not sent
+}
+
+// ResendSummary is the result of a ResendJob.
+type ResendSummary struct {
+	Sent, Failed, Skipped int
+	// Next lists where to continue a job that was stopped; empty if it is complete.
+	Next []topicadmin.Place
+	// Behind lists the places after the last sent message of each completed span, for a later job that sends newer dead
+	// letters.
+	Behind []topicadmin.Place
+	// Unknown is true if the send of the message at Next[0] got no response: its copy may be stored or not.
+	Unknown bool
+}
+
+// Resend sends dead letters again and reports each. The dead letters themselves are not removed. Their brokers store that they were sent,
+// see Resends.
+//
+// If only one message cannot be sent, for example because its topic was deleted, it is reported and skipped. An error
+// that would also affect the next message stops the job, and so does the end of ctx, which does not interrupt the
+// current send. The summary contains where to continue.
+//
+// The copy keeps body, flag, tags, keys, the application's properties and the id. Its properties DLQ_ORIGIN_TOPIC and
+// DLQ_ORIGIN_MESSAGE_ID name the original.
+//
+// Without ToTopic, the group must exist (ErrNoGroup): brokers would create it with default settings.
+func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Resent) error) (ResendSummary, error) {
+	if !job.ToTopic {
+		if configs, err := groupadmin.Group(ctx, a, admin.AllClusters, job.Group); configs == nil {
+			return ResendSummary{Next: begins(job.Spans)}, err
+		}
+	}
+	r := &resending{a: a, job: job, routes: map[string]*route.Route{}}
+	for i := range job.Spans {
+		if err := r.span(ctx, &job.Spans[i], report); err != nil {
+			r.summary.Next = append(r.summary.Next, begins(job.Spans[i+1:])...)
+			return r.summary, err
+		}
+	}
+	return r.summary, nil
+}
+
+// begins returns the places of the first messages.
+func begins(spans []topicadmin.QueueSpan) []topicadmin.Place {
+	var places []topicadmin.Place
+	for _, s := range spans {
+		places = append(places, s.At(s.First))
+	}
+	return places
+}
+
+// resending is a running ResendJob.
+type resending struct {
+	a       *admin.Conn
+	job     *ResendJob
+	routes  map[string]*route.Route // by topic; nil where there is none
+	summary ResendSummary
+	last    time.Time // when the last one was sent
+}
+
+// Errors of Restore.
+var (
+	ErrExists   = errors.New("the cluster has this message")
+	ErrInternal = errors.New("the message was delayed, timed, part of a transaction or a retry")
+)
+
+// Restore sends messages to their topics that a broker has removed from its log, and reports each. It does not send those that exist, because
+// their producers have sent them again (ErrExists), and those in topics of brokers (ErrInternal). An error that would also affect the next
+// message ends it.
+func Restore(ctx context.Context, a *admin.Conn, dryRun bool, messages []*Stored, report func(Resent) error) error {
+	r := &resending{a: a, job: &ResendJob{ToTopic: true}, routes: map[string]*route.Route{}}
+	for _, m := range messages {
+		done := Resent{Stored: m, Topic: string(m.Topic)}
+		if done.Err = checkRestore(ctx, a, m); done.Err == nil && !dryRun {
+			done.To, done.Code, done.Err = r.send(context.WithoutCancel(ctx), admin.Broker{}, m)
+		}
+		if err := done.Err; err != nil && !aboutMessage(err) && !errors.Is(err, ErrExists) && !errors.Is(err, ErrInternal) {
+			return fmt.Errorf("send message %s again: %w", m.ID(), err)
+		}
+		if err := errors.Join(report(done), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkRestore returns an error if a message should not be restored.
+func checkRestore(ctx context.Context, a *admin.Conn, m *Stored) error {
+	topic := string(m.Topic)
+	if protocol.IsSystemTopic(topic) || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
+		return ErrInternal
+	}
+	found, err := ByKey(ctx, a, admin.Target{}, KeyQuery{Topic: topic, Key: m.ID(), Unique: true, Max: 1})
+	if len(found) > 0 {
+		return ErrExists
+	}
+	return err
+}
+
+// span sends the messages of one span. If there is an error, Next begins with the place to continue.
+func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report func(Resent) error) error {
+	next := s.First
+	sent := &resendLog{a: r.a, span: s, command: r.job.Command, due: time.Now().Add(storeEvery)}
+	defer sent.store(ctx)
+	stop := func(err error) error {
+		r.summary.Next = append(r.summary.Next, s.At(next))
+		return err
+	}
+	for m, err := range Chosen(ctx, r.a, *s, &r.job.Choice) {
+		if err != nil {
+			return stop(err)
+		}
+		next = m.QueueOffset
+		if r.job.Skip != nil && r.job.Skip(m.Place()) {
+			r.summary.Skipped++
+			next++
+			continue
+		}
+		if err := r.pace(ctx); err != nil {
+			return stop(err)
+		}
+		done := Resent{Stored: m, Topic: m.Origin()}
+		if !r.job.DryRun {
+			done.To, done.Code, done.Err = r.send(context.WithoutCancel(ctx), s.Broker, m)
+		}
+		if done.Err != nil && !aboutMessage(done.Err) {
+			r.summary.Unknown = errors.As(done.Err, new(unanswered))
+			return stop(fmt.Errorf("send %s again: %w", m.Place(), done.Err))
+		}
+		if done.Err != nil {
+			r.summary.Failed++
+		} else {
+			r.summary.Sent++
+		}
+		if done.Err == nil && !r.job.DryRun {
+			sent.add(ctx, m.QueueOffset)
+		}
+		next++
+		if err := report(done); err != nil {
+			return stop(err)
+		}
+	}
+	r.summary.Behind = append(r.summary.Behind, s.At(next))
+	return nil
+}
+
+// pace waits until the next message may be sent.
+func (r *resending) pace(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if r.job.Rate > 0 && !r.job.DryRun {
+		wait := time.NewTimer(time.Until(r.last.Add(time.Duration(float64(time.Second) / r.job.Rate))))
+		defer wait.Stop()
+		select {
+		case <-wait.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		r.last = time.Now()
+	}
+	return nil
+}
+
+// ErrNoOrigin is returned for a dead letter that does not contain its original topic.
+var ErrNoOrigin = errors.New("its original topic is unknown")
+
+// ErrNotWritable is returned if the original topic cannot be written.
+var ErrNotWritable = errors.New("the topic has no writable queue")
+
+// ErrOrdered is returned if a group has ordered members: its broker turns all messages to the retry topic into dead
+// letters.
+var ErrOrdered = errors.New("the broker turned the copy into a dead letter again, because members of the group consume in order: " +
+	"use --to-topic, or stop the members and wait a minute")
+
+// aboutMessage reports whether a failure concerns only this message, not the next one.
+func aboutMessage(err error) bool {
+	switch protocol.CodeOf(err) {
+	case protocol.MessageIllegal, protocol.TopicNotExist:
+		return true
+	}
+	return errors.Is(err, ErrNoOrigin) || errors.Is(err, admin.ErrNoTopic) || errors.Is(err, ErrNotWritable)
+}
+
+// unanswered is a failure after which it is unknown whether the message was stored.
+type unanswered struct{ error }
+
+// Unwrap returns the cause.
+func (u unanswered) Unwrap() error { return u.error }
+
+// send sends the copy of one dead letter. code is SUCCESS, or another code for a message that was stored.
+func (r *resending) send(ctx context.Context, from admin.Broker, m *Stored) (p topicadmin.Place, code int32, err error) {
+	origin := m.Origin()
+	if origin == "" || protocol.IsRetryTopic(origin) || protocol.IsDeadLetterTopic(origin) {
+		return topicadmin.Place{}, 0, ErrNoOrigin
+	}
+	if !r.job.ToTopic {
+		return r.sendToGroup(ctx, from, m)
+	}
+	rt, err := r.route(ctx, origin)
+	if err != nil {
+		return topicadmin.Place{}, 0, err
+	}
+	q, err := queueFor(rt, from, m)
+	if err != nil {
+		return topicadmin.Place{}, 0, err
+	}
+	b, _ := rt.Broker(q.BrokerName)
+	p, code, _, err = r.sendTo(ctx, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
+	return p, code, err
+}
+
+// sendToGroup sends to the retry topic at the broker with the dead letter, and checks that the copy is there.
+func (r *resending) sendToGroup(ctx context.Context, from admin.Broker, m *Stored) (topicadmin.Place, int32, error) {
+	retry := protocol.RetryTopic(r.job.Group)
+	q := protocol.MessageQueue{Topic: retry, BrokerName: from.Name, QueueID: -1}
+	p, code, physicalOffset, err := r.sendTo(ctx, from, q, m)
+	if err != nil {
+		return topicadmin.Place{}, 0, err
+	}
+	copied, err := view(ctx, r.a, from, retry, physicalOffset)
+	switch {
+	case err != nil:
+		return p, code, unanswered{fmt.Errorf("check the copy: %w", err)}
+	case string(copied.Topic) != retry:
+		return p, code, ErrOrdered
+	}
+	return copied.Place(), code, nil
+}
+
+func (r *resending) route(ctx context.Context, topic string) (*route.Route, error) {
+	rt, known := r.routes[topic]
+	if !known {
+		data, err := r.a.TopicRoute(ctx, topic)
+		switch {
+		case err == nil:
+			rt = route.New(topic, data)
+		case !errors.Is(err, admin.ErrNoTopic):
+			return nil, err
+		}
+		r.routes[topic] = rt
+	}
+	if rt == nil {
+		return nil, fmt.Errorf("topic %s: %w", topic, admin.ErrNoTopic)
+	}
+	return rt, nil
+}
+
+// queueFor selects the queue of the original topic: the one for the sharding key; else any queue of the broker with the
+// dead letter; else any queue of another broker.
+func queueFor(rt *route.Route, from admin.Broker, m *Stored) (protocol.MessageQueue, error) {
+	if len(rt.Write) == 0 {
+		return protocol.MessageQueue{}, fmt.Errorf("topic %s: %w", rt.Topic, ErrNotWritable)
+	}
+	if key := m.Property(message.PropShardingKey); key != "" {
+		return rt.Write[message.QueueOfKey(key, len(rt.Write))], nil
+	}
+	q := rt.Write[int(m.QueueOffset%int64(len(rt.Write)))]
+	if slices.ContainsFunc(rt.Write, func(q protocol.MessageQueue) bool { return q.BrokerName == from.Name }) {
+		q.BrokerName = from.Name
+	}
+	q.QueueID = -1
+	return q, nil
+}
+
+// sendTo sends a copy to one queue, -1 for any.
+func (r *resending) sendTo(ctx context.Context, b admin.Broker, q protocol.MessageQueue, m *Stored) (p topicadmin.Place, code int32, physicalOffset int64, err error) {
+	return store(ctx, r.a, b, q, &outgoing{
+		sysFlag: m.SysFlag & (message.FlagCompressed | message.CompressionMask | message.FlagMultiTags),
+		born:    m.BornTimestamp, flag: m.Flag, properties: r.properties(m), body: m.Body,
+	})
+}
+
+// staysBehind lists the properties that are not copied: those about the old position, the attempts and the failure, and
+// requests that were already executed, such as a delay.
+var staysBehind = []string{
+	message.PropDelay, message.PropRealTopic, message.PropRealQueueID, message.PropRetryTopic, message.PropOriginID,
+	message.PropReconsumeTime, message.PropMaxReconsumeTimes, message.PropFailureReason, message.PropWait,
+	message.PropTransaction, message.PropTransactionID, message.PropPreparedQueueOff, message.PropCheckTimes, message.PropCheckImmunity,
+	message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs, message.PropTimerOutMs, message.PropTimerEnqueueMs,
+	message.PropTimerDequeueMs, message.PropTimerRollTimes, message.PropTimerDelUniqueKey, message.PropTimerDelayLevel, "__STARTDELIVERTIME",
+	message.PropPopCK, message.PropPopCKOffset, message.PropFirstPopTime, message.PropInnerNum, message.PropInnerBase,
+	message.PropMultiQueueOffset, message.PropCluster, message.PropRegion, message.PropTraceOn, message.PropMinOffset, message.PropMaxOffset,
+	message.PropConsumeStart, message.PropArriveTime, message.PropPushReplyTime, message.PropForwardQueueID, message.PropRedirect,
+	message.PropCRC32, message.PropTopicSysFlag, message.PropGroupSysFlag, message.PropDLQOriginTopic, message.PropDLQOriginID,
+}
+
+// copiedProperties returns the properties with which a stored message is sent again.
+func copiedProperties(stored []byte) []byte {
+	p := message.NormalizeProperties(nil, stored, staysBehind...)
+	return message.AppendProperty(p, message.PropCluster, protocol.ResendAlways)
+}
+
+// properties returns the properties of the copy.
+func (r *resending) properties(m *Stored) []byte {
+	p := copiedProperties(m.Properties)
+	if protocol.IsDeadLetterTopic(string(m.Topic)) {
+		p = message.AppendProperty(p, message.PropDLQOriginTopic, m.Origin())
+		p = message.AppendProperty(p, message.PropDLQOriginID, originIDOf(m))
+	}
+	if !r.job.ToTopic { // members of the group see the original topic
+		p = message.AppendProperty(p, message.PropRetryTopic, m.Origin())
+		p = message.AppendProperty(p, message.PropOriginID, originIDOf(m))
+	}
+	return p
+}
+
+// originIDOf returns the id of the message that became the dead letter.
+func originIDOf(m *Stored) string {
+	return cmp.Or(m.Property(message.PropUniqueKey), m.OriginID(), m.OffsetID())
+}

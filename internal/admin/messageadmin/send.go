@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messageadmin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// outgoing is a message as a request contains it.
+type outgoing struct {
+	sysFlag, flag int32
+	born          int64 // ms
+	properties    []byte
+	body          []byte
+
+	firstID string // set by store if a deduplication window has dropped the message: the id of the message that it had
+}
+
+// store sends a message to one queue, -1 for any. The code is SUCCESS, or the reason why a stored message is not yet on disk or on
+// replicas. After an error of type unanswered, the message may be stored.
+func store(ctx context.Context, a *admin.Conn, b admin.Broker, q protocol.MessageQueue, m *outgoing) (p topicadmin.Place, code int32, physicalOffset int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout())
+	defer cancel()
+	conn, err := a.Connect(ctx, b.Addr)
+	if err != nil {
+		return p, 0, 0, err
+	}
+	resp, err := conn.Call(ctx, a.Sign(&remoting.Command{Code: protocol.SendMessageV2, Body: m.body, Header: &protocol.SendRequest{
+		ProducerGroup: []byte(protocol.GroupInnerProducer), Topic: []byte(q.Topic),
+		DefaultTopic: []byte{}, // a deleted topic is not created again
+		QueueID:      q.QueueID, SysFlag: m.sysFlag, BornTimestamp: m.born, Flag: m.flag, Properties: m.properties, BrokerName: []byte(b.Name),
+	}}))
+	switch {
+	case errors.Is(err, remoting.ErrTooLarge), errors.Is(err, remoting.ErrPeerSlow):
+		return p, 0, 0, err
+	case err != nil:
+		return p, 0, 0, unanswered{err}
+	}
+	switch resp.Code {
+	case protocol.Success, protocol.FlushDiskTimeout, protocol.FlushSlaveTimeout, protocol.SlaveNotAvailable:
+	default:
+		return p, 0, 0, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	var h protocol.SendResponse
+	if err = h.Decode(resp.Fields); err == nil {
+		_, physicalOffset, err = message.ParseOffsetID(string(h.MessageID))
+	}
+	if err != nil {
+		return p, 0, 0, unanswered{fmt.Errorf("read the answer of %s: %w", b, err)}
+	}
+	if len(h.Duplicates) > 0 {
+		m.firstID = string(h.TransactionID)
+	}
+	return topicadmin.Place{b.Name, h.QueueID, h.QueueOffset}, resp.Code, physicalOffset, nil
+}
+
+// Note is a message that an administrator sends, for example to test a topic.
+type Note struct {
+	Topic, Tag, Keys string
+	Body             []byte
+	Queue            *groupadmin.QueueRef // nil: any
+}
+
+// Sent is a note that was stored, or the first message of which the note is a duplicate.
+type Sent struct {
+	ID   string
+	At   topicadmin.Place
+	Code int32 // SUCCESS, or the reason why it is not yet on disk or on replicas
+	Took time.Duration
+}
+
+// Send sends one message to an existing topic. It is not retried.
+func Send(ctx context.Context, a *admin.Conn, n *Note) (*Sent, error) {
+	data, err := a.TopicRoute(ctx, n.Topic)
+	if err != nil {
+		return nil, err
+	}
+	rt := route.New(n.Topic, data)
+	if len(rt.Write) == 0 {
+		return nil, fmt.Errorf("topic %s: %w", n.Topic, ErrNotWritable)
+	}
+	id := message.NewUniqueID()
+	queues := topicadmin.HomeQueues(rt, id, n.Keys)
+	q := queues[rand.IntN(len(queues))]
+	if n.Queue != nil {
+		q = protocol.MessageQueue{Topic: n.Topic, BrokerName: n.Queue.Broker, QueueID: n.Queue.ID}
+		if !slices.Contains(rt.Write, q) {
+			return nil, admin.UnknownName("topic %s has no writable queue %s:%d", n.Topic, q.BrokerName, q.QueueID)
+		}
+	}
+	b, _ := rt.Broker(q.BrokerName)
+	properties := message.AppendProperty(nil, message.PropUniqueKey, id)
+	for _, p := range []struct{ name, value string }{{message.PropTags, n.Tag}, {message.PropKeys, n.Keys}, {message.PropWait, "true"}} {
+		if p.value != "" {
+			properties = message.AppendProperty(properties, p.name, p.value)
+		}
+	}
+	start := time.Now()
+	m := &outgoing{born: start.UnixMilli(), properties: properties, body: n.Body}
+	at, code, _, err := store(ctx, a, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
+	if err != nil {
+		return nil, fmt.Errorf("send to topic %s: %w", n.Topic, err)
+	}
+	if m.firstID != "" {
+		a.Notice("the message is a duplicate of message %q, so topic %s has not stored it", m.firstID, n.Topic)
+	}
+	return &Sent{ID: cmp.Or(m.firstID, id), At: at, Code: code, Took: time.Since(start)}, nil
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+)
+
+// Node is one broker process, a master or a slave.
+type Node struct {
+	Broker
+	ID int64 // 0: master
+}
+
+// Nodes returns the masters and slaves of a target, sorted by cluster, name and id. A target with the address of a node has only
+// this node. It is an error if there is none.
+func (a *Conn) Nodes(ctx context.Context, t Target) ([]Node, error) {
+	info, err := a.Clusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []Node
+	for _, b := range info.BrokerAddrTable {
+		for id, addr := range b.BrokerAddrs {
+			n := Node{Broker: Broker{Cluster: b.Cluster, Name: b.BrokerName, Addr: addr}, ID: id}
+			if t.Has(n.Broker) {
+				nodes = append(nodes, n)
+			}
+		}
+	}
+	if len(nodes) == 0 {
+		if _, err := MastersOf(info, t); err != nil { // names what exists
+			return nil, err
+		}
+		return nil, fmt.Errorf("no broker is registered%s", InCluster(t.Cluster))
+	}
+	slices.SortFunc(nodes, func(a, b Node) int {
+		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	return nodes, nil
+}

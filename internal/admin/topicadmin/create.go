@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ExistsError is returned if a topic or consumer group is not created because it exists.
+type ExistsError struct {
+	What, Name  string   // "topic" or "group", and its name
+	At, Missing []string // brokers of the target that have it, and the others
+}
+
+// Error names the brokers that have it.
+func (e *ExistsError) Error() string {
+	return fmt.Sprintf("%s %s already exists at %s", e.What, e.Name, strings.Join(e.At, ", "))
+}
+
+// CreateTopic creates a topic on all masters of the target, and returns those that did. It can be repeated after some of them have failed:
+// a topic with the same settings that never had a message is created where it is missing. Further queues then change neither the order of
+// messages nor where consumers start. Any other existing topic is an *ExistsError. A topic with a deduplication window is created on one
+// master only.
+func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	if err := checkTopic(cfg); err != nil {
+		return nil, err
+	}
+	there, err := a.MastersOfTopic(ctx, t, cfg.TopicName)
+	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
+		return nil, err
+	}
+	if absent := a.AbsentWith(ctx, t, cfg.TopicName); len(absent) > 0 { // whether it has messages is not known
+		for _, b := range there {
+			absent = append(absent, b.Name)
+		}
+		slices.Sort(absent)
+		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
+	}
+	if setsWindow(cfg.Attributes) && t.Broker == "" {
+		if t, err = oneGroup(ctx, a, t, cfg.TopicName, there); err != nil {
+			return nil, err
+		}
+	}
+	exists := &ExistsError{What: "topic", Name: cfg.TopicName}
+	for _, b := range there {
+		exists.At = append(exists.At, b.Name)
+	}
+	missing, err := WhereToCreate(ctx, a, t, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
+	if err != nil {
+		return nil, err
+	}
+	return setTopicAtAll(ctx, a, missing, cfg)
+}
+
+// isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.
+func isUnusedWith(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) (bool, error) {
+	configs, configsErr := TopicConfigs(ctx, a, t, cfg.TopicName)
+	for _, old := range configs {
+		if old.ReadQueueNums != cfg.ReadQueueNums || old.WriteQueueNums != cfg.WriteQueueNums || old.Perm != cfg.Perm || old.Order != cfg.Order ||
+			!maps.Equal(Creation(old.Attributes), cfg.Attributes) {
+			return false, nil
+		}
+	}
+	queues, err := TopicStats(ctx, a, t, cfg.TopicName)
+	for _, q := range queues {
+		if q.MaxOffset > 0 {
+			return false, nil
+		}
+	}
+	return true, cmp.Or(configsErr, err)
+}
+
+// WhereToCreate returns the masters that are not in exists.At. The error is exists if there are none, or if others have the topic or group and
+// mayAdd returns false.
+func WhereToCreate(ctx context.Context, a *admin.Conn, t admin.Target, exists *ExistsError, mayAdd func() (bool, error)) ([]admin.Broker, error) {
+	masters, err := a.Masters(ctx, t)
+	if err != nil || len(exists.At) == 0 {
+		return masters, err
+	}
+	missing := slices.DeleteFunc(masters, func(b admin.Broker) bool { return slices.Contains(exists.At, b.Name) })
+	if len(missing) > 0 {
+		if ok, err := mayAdd(); ok || err != nil {
+			return missing, err
+		}
+	}
+	for _, b := range missing {
+		exists.Missing = append(exists.Missing, b.Name)
+	}
+	return nil, exists
+}

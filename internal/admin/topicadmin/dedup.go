@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// DedupStatus returns the state of the deduplication window of a topic at each broker that has one.
+func DedupStatus(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[string]*protocol.DedupStatus, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for the deduplication window of topic "+topic, masters, func(b admin.Broker) (*protocol.TopicStats, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+	})
+	windows := map[string]*protocol.DedupStatus{}
+	for i, r := range results {
+		if r != nil && r.Dedup != nil {
+			windows[masters[i].Name] = r.Dedup
+		}
+	}
+	return windows, err
+}
+
+// setsWindow reports whether changes of attributes give a topic a deduplication window.
+func setsWindow(changes map[string]string) bool {
+	window, _ := protocol.ParseDedupWindow(changes["+"+protocol.AttrDedupWindow]) // brokers refuse an invalid one
+	return window > 0
+}
+
+// checkDedup returns an error for changes of attributes that would give a window to a topic that cannot have one.
+func checkDedup(cfg *protocol.TopicConfig) error {
+	if setsWindow(cfg.Attributes) && !protocol.CanDedup(cfg.TopicName) {
+		return admin.Invalid("topic %s cannot have a deduplication window: retries, dead letters and system topics repeat ids and keys on purpose", cfg.TopicName)
+	}
+	return nil
+}
+
+// oneGroup returns the target on which a new topic with a window is created. That is a single group, because Java producers retry at another one if they
+// can. It is the same in each attempt.
+func oneGroup(ctx context.Context, a *admin.Conn, t admin.Target, topic string, there []admin.Broker) (admin.Target, error) {
+	if len(there) > 0 {
+		t.Broker = there[0].Name
+		return t, nil
+	}
+	masters, err := a.Masters(ctx, t)
+	names := make([]string, len(masters))
+	for i, b := range masters {
+		names[i] = b.Name
+	}
+	t.Broker = route.Home(names, topic)
+	return t, err
+}
+
+// HomeQueues returns the writable queues of the group to which producers send a message with an id and keys, if the topic has a window.
+// Otherwise, or if that group has no master, it returns all writable queues.
+func HomeQueues(rt *route.Route, id, keys string) []protocol.MessageQueue {
+	if rt.Dedup {
+		home := route.Home(rt.Homes, rt.Identity(id, keys))
+		if at := slices.DeleteFunc(slices.Clone(rt.Write), func(q protocol.MessageQueue) bool { return q.BrokerName != home }); len(at) > 0 {
+			return at
+		}
+	}
+	return rt.Write
+}
+
+// DedupWarning returns which duplicates can pass the window of a topic whose settings at its groups change from before to after, or "" if it then
+// has one group or no window. before is nil if the earlier settings are unknown.
+func DedupWarning(topic string, before, after map[string]*protocol.TopicConfig) string {
+	groups := slices.Sorted(maps.Keys(after))
+	i := slices.IndexFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes).On() })
+	if i < 0 || len(groups) < 2 {
+		return ""
+	}
+	window := protocol.DedupOf(after[groups[i]].Attributes)
+	text := fmt.Sprintf("topic %s is on %d broker groups, and each has its own deduplication window. A message is stored twice if it is repeated at "+
+		"another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group", topic, len(groups))
+	if !maps.EqualFunc(before, after, sameHomes) {
+		text += fmt.Sprintf(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too", protocol.DedupWindowText(window.Window))
+	}
+	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes) == window }); len(other) > 0 {
+		text += ". The window is missing or different at " + strings.Join(other, ", ")
+	}
+	return text
+}
+
+// sameHomes reports whether clients choose the same groups for their messages with two settings of a topic at a group.
+func sameHomes(a, b *protocol.TopicConfig) bool {
+	return protocol.CanWrite(a.Perm) == protocol.CanWrite(b.Perm) && protocol.DedupOf(a.Attributes).RouteFlags(0) == protocol.DedupOf(b.Attributes).RouteFlags(0)
+}
+
+// NoticeDedup passes the DedupWarning of a topic to Config.Notice, if changes of its attributes have set a window.
+func NoticeDedup(ctx context.Context, a *admin.Conn, changed *protocol.TopicConfig) {
+	if !setsWindow(changed.Attributes) {
+		return
+	}
+	configs, _ := TopicConfigs(ctx, a, admin.Target{}, changed.TopicName) // the change itself reports brokers that fail
+	if warning := DedupWarning(changed.TopicName, nil, configs); warning != "" {
+		a.Notice("%s", warning)
+	}
+}
+
+// DedupWarningAfter returns DedupWarning for changes of the queues of a topic. It returns "" if the settings are not available.
+func DedupWarningAfter(ctx context.Context, a *admin.Conn, topic string, changes []QueueChange) string {
+	if data, err := a.TopicRoute(ctx, topic); err != nil || len(changes) > 0 && !route.New(topic, data).Dedup {
+		return ""
+	}
+	after, _ := TopicConfigs(ctx, a, admin.Target{}, topic) // the change itself reports brokers that fail
+	before := maps.Clone(after)
+	for _, c := range changes {
+		if c.From == 0 && after != nil {
+			after[c.Broker.Name] = c.Config
+			delete(before, c.Broker.Name)
+		}
+	}
+	return DedupWarning(topic, before, after)
+}

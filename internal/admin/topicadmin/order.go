@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// OrderConf is the entry of a topic in ORDER_TOPIC_CONFIG. With orderMessageEnable, producers use exactly its queues, so it has to follow
+// changes of the topic. A nil *orderConf stands for a topic without an entry.
+type OrderConf struct {
+	admin  *admin.Conn
+	topic  string
+	Listed map[string]int32 // queues by broker name
+	before map[string]int32 // write queues of the topic before the change
+}
+
+// OrderConfOf is called before the queues of a topic change. It returns nil if the topic has no entry, or if that cannot be read: the change
+// itself needs no name server.
+func OrderConfOf(ctx context.Context, a *admin.Conn, topic string) *OrderConf {
+	text, _, err := a.KeyValue(ctx, protocol.NamespaceOrderTopics, topic)
+	old := new(protocol.TopicRouteData)
+	if text != "" {
+		if old, err = a.TopicRoute(ctx, topic); errors.Is(err, admin.ErrNoTopic) {
+			old, err = new(protocol.TopicRouteData), nil
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		a.Notice("if topic %s has an entry in ORDER_TOPIC_CONFIG, that stays as it is: %v", topic, err)
+	}
+	if text == "" || err != nil {
+		return nil
+	}
+	return &OrderConf{a, topic, WriteQueues(protocol.ParseOrderConf(text)), WriteQueues(old.QueueDatas)}
+}
+
+func WriteQueues(all []protocol.QueueData) map[string]int32 {
+	queues := map[string]int32{}
+	for _, q := range all {
+		queues[q.BrokerName] = q.WriteQueueNums
+	}
+	return queues
+}
+
+// Follow changes the entry for brokers that get a number of write queues. An entry that leaves out brokers or queues may be intended, so it gets
+// more only where the topic has got more. With expand, it also gets the brokers that did not have the topic.
+func (o *OrderConf) Follow(ctx context.Context, done []admin.Broker, queues func(admin.Broker) int32, expand bool) error {
+	if o == nil {
+		return nil
+	}
+	next := maps.Clone(o.Listed)
+	for _, b := range done {
+		listed, isListed := o.Listed[b.Name]
+		before, had := o.before[b.Name]
+		if now := queues(b); isListed && (now < listed || had && now > before) || expand && !had {
+			next[b.Name] = now
+		}
+	}
+	if maps.Equal(next, o.Listed) {
+		return nil
+	}
+	text := protocol.FormatOrderConf(next)
+	if err := o.admin.SetKeyValue(ctx, protocol.NamespaceOrderTopics, o.topic, text); err != nil {
+		return fmt.Errorf("ORDER_TOPIC_CONFIG does not have the new queues of topic %s: run 'goddard mqadmin updateOrderConf -m put -t %[1]s -v \"%s\"': %w", o.topic, text, err)
+	}
+	return nil
+}
+
+// QueuesAfter returns a function for follow.
+func QueuesAfter(changes []QueueChange) func(admin.Broker) int32 {
+	return func(b admin.Broker) int32 {
+		return changes[slices.IndexFunc(changes, func(c QueueChange) bool { return c.Broker.Name == b.Name })].To
+	}
+}
+
+// OrderEntries returns the entries of ORDER_TOPIC_CONFIG by topic.
+func OrderEntries(ctx context.Context, a *admin.Conn) (map[string]string, error) {
+	resp, err := a.AskNameServer(ctx, &remoting.Command{
+		Code: protocol.GetKVListByNamespace, Header: header.Of(&protocol.KVListRequest{Namespace: protocol.NamespaceOrderTopics}),
+	})
+	if admin.IsCode(err, protocol.QueryNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask for %s: %w", protocol.NamespaceOrderTopics, err)
+	}
+	entries, err := admin.Read[protocol.KVTable](resp, protocol.NamespaceOrderTopics)
+	if err != nil {
+		return nil, err
+	}
+	return entries.Table, nil
+}

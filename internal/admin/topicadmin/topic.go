@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Topics returns the sorted names of all topics, including retry, dead-letter and system topics.
+func Topics(ctx context.Context, a *admin.Conn) ([]string, error) {
+	return topicList(ctx, a, "ask for the topics", &remoting.Command{Code: protocol.GetAllTopicListFromNameServer})
+}
+
+// TopicsOf returns the topics of one cluster.
+func TopicsOf(ctx context.Context, a *admin.Conn, cluster string) ([]string, error) {
+	return topicList(ctx, a, "ask for the topics of cluster "+cluster, &remoting.Command{
+		Code:   protocol.GetTopicsByCluster,
+		Header: header.Of(&protocol.TopicsByClusterRequest{Cluster: cluster}),
+	})
+}
+
+// OwnTopics returns the topics that applications created, of one cluster or, if cluster is "", of all.
+func OwnTopics(ctx context.Context, a *admin.Conn, cluster string) ([]string, error) {
+	info, err := a.Clusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []string
+	if cluster == "" {
+		all, err = Topics(ctx, a)
+	} else if _, err = admin.MastersOf(info, admin.Target{Cluster: cluster}); err == nil {
+		all, err = TopicsOf(ctx, a, cluster)
+	}
+	return slices.DeleteFunc(all, func(topic string) bool { return OfSystem(topic, info) }), err
+}
+
+// OfSystem reports whether a topic belongs to the system or to a group.
+func OfSystem(topic string, info *protocol.ClusterInfo) bool {
+	if protocol.IsSystemTopic(topic) || strings.HasPrefix(topic, "RMQ_SYS_") || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
+		return true
+	}
+	if _, ok := info.BrokerAddrTable[topic]; ok {
+		return true
+	}
+	for cluster := range info.ClusterAddrTable {
+		if topic == cluster || topic == protocol.ReplyTopic(cluster) {
+			return true
+		}
+	}
+	return false
+}
+
+func topicList(ctx context.Context, a *admin.Conn, op string, req *remoting.Command) ([]string, error) {
+	resp, err := a.AskNameServer(ctx, req)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", op, err)
+	}
+	topics, err := admin.Read[protocol.TopicList](resp, "the topics")
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(topics.TopicList)
+	return slices.Compact(topics.TopicList), nil
+}
+
+// SetTopic creates a topic on all masters of the target, or replaces its settings. Attributes are changes ("+key",
+// "-key"). It returns the brokers that applied the change, also if others failed.
+func SetTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	if err := checkTopic(cfg); err != nil {
+		return nil, err
+	}
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return setTopicAtAll(ctx, a, masters, cfg)
+}
+
+func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	order := OrderConfOf(ctx, a, cfg.TopicName)
+	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, TopicRequest(cfg))
+	AwaitRoute(ctx, a, cfg, done)
+	if failed := order.Follow(ctx, done, func(admin.Broker) int32 { return cfg.WriteQueueNums }, false); failed != nil {
+		err = errors.Join(err, failed)
+	}
+	return done, err
+}
+
+// AddTopic creates a topic on the masters of the target that do not have it. If another master has it with a different number of
+// queues, it changes nothing and returns an error.
+func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) error {
+	if err := checkTopic(cfg); err != nil {
+		return err
+	}
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return err
+	}
+	old, err := a.TopicRoute(ctx, cfg.TopicName)
+	if errors.Is(err, admin.ErrNoTopic) {
+		old = &protocol.TopicRouteData{}
+	} else if err != nil {
+		return err
+	}
+	var missing []admin.Broker
+	windowed := route.New(cfg.TopicName, old).Dedup
+	for _, b := range masters {
+		i := slices.IndexFunc(old.QueueDatas, func(q protocol.QueueData) bool { return q.BrokerName == b.Name })
+		if i < 0 && windowed { // it stays on its groups
+			continue
+		} else if i < 0 {
+			missing = append(missing, b)
+		} else if q := old.QueueDatas[i]; q.ReadQueueNums != cfg.ReadQueueNums || q.WriteQueueNums != cfg.WriteQueueNums {
+			return admin.Invalid("topic %s exists at %s with %d queues, not %d: 'goddard topic expand' and 'shrink' change their number",
+				cfg.TopicName, b.Name, q.WriteQueueNums, cfg.WriteQueueNums)
+		}
+	}
+	_, err = setTopicAtAll(ctx, a, missing, cfg)
+	return err
+}
+
+const (
+	routeWait = 3 * time.Second
+	routeGap  = 10 * time.Millisecond
+)
+
+// AwaitRoute waits until name servers return the new route, so that the next command finds it. If that takes too long,
+// it returns: the change is complete nevertheless.
+func AwaitRoute(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, brokers []admin.Broker) {
+	ctx, cancel := context.WithTimeout(ctx, routeWait)
+	defer cancel()
+	for !routeTells(ctx, a, cfg, brokers) {
+		select {
+		case <-time.After(routeGap):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func routeTells(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, brokers []admin.Broker) bool {
+	data, err := a.TopicRoute(ctx, cfg.TopicName)
+	if err != nil {
+		return len(brokers) == 0
+	}
+	for _, b := range brokers {
+		i := slices.IndexFunc(data.QueueDatas, func(q protocol.QueueData) bool { return q.BrokerName == b.Name })
+		if i < 0 {
+			return false
+		}
+		q := data.QueueDatas[i]
+		if q.ReadQueueNums != cfg.ReadQueueNums || q.WriteQueueNums != cfg.WriteQueueNums || q.Perm != cfg.Perm {
+			return false
+		}
+	}
+	return true
+}
+
+func checkTopic(cfg *protocol.TopicConfig) error {
+	if err := protocol.CheckTopic(cfg.TopicName); err != nil {
+		return err
+	}
+	switch {
+	case cfg.ReadQueueNums < 1 || cfg.WriteQueueNums < 1:
+		return admin.Invalid("topic %s: %d queues for reading and %d for writing: there must be at least one of each",
+			cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)
+	case !protocol.ValidPerm(cfg.Perm):
+		return admin.Invalid("topic %s: permission %d: 2 is write, 4 read, 6 both", cfg.TopicName, cfg.Perm)
+	}
+	return checkDedup(cfg)
+}
+
+func SetTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protocol.TopicConfig) error {
+	_, err := a.ChangeMaster(ctx, b, TopicRequest(cfg))
+	return err
+}
+
+func TopicRequest(cfg *protocol.TopicConfig) *remoting.Command {
+	flag := cfg.TopicSysFlag
+	return &remoting.Command{
+		Code: protocol.UpdateAndCreateTopic,
+		Header: header.Of(&protocol.CreateTopicHeader{
+			Topic: cfg.TopicName, DefaultTopic: protocol.TopicDefault,
+			ReadQueueNums: cfg.ReadQueueNums, WriteQueueNums: cfg.WriteQueueNums, Perm: cfg.Perm,
+			TopicFilterType: string(cmp.Or(cfg.TopicFilterType, protocol.SingleTag)),
+			TopicSysFlag:    &flag, Order: cfg.Order, Attributes: attributeChanges(cfg.Attributes),
+		}),
+	}
+}
+
+// attributeChanges formats changes as "+key=value,-key".
+func attributeChanges(changes map[string]string) string {
+	var parts []string
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		if strings.HasPrefix(key, "-") {
+			parts = append(parts, key)
+			continue
+		}
+		parts = append(parts, key+"="+changes[key])
+	}
+	return strings.Join(parts, ",")
+}
+
+// DeleteTopic removes a topic from all masters of the target, and then their queues from its route in the name servers, which
+// do not notice that a broker no longer has a topic. If a master does not delete it and no deletion is recorded, name servers are left alone: the
+// topic still exists. The error is ErrNoTopic when no broker has the topic.
+func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]admin.Broker, error) {
+	old, err := a.TopicRoute(ctx, topic)
+	if errors.Is(err, admin.ErrNoTopic) && len(a.TopicWithoutMaster(ctx, t, topic)) > 0 {
+		old, err = new(protocol.TopicRouteData), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	done, _, err := a.ChangeAll(ctx, "delete topic "+topic, masters, t.IsWhole(), &remoting.Command{
+		Code: protocol.DeleteTopicInBroker, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
+	})
+	if err != nil {
+		return done, err
+	}
+	left := protocol.TopicRouteData{QueueDatas: slices.DeleteFunc(old.QueueDatas, func(q protocol.QueueData) bool {
+		return slices.ContainsFunc(masters, func(b admin.Broker) bool { return b.Name == q.BrokerName })
+	})}
+	if err = deleteTopicInNameServers(ctx, a, topic, masters[0].Cluster); err != nil || len(left.QueueDatas) == 0 {
+		return done, err
+	}
+	// Name servers can only remove the queues of a whole cluster.
+	return done, changeRoute(ctx, a, "restore the route of topic "+topic, topic, &remoting.Command{
+		Code: protocol.RegisterTopicInNameServer, Header: header.Of(&protocol.RegisterTopicInNameServerRequest{Topic: topic}),
+		Body: javajson.Marshal(&left, javajson.Bare),
+	})
+}
+
+func deleteTopicInNameServers(ctx context.Context, a *admin.Conn, topic, cluster string) error {
+	return changeRoute(ctx, a, "delete topic "+topic, topic, &remoting.Command{
+		Code:   protocol.DeleteTopicInNameServer,
+		Header: header.Of(&protocol.DeleteTopicInNameServerRequest{Topic: topic, ClusterName: cluster}),
+	})
+}
+
+// changeRoute changes the route of a topic in all name servers that respond. The others most likely do not run. When they start, the brokers
+// register the topics that they have then.
+func changeRoute(ctx context.Context, a *admin.Conn, op, topic string, req *remoting.Command) error {
+	err := a.ChangeNameServers(ctx, op, req)
+	failure, ok := errors.AsType[*admin.PartialError](err)
+	if _, refused := errors.AsType[*protocol.Error](err); !ok || refused || len(failure.Done) == 0 || ctx.Err() != nil {
+		return err
+	}
+	a.Notice("no response from %s. A name server that runs may return an old route of topic %s until it is restarted", strings.Join(failure.Failed, ", "), topic)
+	return nil
+}
+
+// TopicConfigs returns a topic's settings at each broker of its route.
+func TopicConfigs(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[string]*protocol.TopicConfig, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for topic "+topic, masters, func(b admin.Broker) (*protocol.TopicConfig, error) {
+		return topicConfigAt(ctx, a, b.Addr, topic)
+	})
+	configs := map[string]*protocol.TopicConfig{}
+	for i, r := range results {
+		if r != nil {
+			configs[masters[i].Name] = r
+		}
+	}
+	return configs, err
+}
+
+// topicConfigAt returns the settings at one broker. Brokers of 4.x only have a request for all topics.
+func topicConfigAt(ctx context.Context, a *admin.Conn, addr, topic string) (*protocol.TopicConfig, error) {
+	resp, err := a.Ask(ctx, addr, &remoting.Command{
+		Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
+	})
+	if err == nil {
+		cfg, err := admin.Read[protocol.TopicConfigAndMapping](resp, "topic "+topic)
+		if err != nil {
+			return nil, err
+		}
+		return &cfg.TopicConfig, nil
+	}
+	if !admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		return nil, err
+	}
+	if resp, err = a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllTopicConfig}); err != nil {
+		return nil, err
+	}
+	all, err := admin.Read[protocol.TopicConfigWrapper](resp, "the topics")
+	if err != nil {
+		return nil, err
+	}
+	if cfg := all.TopicConfigTable[topic]; cfg != nil {
+		return cfg, nil
+	}
+	return nil, admin.ErrNoTopic
+}
+
+// TopicStats returns the offsets and times of all queues of a topic. If some brokers
+// failed, the result contains the responses of the others.
+func TopicStats(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[protocol.MessageQueue]protocol.TopicOffset, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for the queues of topic "+topic, masters, func(b admin.Broker) (*protocol.TopicStats, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+			Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
+		})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+	})
+	queues := map[protocol.MessageQueue]protocol.TopicOffset{}
+	for _, r := range results {
+		if r != nil {
+			maps.Copy(queues, r.OffsetTable)
+		}
+	}
+	return queues, err
+}
+
+// TopicGroups returns the consumer groups of a topic, sorted: those that subscribe to it
+// now and those with progress in it.
+func TopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	results, err := admin.Each("ask for the groups of topic "+topic, masters, func(b admin.Broker) (*protocol.GroupList, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+			Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
+		})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.GroupList](resp, "the groups of topic "+topic)
+	})
+	var groups []string
+	for _, r := range results {
+		if r != nil {
+			groups = append(groups, r.GroupList...)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups), err
+}

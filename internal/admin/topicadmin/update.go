@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// TopicConfigsToChange is like TopicConfigs. With shared metadata, it also has the broker groups that are not in the route because they have no master.
+func TopicConfigsToChange(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[string]*protocol.TopicConfig, error) {
+	configs, err := TopicConfigs(ctx, a, t, topic)
+	others := a.TopicWithoutMaster(ctx, t, topic)
+	if len(others) == 0 {
+		return configs, err
+	}
+	if errors.Is(err, admin.ErrNoTopic) {
+		err = nil
+	}
+	maps.Copy(others, configs)
+	return others, err
+}
+
+// UpdateTopic is SetTopic with settings for each broker, by its name. Brokers that get the same settings are changed in one step.
+func UpdateTopic(ctx context.Context, a *admin.Conn, t admin.Target, configs map[string]*protocol.TopicConfig) ([]admin.Broker, error) {
+	for _, name := range admin.SortedKeys(configs) {
+		if err := checkTopic(configs[name]); err != nil {
+			return nil, err
+		}
+	}
+	changed, err := UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+		return setTopicAtAll(ctx, a, masters, cfg)
+	})
+	if len(changed) > 0 {
+		NoticeTier(ctx, a, t, configs[changed[0].Name])
+	}
+	return changed, err
+}
+
+func UpdateAll[C any](ctx context.Context, a *admin.Conn, t admin.Target, configs map[string]*C, set func(masters []admin.Broker, all bool, cfg *C) ([]admin.Broker, error)) (done []admin.Broker, err error) {
+	if len(configs) == 0 {
+		return nil, nil
+	}
+	t.All = true
+	left, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	var errs []error
+	for _, name := range admin.SortedKeys(configs) {
+		if !slices.ContainsFunc(left, func(b admin.Broker) bool { return b.Name == name }) {
+			left = append(left, admin.Broker{Name: name}) // none of its brokers runs
+		}
+	}
+	total := len(left)
+	for left = slices.DeleteFunc(left, func(b admin.Broker) bool { return configs[b.Name] == nil }); len(left) > 0; {
+		cfg := configs[left[0].Name]
+		var same []admin.Broker
+		left = slices.DeleteFunc(left, func(b admin.Broker) bool {
+			if reflect.DeepEqual(configs[b.Name], cfg) {
+				same = append(same, b)
+				return true
+			}
+			return false
+		})
+		brokers, err := set(same, t.IsWhole() && len(same) == total, cfg)
+		done, errs = append(done, brokers...), append(errs, err)
+	}
+	return done, errors.Join(errs...)
+}
