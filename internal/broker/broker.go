@@ -33,6 +33,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/snapshot"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -111,6 +112,7 @@ type Broker struct {
 	modes        *group.Modes
 	filters      *group.Filters
 	offsets      *offset.Table
+	retries      *retry.Owners
 	delay        *delay.Scheduler
 	timers       *timer.Scheduler
 	transactions *transaction.Manager

@@ -433,23 +433,6 @@ func TestPopFromLMQ(t *testing.T) {
 }
 
 // The first form of the name of a retry topic is ambiguous.
-func TestPopGroupsShareARetryTopic(t *testing.T) {
-	t.Parallel()
-	r := start(t)
-	var both []*popper
-	for _, names := range [][2]string{{"a_b", "c"}, {"a", "b_c"}} {
-		p := &popper{running: r, groupName: names[0], topicName: r.topic(func(c *protocol.TopicConfig) { c.TopicName = names[1] })}
-		p.sends(p.groupName)
-		p.hide(p.gets(p.groupName)[0], 0)
-		both = append(both, p)
-	}
-	r.readable("%RETRY%a_b_c", 0, 2)
-	for _, p := range both {
-		p.gets(p.groupName)
-		p.gets("")
-	}
-}
-
 func TestPopAsDefaultMode(t *testing.T) {
 	t.Parallel()
 	p := start(t, func(c *Config) { c.Pop.DefaultMode = protocol.ModePop }).popper()

@@ -3,54 +3,40 @@
 
 package broker
 
-import (
-	"slices"
+import "github.com/goddard-mq/goddard/internal/broker/state"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
-)
-
-// retryTopics finds the retry topics that go with a deleted topic or group.
-type retryTopics struct {
-	cfg     *config.Live[Config]
-	topics  *topic.Table
-	groups  *group.Table
-	offsets *offset.Table
-	members *group.Members
-}
-
-// dependents implements state.Table.Dependents. A group with members keeps its retry topics, because their next heartbeat creates it again.
-func (h retryTopics) dependents(d *state.Deletion) (names []string) {
-	if d.Progress && h.members.Consumers(d.Group) == nil {
-		return h.ofGroup(d.Group)
+// retryTable returns the owners of retry topics as a stateful part. They are stored with the topics.
+func (b *Broker) retryTable() state.Table {
+	report := func(err error) {
+		if err != nil {
+			b.log.Error("cannot save the owner of a retry topic; the change is saved with the next change of a topic", "err", err)
+		}
 	}
-	if !h.cfg.Load().Topics.ClearRetryOnDelete {
-		return nil
-	}
-	for _, name := range d.Topics {
-		for _, g := range h.offsets.GroupsOf(name) {
-			for _, separator := range []string{"_", "+"} { // pop retry topics, first and second form
-				if retry := protocol.RetryTopic(g) + separator + name; h.topics.Get(retry) != nil {
-					names = append(names, retry)
+	clears := func() bool { return b.cfg.Load().Topics.ClearRetryOnDelete }
+	return state.Table{
+		Name: "retry topics",
+		Lead: func() error { report(b.retries.RecordAll()); return nil },
+		Dependents: func(d *state.Deletion) (names []string) {
+			// A group with members keeps its retry topics, because their next heartbeat creates the group again.
+			if d.Progress && b.members.Consumers(d.Group) == nil {
+				return b.retries.OfGroup(d.Group)
+			}
+			if clears() {
+				for _, name := range d.Topics {
+					names = append(names, b.retries.OfTopic(name)...)
 				}
 			}
-		}
+			return names
+		},
+		RemoveTopic: func(name string) {
+			if b.state.Leads() && clears() {
+				report(b.retries.TopicDeleted(name))
+			}
+		},
+		RemoveGroup: func(name string, progress bool) {
+			if b.state.Leads() && b.members.Consumers(name) == nil {
+				report(b.retries.GroupDeleted(name, progress))
+			}
+		},
 	}
-	return names
-}
-
-// ofGroup returns the retry topics that exist of a group: that of its pull consumers, and those of its POP consumers. One of the latter
-// can have the same name as a retry topic of another group, and is left out then.
-func (h retryTopics) ofGroup(group string) (names []string) {
-	for _, name := range h.offsets.TopicsOf(group) {
-		_, mark := protocol.SplitPopRetryTopic(group, name)
-		if mark != protocol.NotRetried && len(h.offsets.GroupsOf(name)) == 1 && !h.groups.Exists(protocol.GroupOfRetryTopic(name)) {
-			names = append(names, name)
-		}
-	}
-	return slices.DeleteFunc(append(names, protocol.RetryTopic(group)), func(name string) bool { return h.topics.Get(name) == nil })
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
@@ -69,6 +70,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 			b.sharing.changed(metadata.Groups, c.GroupName)
 			if b.role.IsMaster() { // a slave gets the topic from its master
 				state.EnsureRetryTopic(b.topics, c)
+				b.pop.GroupChanged(c.GroupName)
 			}
 		},
 	}); err != nil {
@@ -101,6 +103,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	if err := b.openOffsets(d.FS, dir); err != nil {
 		return err
 	}
+	b.retries = &retry.Owners{Topics: b.topics, Groups: b.groups, Offsets: b.offsets}
 	b.createTransactions(d.FS, file("transactions.json"))
 	b.createTimers(d)
 	b.stats = stats.New(stats.Options{
@@ -179,9 +182,7 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		Name: "held pulls", Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
 	}, state.Table{
 		Name: "filters of groups", Files: []string{"consumerFilter.json"}, Close: b.filters.Flush,
-	}, state.Table{
-		Name: "retry topics", Dependents: retryTopics{b.cfg, b.topics, b.groups, b.offsets, b.members}.dependents,
-	}, state.Table{
+	}, b.retryTable(), state.Table{
 		Name: "offsets of broadcasting consumers", RemoveTopic: b.broadcast.RemoveTopic,
 		RemoveGroup: func(name string, progress bool) {
 			if progress {

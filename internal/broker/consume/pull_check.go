@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -52,6 +53,11 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	}
 	if !p.filter.MatchesAll() {
 		p.read.Filter = &p.filter
+	}
+	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
+		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits { // tools see all messages
+			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
+		}
 	}
 	if p.held != nil {
 		p.read.FilterTime = maxFilterTime

@@ -370,6 +370,15 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	return removed
 }
 
+// Remove removes the progress of a group in a topic.
+func (t *Table) Remove(topic, group string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := t.topics[topic][group]; e != nil {
+		t.removeLocked(map[string]*entry{group: e})
+	}
+}
+
 // removeLocked removes all entries of a topic or of a group. It reports whether there were any.
 func (t *Table) removeLocked(entries map[string]*entry) bool {
 	if len(entries) == 0 {

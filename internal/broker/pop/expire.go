@@ -57,8 +57,9 @@ type expirer struct {
 func (e *expirer) run(ctx context.Context) error {
 	var fault faultlog.Fault
 	for ctx.Err() == nil {
+		unmoved := e.moveRetries()
 		copied, full, err := e.round()
-		if err != nil {
+		if err = errors.Join(unmoved, err); err != nil {
 			fault.FailedBecause(e.d.Logger, slog.LevelError, "cannot deliver unacknowledged POP messages again, retrying", err)
 		} else if copied > 0 {
 			fault.Resolved(e.d.Logger, "unacknowledged POP messages are delivered again")
@@ -79,7 +80,7 @@ func (e *expirer) run(ctx context.Context) error {
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
-		at := e.table.checkAt
+		at := min(e.table.checkAt, e.moveAt.Load())
 		e.sleepsUntil = at
 		e.mu.Unlock()
 		wait := time.Hour
@@ -226,7 +227,7 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
 	if len(m.Properties) > b.PropertyLimit {
-		m.Properties = m.Properties[:own]
+		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic) // or it passes for a retry of a pull consumer
 	}
 	if x.last || !x.uncounted && r.ReconsumeTimes >= s.retries(group) {
 		dead, err := s.d.Topics.EnsureDLQ(group)
@@ -246,16 +247,11 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 // toRetryTopic sets the topic and the queue of a copy. It creates the topic if necessary, and gives the group an offset there: otherwise
 // nothing would show that the copy waits for the group.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
-	cfg, mark := s.d.Config(), protocol.RetriedV1
-	if cfg.RetryV2 || s.d.Groups.Exists(n.group+"_"+n.topic) { // the first form is the retry topic of that group
-		mark = protocol.RetriedV2
-	}
-	c := protocol.NewTopicConfig(mark.Topic(n.group, n.topic))
-	c.ReadQueueNums, c.WriteQueueNums = 1, 1
+	cfg, queues := s.d.Config(), int32(1)
 	if origin := s.d.Topics.Get(n.topic); origin != nil && cfg.RetryQueues {
-		c.ReadQueueNums, c.WriteQueueNums = max(origin.Queues(), 1), max(origin.Queues(), 1)
+		queues = max(origin.Queues(), 1)
 	}
-	t, err := s.d.Topics.Ensure(c)
+	t, err := s.d.Retries.Ensure(protocol.RetryOwner{Group: n.group, Topic: n.topic}, queues, cfg.RetryV2)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -29,6 +30,7 @@ type Deps struct {
 	Topics  *topic.Table
 	Groups  *group.Table
 	Offsets *offset.Table
+	Retries *retry.Owners
 	Store   *store.Store
 	Log     Log
 	Config  func() *Config
@@ -89,6 +91,7 @@ type Service struct {
 	available atomic.Pointer[func(group, topic string)]
 	started   atomic.Bool   // Log.Start has succeeded
 	moved     atomic.Bool   // see saveMoved
+	moveAt    atomic.Int64  // ms; when the expiry task looks for shared retry topics
 	rescan    chan struct{} // has an element if a lease ends before sleepsUntil
 	revived   chan struct{} // has an element after a message has arrived in the revive topic
 	snapshot  snapshot

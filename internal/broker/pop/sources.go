@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -37,7 +37,7 @@ func (s *Service) sources(r *request, c settings) iter.Seq[source] {
 		for _, mark := range marks {
 			t, first := c.topic, int32(0)
 			if mark != protocol.NotRetried {
-				if t = s.d.Topics.Get(mark.Topic(r.group, r.topic)); t == nil || !protocol.CanRead(t.Perm) {
+				if t = s.d.Topics.Get(mark.Topic(r.group, r.topic)); t == nil || !protocol.CanRead(t.Perm) || !s.d.Retries.Owns(t, r.group) {
 					continue
 				}
 			}
@@ -75,22 +75,5 @@ func (r *request) filterFor(from source) store.Filter {
 	if from.mark == protocol.NotRetried {
 		return r.filter
 	}
-	return &retryFilter{group: r.group, own: r.filter}
-}
-
-// retryFilter selects the copies for a group. Other groups can have a retry topic of the same name: %RETRY%a_b_c is that of group a_b in
-// topic c, of group a in topic b_c, and of the pull consumers of group a_b_c.
-type retryFilter struct {
-	group string
-	own   store.Filter // may be nil
-}
-
-func (f *retryFilter) NeedsProperties() bool     { return true }
-func (f *retryFilter) MatchTags(code int64) bool { return f.own == nil || f.own.MatchTags(code) }
-
-func (f *retryFilter) MatchProperties(properties []byte) bool {
-	if origin, ok := message.FindProperty(properties, message.PropOriginGroup); ok && string(origin) != f.group {
-		return false
-	}
-	return f.own == nil || !f.own.NeedsProperties() || f.own.MatchProperties(properties)
+	return &retry.Filter{Topic: from.topic, Group: r.group, Next: r.filter}
 }

@@ -50,6 +50,11 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 	if to.Level > 0 {
 		drop = replacedByDelay
 	}
+	if group, ok := message.FindProperty(r.Properties, message.PropOriginGroup); ok {
+		if _, mark := protocol.SplitPopRetryTopic(string(group), to.Topic); mark != protocol.NotRetried { // it would pass for a POP retry of that group
+			drop = append(drop[:len(drop):len(drop)], message.PropOriginGroup)
+		}
+	}
 	p := message.NormalizeProperties(make([]byte, 0, len(r.Properties)+512), r.Properties, drop...)
 	topic, found := message.FindProperty(r.Properties, message.PropRetryTopic)
 	if !found {

@@ -155,3 +155,6 @@ func (s *State) SaveOffsets() error {
 	s.WhenOffsetsCommitted(func(err error) { saved <- err })
 	return <-saved
 }
+
+// Leads reports whether the tables are changed here, and not by the records of a master.
+func (s *State) Leads() bool { return s.leads.Load() }

@@ -19,7 +19,10 @@ type Replacement struct {
 
 // Swap creates or changes topics. It skips a topic that no longer has the Old settings, or that would get another format of its files. Errors
 // are those of Update.
-func (t *Table) Swap(list []Replacement) error {
+func (t *Table) Swap(list []Replacement) error { return cmp.Or(t.SwapLocally(list), t.committed()) }
+
+// SwapLocally is like Swap, but does not wait for the slaves.
+func (t *Table) SwapLocally(list []Replacement) error {
 	var last uint64
 	var changed []string
 	for _, r := range list {
@@ -31,11 +34,10 @@ func (t *Table) Swap(list []Replacement) error {
 		}
 		t.mu.Unlock()
 	}
-	var err error
-	if last != 0 {
-		err = t.settle(last, changed...)
+	if last == 0 {
+		return nil
 	}
-	return cmp.Or(err, t.committed())
+	return t.settle(last, changed...)
 }
 
 // Preview returns the settings that Update would give to a topic that has the settings before, nil if it does not exist. The error is a
