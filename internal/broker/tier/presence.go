@@ -66,7 +66,7 @@ func (t *Tier) checkPresent(c *catalog, begin, end int64) error {
 	return cmp.Or(p.missing, errors.New("their objects are being looked for in the tiered store"))
 }
 
-// search looks for objects until one is missing. If the archive does not answer, all pass: an outage must not fill the disk with messages
+// search looks for objects until one is missing or refused. If the archive does not answer, all pass: an outage must not fill the disk with messages
 // whose upload was verified.
 func (t *Tier) search(ctx context.Context, place string, objects []*object) {
 	passed := map[string]bool{}
@@ -76,7 +76,9 @@ func (t *Tier) search(ctx context.Context, place string, objects []*object) {
 			err = t.lookFor(ctx, place+o.Name, o.Size)
 		}
 		if isAnswer(err) && err != nil {
-			missing = fmt.Errorf("%w. All brokers of the group need the same tiered store", err)
+			if missing = err; !errors.Is(err, archive.ErrRefused) {
+				missing = fmt.Errorf("%w. All brokers of the group need the same tiered store", err)
+			}
 			break
 		}
 		passed[o.Name] = ctx.Err() == nil
@@ -108,5 +110,5 @@ func (t *Tier) lookFor(ctx context.Context, name string, size int64) error {
 // isAnswer reports whether the result of a read shows what this broker can get. Other errors say nothing about that.
 func isAnswer(err error) bool {
 	_, damaged := errors.AsType[*archive.DamageError](err)
-	return err == nil || damaged || errors.Is(err, archive.ErrNoBucket) || errors.Is(err, errNoURL)
+	return err == nil || damaged || errors.Is(err, archive.ErrRefused) || errors.Is(err, archive.ErrNoBucket) || errors.Is(err, errNoURL)
 }

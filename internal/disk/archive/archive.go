@@ -27,7 +27,7 @@ func (a *Archive) Bucket() Bucket { return a.bucket }
 // String returns the URL of the archive.
 func (a *Archive) String() string { return a.url }
 
-// DamageError is returned for an object that is missing or does not have the content that was written. Other errors are temporary.
+// DamageError is returned for an object that is missing or does not have the content that was written. See also ErrRefused.
 type DamageError struct {
 	Archive, Name string
 	Err           error
@@ -203,7 +203,19 @@ func (a *Archive) readError(name string, err error) error {
 
 // List calls use for the objects below a directory, whose name ends with a slash, in no order. It skips files that cannot be objects.
 func (a *Archive) List(ctx context.Context, dir string, use func(Ref)) error {
-	err := a.bucket.List(ctx, dir, func(name string, size int64) error {
+	return a.list(ctx, a.bucket.List, dir, use)
+}
+
+// ListReadable is like List, but skips the objects in a cold storage class.
+func (a *Archive) ListReadable(ctx context.Context, dir string, use func(Ref)) error {
+	if b, hasClasses := a.bucket.(*s3Bucket); hasClasses {
+		return a.list(ctx, b.listReadable, dir, use)
+	}
+	return a.List(ctx, dir, use)
+}
+
+func (a *Archive) list(ctx context.Context, list func(context.Context, string, func(string, int64) error) error, dir string, use func(Ref)) error {
+	err := list(ctx, dir, func(name string, size int64) error {
 		if ValidName(name) {
 			use(Ref{name, size})
 		}

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -147,6 +146,9 @@ func TestParse(t *testing.T) {
 		"s3://id:hush@bucket":        "must not contain credentials",
 		"s3://id:hush/x@bucket":      "must not contain credentials",
 		"s3://127.0.0.1:9000/bucket": "not by the server",
+		"s3://bucket?addressing=x":   "want virtual",
+		"s3://bucket?sse=hush":       "want AES256",
+		"s3://bucket?sseKeyId=k":     "needs sse=aws:kms",
 		"s3://bucket/a//b":           "empty part",
 		"s3://bucket?secret=hush":    `unknown parameter "secret"`,
 	} {
@@ -156,34 +158,21 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// openS3 returns an archive whose service is a handler on loopback.
-func openS3(t *testing.T, env map[string]string, handler http.HandlerFunc) *Archive {
-	t.Helper()
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	env["AWS_ENDPOINT_URL"], env["AWS_REGION"], env["AWS_EC2_METADATA_DISABLED"] = server.URL, "test", "true"
-	l, _ := Parse("s3://bucket/prefix")
-	a, err := l.Open(func(key string) string { return env[key] })
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a
-}
-
 func TestS3NeedsEndpointAndCredentials(t *testing.T) {
 	t.Parallel()
 	l, _ := Parse("s3://bucket")
 	if _, err := l.Open(func(string) string { return "" }); err == nil || !strings.Contains(err.Error(), "AWS_ENDPOINT_URL") {
 		t.Errorf("without an endpoint: %v", err)
 	}
-	for _, p := range providers(func(string) string { return "" }) { // none is asked
-		if _, ok := p.(*credentials.IAM); ok {
+	sources, _ := credentialSources(l, func(string) string { return "" }, nil)
+	for _, p := range sources { // none is asked
+		if _, ok := p.Provider.(*credentials.IAM); ok {
 			t.Error("the metadata service is a source of credentials by default")
 		}
 	}
 	file := filepath.Join(t.TempDir(), "credentials")
 	var signed atomic.Value
-	a := openS3(t, map[string]string{"AWS_SHARED_CREDENTIALS_FILE": file, "AWS_PROFILE": "backup"}, func(w http.ResponseWriter, r *http.Request) {
+	a := openS3(t, "", map[string]string{"AWS_SHARED_CREDENTIALS_FILE": file, "AWS_PROFILE": "backup"}, func(w http.ResponseWriter, r *http.Request) {
 		signed.Store(r.Header.Get("Authorization"))
 		w.WriteHeader(http.StatusNoContent)
 	})
@@ -200,12 +189,13 @@ func TestS3NeedsEndpointAndCredentials(t *testing.T) {
 
 func TestBrokenDownloadIsContinued(t *testing.T) {
 	t.Parallel()
-	a := openS3(t, map[string]string{"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret"}, func(w http.ResponseWriter, r *http.Request) {
+	a := openS3(t, "", map[string]string{"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret"}, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")
 		size, body := "6", "abc" // and the connection closes
 		if r.Header.Get("Range") == "bytes=13-15" {
 			size, body = "3", "def"
 		}
+		w.Header().Set("Content-Range", strings.Replace(r.Header.Get("Range"), "=", " ", 1)+"/16")
 		w.Header().Set("Content-Length", size)
 		w.WriteHeader(http.StatusPartialContent)
 		_, _ = w.Write([]byte(body))

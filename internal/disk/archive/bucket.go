@@ -8,10 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/minio/minio-go/v7"
 )
 
 // Bucket stores byte strings by name. A name is a path with slashes, without empty elements or elements that begin with a dot. The methods
@@ -34,6 +38,13 @@ var ErrMissing = errors.New("the object is missing")
 // ErrNoBucket is wrapped by errors if the S3 service does not have the bucket.
 var ErrNoBucket = errors.New("does not exist")
 
+// ErrRefused is wrapped by errors that are no outage, and last until an operator acts: missing credentials or rights, an object in a cold
+// storage class, a response that does not fit the request.
+var ErrRefused = errors.New("the archive cannot be used")
+
+// ErrCold is wrapped by the errors for objects in a storage class from which they must be restored before they can be read.
+var ErrCold = fmt.Errorf("%w: the object is in a cold storage class", ErrRefused)
+
 // Location is a checked URL of an archive.
 type Location struct {
 	text string
@@ -42,6 +53,9 @@ type Location struct {
 
 	bucket, prefix   string // prefix is "" or ends with a slash
 	endpoint, region string // "": from the environment
+	sts              string // endpoint that exchanges a web identity for credentials; "": from the environment
+	addressing       string // a key of addressingStyles
+	sse, sseKeyID    string // server-side encryption; "": the default of the bucket
 }
 
 // String returns the URL. It contains no secret.
@@ -49,7 +63,7 @@ func (l Location) String() string { return l.text }
 
 const wantURL = "want file:///DIRECTORY or s3://BUCKET/PREFIX"
 
-// Parse checks a URL: file://DIRECTORY, or s3://BUCKET/PREFIX with the optional parameters endpoint and region.
+// Parse checks a URL: file://DIRECTORY, or s3://BUCKET/PREFIX with the optional parameters of setParameters.
 func Parse(text string) (Location, error) {
 	if dir, ok := strings.CutPrefix(text, "file://"); ok {
 		return parseDir(dir)
@@ -84,13 +98,30 @@ func Parse(text string) (Location, error) {
 	if err != nil {
 		return Location{}, errors.New("the parameters in the URL of the archive are malformed: want ?endpoint=URL&region=NAME")
 	}
-	for key := range query {
-		if key != "endpoint" && key != "region" {
-			return Location{}, fmt.Errorf("the URL of the archive has the unknown parameter %.40q: want endpoint or region", key)
-		}
+	if err := l.setParameters(query); err != nil {
+		return Location{}, err
 	}
-	l.endpoint, l.region = query.Get("endpoint"), query.Get("region")
 	return l, nil
+}
+
+// setParameters checks and stores the parameters of an s3:// URL.
+func (l *Location) setParameters(query url.Values) error {
+	fields := map[string]*string{"endpoint": &l.endpoint, "region": &l.region, "addressing": &l.addressing, "sse": &l.sse, "sseKeyId": &l.sseKeyID, "stsEndpoint": &l.sts}
+	for key := range query {
+		if fields[key] == nil {
+			return fmt.Errorf("the URL of the archive has the unknown parameter %.40q: want %s", key, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		}
+		*fields[key] = query.Get(key)
+	}
+	switch _, known := addressingStyles[l.addressing]; {
+	case !known:
+		return errors.New("the parameter addressing of the archive is invalid: want virtual (BUCKET.HOST), path (HOST/BUCKET) or auto")
+	case l.sse != "" && l.sse != sseS3 && l.sse != sseKMS:
+		return errors.New("the parameter sse of the archive is invalid: want " + sseS3 + " or " + sseKMS)
+	case l.sseKeyID != "" && l.sse != sseKMS:
+		return errors.New("the parameter sseKeyId of the archive needs sse=" + sseKMS)
+	}
+	return nil
 }
 
 // parseDir returns the location of a directory. dir is taken as it is, without escapes, and may be relative or begin with ~, which no
@@ -121,7 +152,11 @@ func (l Location) Open(getenv func(string) string) (*Archive, error) {
 	if l.dir != "" {
 		return New(abandoning{dirBucket{l.dir}}, l.text), nil
 	}
-	b, err := newS3(l, getenv)
+	transport, err := minio.DefaultTransport(true)
+	if err != nil {
+		return nil, err
+	}
+	b, err := newS3(l, getenv, transport)
 	if err != nil {
 		return nil, err
 	}

@@ -10,12 +10,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 )
 
 const (
@@ -28,6 +31,17 @@ const (
 	slowestRate = 128 << 10
 )
 
+// Values of the parameter sse.
+const (
+	sseS3  = "AES256"
+	sseKMS = "aws:kms"
+)
+
+// addressingStyles has the values of the parameter addressing.
+var addressingStyles = map[string]minio.BucketLookupType{
+	"": minio.BucketLookupAuto, "auto": minio.BucketLookupAuto, "virtual": minio.BucketLookupDNS, "path": minio.BucketLookupPath,
+}
+
 func timeFor(bytes int64) time.Duration {
 	return requestTime + time.Duration(bytes/slowestRate)*time.Second
 }
@@ -36,56 +50,47 @@ func timeFor(bytes int64) time.Duration {
 type s3Bucket struct {
 	client         *minio.Client
 	bucket, prefix string
+	encryption     encrypt.ServerSide // nil: the default of the bucket
 }
 
 // newS3 returns the bucket of a location. There is no default endpoint: messages must not go to a service that nobody has named.
-func newS3(l Location, getenv func(string) string) (*s3Bucket, error) {
+func newS3(l Location, getenv func(string) string, transport http.RoundTripper) (*s3Bucket, error) {
 	endpoint := cmp.Or(l.endpoint, getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"))
 	if endpoint == "" {
 		return nil, fmt.Errorf("%s needs the address of the S3 service: set AWS_ENDPOINT_URL, or add ?endpoint=https://HOST to the URL", l)
 	}
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" {
+	u, ok := parseEndpoint(endpoint)
+	if !ok || strings.Trim(u.Path, "/") != "" {
 		return nil, errors.New("the endpoint of the S3 service is invalid: want https://HOST or http://HOST:PORT, without path and credentials")
 	}
-	client, err := minio.New(u.Host, &minio.Options{
-		Creds: credentials.New(&sources{credentials.Chain{Providers: providers(getenv)}}), Secure: u.Scheme == "https", MaxRetries: attempts,
+	if l.addressing == "virtual" && net.ParseIP(u.Hostname()) != nil {
+		return nil, errors.New("addressing=virtual needs an endpoint with a host name, because the bucket becomes a part of that name")
+	}
+	sources, err := credentialSources(l, getenv, transport)
+	if err != nil {
+		return nil, err
+	}
+	b := &s3Bucket{bucket: l.bucket, prefix: l.prefix}
+	b.client, err = minio.New(u.Host, &minio.Options{
+		Creds: credentials.New(&credentialChain{sources: sources}), Secure: u.Scheme == "https", MaxRetries: attempts,
+		Transport: statusRecorder{transport}, BucketLookup: addressingStyles[l.addressing],
 		Region: cmp.Or(l.region, getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")), // "": the SDK asks for that of the bucket
 	})
 	if err != nil {
 		return nil, fmt.Errorf("endpoint of the S3 service: %w", err)
 	}
-	return &s3Bucket{client, l.bucket, l.prefix}, nil
+	switch l.sse {
+	case sseS3:
+		b.encryption = encrypt.NewSSE()
+	case sseKMS:
+		b.encryption, err = encrypt.NewSSEKMS(l.sseKeyID, nil)
+	}
+	return b, err
 }
 
-// providers returns the sources of credentials, in the order in which they are tried. The metadata service of a virtual machine is asked
-// only if the environment says so: elsewhere, its address may belong to anybody.
-func providers(getenv func(string) string) []credentials.Provider {
-	if id := getenv("AWS_ACCESS_KEY_ID"); id != "" {
-		return []credentials.Provider{&credentials.Static{Value: credentials.Value{
-			AccessKeyID: id, SecretAccessKey: getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: getenv("AWS_SESSION_TOKEN"), SignerType: credentials.SignatureV4,
-		}}}
-	}
-	list := []credentials.Provider{&credentials.FileAWSCredentials{Filename: getenv("AWS_SHARED_CREDENTIALS_FILE"), Profile: getenv("AWS_PROFILE")}}
-	role := cmp.Or(getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
-	if role != "" || strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "false") {
-		list = append(list, &credentials.IAM{})
-	}
-	return list
-}
-
-// sources is a chain of providers that fails if none has credentials. The chain alone would send requests without a signature.
-type sources struct{ credentials.Chain }
-
-var errNoCredentials = errors.New("no credentials for S3 were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE, " +
-	"or AWS_EC2_METADATA_DISABLED=false for the role of the machine")
-
-func (s *sources) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	v, err := s.Chain.RetrieveWithCredContext(cc)
-	if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
-		err = errNoCredentials
-	}
-	return v, err
+func parseEndpoint(text string) (u *url.URL, ok bool) {
+	u, err := url.Parse(text)
+	return u, err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil
 }
 
 // Put sends the MD5 sum of each part, so that the service refuses what was changed on the way. The write is not conditional, which not all
@@ -95,33 +100,9 @@ func (b *s3Bucket) Put(ctx context.Context, name string, data []byte) error {
 	defer cancel()
 	_, err := b.client.PutObject(ctx, b.bucket, b.prefix+name, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{
 		ContentType: "application/octet-stream", PartSize: partBytes, SendContentMd5: true, DisableContentSha256: true,
+		ServerSideEncryption: b.encryption,
 	})
 	return b.explain(err)
-}
-
-func (b *s3Bucket) Get(ctx context.Context, name string, offset, size int64) (io.ReadCloser, error) {
-	var options minio.GetObjectOptions
-	switch {
-	case size > 0:
-		options.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+size-1))
-	case size == 0:
-		return io.NopCloser(strings.NewReader("")), nil
-	case offset > 0:
-		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
-	}
-	if size < 0 {
-		size = MaxObject
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeFor(size))
-	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.bucket, b.prefix+name, options)
-	if err != nil {
-		cancel()
-		if minio.ToErrorResponse(err).Code == minio.InvalidRange { // the object ends before
-			return io.NopCloser(strings.NewReader("")), nil
-		}
-		return nil, b.explain(err)
-	}
-	return download{body, cancel}, nil
 }
 
 // download is the body of a response.
@@ -135,8 +116,12 @@ func (d download) Close() error {
 	return d.ReadCloser.Close()
 }
 
-// List requests pages of 1,000 names.
 func (b *s3Bucket) List(ctx context.Context, dir string, use func(name string, size int64) error) error {
+	return b.list(ctx, dir, func(ref Ref, _ string) error { return use(ref.Name, ref.Size) })
+}
+
+// list requests pages of 1,000 names.
+func (b *s3Bucket) list(ctx context.Context, dir string, use func(ref Ref, storageClass string) error) error {
 	for o := range b.client.ListObjectsIter(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + dir, Recursive: true}) {
 		if o.Err != nil {
 			return b.explain(o.Err)
@@ -144,7 +129,7 @@ func (b *s3Bucket) List(ctx context.Context, dir string, use func(name string, s
 		if strings.HasSuffix(o.Key, "/") { // some services list directories
 			continue
 		}
-		if err := use(strings.TrimPrefix(o.Key, b.prefix), o.Size); err != nil {
+		if err := use(Ref{strings.TrimPrefix(o.Key, b.prefix), o.Size}, o.StorageClass); err != nil {
 			return err
 		}
 	}
@@ -160,15 +145,25 @@ func (b *s3Bucket) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
-// explain adds the remedy to an error of the SDK.
+// explain classifies an error of the SDK, and adds the remedy.
 func (b *s3Bucket) explain(err error) error {
-	switch minio.ToErrorResponse(err).Code {
+	response := minio.ToErrorResponse(err)
+	switch response.Code {
 	case minio.NoSuchKey:
 		return ErrMissing
 	case minio.NoSuchBucket:
 		return fmt.Errorf("the bucket %s %w: create it", b.bucket, ErrNoBucket)
+	case "InvalidObjectState":
+		return fmt.Errorf("%w (InvalidObjectState): restore the object at the S3 service, and exclude the archive from lifecycle rules", ErrCold)
+	case "PathStyleDomainForbidden", "VirtualHostDomainRequired", "InvalidPathAccess", "SecondLevelDomainForbidden":
+		return fmt.Errorf("%w: add addressing=virtual to its URL: %s: %w", ErrRefused, response.Code, err)
 	case minio.AccessDenied, minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch:
-		return fmt.Errorf("the S3 service refuses the credentials, which need the rights to list, read, write and delete in the bucket %s: %w", b.bucket, err)
+		return fmt.Errorf("%w: the S3 service refuses the credentials, which need the rights to list, read, write and delete in the bucket %s: %s: %w", ErrRefused, b.bucket, response.Code, err)
+	case "RequestTimeout": // has the status 400
+		return err
+	}
+	if s := response.StatusCode; s >= 300 && s < 500 && s != http.StatusRequestTimeout && s != http.StatusTooManyRequests {
+		return fmt.Errorf("%w: %.100s: %w", ErrRefused, response.Code, err)
 	}
 	return err
 }
