@@ -3,6 +3,8 @@
 
 package clientsql
 
+import "strings"
+
 // Dialect is the kind of a database.
 type Dialect int
 
@@ -18,6 +20,10 @@ type statements struct {
 	create string
 	insert string // key_hash, consumer, handled_ms. It affects no row if the key exists, and waits for a transaction that has inserted it
 	forget string // consumer, handled_ms
+
+	// Only for MySQL, where a DELETE locks every row that it reads.
+	findIndex string // returns a row if the table has the index
+	addIndex  string
 }
 
 // statements returns the SQL for a table. ok is false for an unknown dialect.
@@ -32,7 +38,10 @@ func (d Dialect) statements(table string) (s statements, ok bool) {
 		s.insert = "INSERT" + into + "($1, $2, $3) ON CONFLICT DO NOTHING"
 		s.forget = "DELETE FROM " + table + " WHERE consumer = $1 AND handled_ms < $2"
 	case MySQL:
-		s.create += " ENGINE=InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
+		const index = "INDEX consumer_handled (consumer, handled_ms)"
+		s.findIndex = "SHOW INDEX FROM " + table + " WHERE Column_name = 'handled_ms' AND Seq_in_index = 2"
+		s.addIndex = "ALTER TABLE " + table + " ADD " + index
+		s.create = strings.TrimSuffix(s.create, ")") + ", " + index + ") ENGINE=InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 		s.insert = "INSERT IGNORE" + into + "(?, ?, ?)"
 	case SQLite:
 		s.insert = "INSERT" + into + "(?, ?, ?) ON CONFLICT DO NOTHING"

@@ -10,6 +10,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -52,7 +53,10 @@ type Inbox struct {
 
 var tableName = regexp.MustCompile(`^([A-Za-z_]\w{0,62}\.)?[A-Za-z_]\w{0,62}$`)
 
-const maxConsumer = 255
+const (
+	maxConsumer = 255
+	forgetBatch = 1000 // rows
+)
 
 // New returns an inbox. It does not use the database yet.
 func New(cfg Config) (*Inbox, error) {
@@ -77,7 +81,8 @@ func New(cfg Config) (*Inbox, error) {
 // Schema returns the statement that CreateTable executes, for tools that migrate databases.
 func (in *Inbox) Schema() string { return in.sql.create }
 
-// CreateTable creates the table unless it exists.
+// CreateTable creates the table unless it exists. On MySQL, it adds the index on (consumer, handled_ms) to a table that lacks it. The inbox
+// works without the index, so a failure to add it is only logged, with the statement for an administrator.
 func (in *Inbox) CreateTable(ctx context.Context) error {
 	_, err := in.cfg.DB.ExecContext(ctx, in.sql.create)
 	if err != nil { // PostgreSQL refuses one of two processes that create it at the same time
@@ -86,7 +91,25 @@ func (in *Inbox) CreateTable(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create table %s: %w", in.cfg.Table, err)
 	}
+	if in.sql.addIndex != "" && !in.hasIndex(ctx) {
+		if _, err := in.cfg.DB.ExecContext(ctx, in.sql.addIndex); err != nil && !in.hasIndex(ctx) { // another process may have added it
+			slog.WarnContext(ctx, "cannot add an index to the inbox, so Inbox.Forget blocks other consumers", "statement", in.sql.addIndex, "err", err)
+		}
+	}
 	return nil
+}
+
+// hasIndex reports whether the table is known to have the index that Forget needs on MySQL.
+func (in *Inbox) hasIndex(ctx context.Context) bool {
+	if in.sql.findIndex == "" {
+		return false
+	}
+	rows, err := in.cfg.DB.QueryContext(ctx, in.sql.findIndex)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = rows.Close() }()
+	return rows.Next()
 }
 
 // Work handles a message in a transaction. It must neither commit nor roll back tx.
@@ -142,9 +165,18 @@ func (in *Inbox) Skipped() int64 { return in.skipped.Load() }
 // Forget removes the keys that the consumer has handled before a time, and returns their number. Their messages are handled again if they
 // are delivered again. So keep keys for longer than the brokers keep messages.
 func (in *Inbox) Forget(ctx context.Context, before time.Time) (int64, error) {
-	result, err := in.cfg.DB.ExecContext(ctx, in.sql.forget, in.cfg.Consumer, before.UnixMilli())
-	if err != nil {
-		return 0, fmt.Errorf("remove old keys from table %s: %w", in.cfg.Table, err)
+	statement, batched := in.sql.forget, in.hasIndex(ctx)
+	if batched { // MySQL ignores the index if one statement removes a large part of the table
+		statement += fmt.Sprint(" ORDER BY handled_ms LIMIT ", forgetBatch)
 	}
-	return result.RowsAffected()
+	for removed := int64(0); ; {
+		result, err := in.cfg.DB.ExecContext(ctx, statement, in.cfg.Consumer, before.UnixMilli())
+		if err != nil {
+			return removed, fmt.Errorf("remove old keys from table %s: %w", in.cfg.Table, err)
+		}
+		rows, err := result.RowsAffected()
+		if removed += rows; err != nil || !batched || rows < forgetBatch {
+			return removed, err
+		}
+	}
 }
