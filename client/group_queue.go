@@ -39,7 +39,7 @@ type groupQueue struct {
 	cancelHandlers context.CancelFunc
 
 	// committing is held while the progress is stored, so that it never moves backwards. It guards the fields below.
-	committing sync.Mutex
+	committing sleep.Mutex
 	waiting    bool  // the last progress of the previous owner is not known yet
 	stored     int64 // stored progress, -1: unknown
 

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -60,12 +61,12 @@ type Tier struct {
 	presence presence
 	keeping  atomic.Bool // the last call of Keeps has returned an error
 
-	saving sync.Mutex
+	saving sleep.Mutex
 	saved  *catalog // in the file
 
 	// committing is held from the record of a change until the catalog has it. A page or a file of the catalog must contain all changes whose
 	// records were written before.
-	committing sync.Mutex
+	committing sleep.Mutex
 
 	mu        sync.Mutex // held while the catalog is replaced
 	uploading string     // the topic whose messages are being uploaded; "" after it was deleted

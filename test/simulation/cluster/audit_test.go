@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 // establish records that an operation has set a value. Rule: what has reported success has had its effect, and keeps it.
@@ -49,10 +50,10 @@ func (w *world) audit() {
 }
 
 // readTopic returns all messages that a topic stores.
-func (w *world) readTopic(ctx context.Context, name string) (all []*admin.Stored, err error) {
-	spans, err := w.admin().Spans(ctx, everywhere, name)
+func (w *world) readTopic(ctx context.Context, name string) (all []*messageadmin.Stored, err error) {
+	spans, err := topicadmin.Spans(ctx, w.admin(), everywhere, name)
 	for _, span := range spans {
-		for stored, err := range w.admin().Messages(ctx, span) {
+		for stored, err := range messageadmin.Messages(ctx, w.admin(), span) {
 			if err != nil {
 				return all, err
 			}
@@ -69,7 +70,7 @@ func (w *world) auditTopic(t *topic) error {
 	if err != nil {
 		return err
 	}
-	places := map[*message][]admin.Place{}
+	places := map[*message][]topicadmin.Place{}
 	for _, stored := range all {
 		m := w.model.seen("the audit", t, stored.Body)
 		places[m] = append(places[m], stored.Place())
@@ -79,7 +80,7 @@ func (w *world) auditTopic(t *topic) error {
 		if m.topic != t || m.removed || !m.owed() || !m.acked.Before(began) || w.model.expiredLocked(m) {
 			return
 		}
-		found := slices.ContainsFunc(places[m], func(p admin.Place) bool {
+		found := slices.ContainsFunc(places[m], func(p topicadmin.Place) bool {
 			return m.queue == client.Queue{} || p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
 		})
 		if !found || len(places[m]) > 1 && t.attributes["dedup.window"] != "" {

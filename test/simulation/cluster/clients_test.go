@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -63,7 +65,7 @@ func (t *topic) config() *protocol.TopicConfig {
 
 // createTopic creates a topic in the cluster and in the model.
 func (w *world) createTopic(t topic) *topic {
-	w.eventually("create topic "+t.name, func() error { return errOf(w.admin().CreateTopic(w.ctx, everywhere, t.config())) })
+	w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
 	w.model.topics[t.name] = &t
 	return &t
 }
@@ -75,7 +77,7 @@ func (w *world) createGroup(name string, t *topic, changes ...func(*protocol.Sub
 	for _, change := range changes {
 		change(c)
 	}
-	w.eventually("create group "+name, func() error { return errOf(w.admin().SetGroup(w.ctx, everywhere, c)) })
+	w.eventually("create group "+name, func() error { return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, c)) })
 	g := &group{name: name, topic: t, ordered: c.ConsumeMessageOrderly, received: map[*message]bool{}, handled: map[*message]time.Time{}, newest: map[[2]string]*message{}}
 	t.groups = append(t.groups, g)
 	return g

@@ -63,7 +63,7 @@ func (s *server) replaceDisk() {
 }
 
 // damage lets harm stop one server of a healthy cluster and destroy data. The server is started again, and made the master, so that
-// clients notice what it lacks. If it refuses to start, it gets a new disk.
+// clients notice what it lacks. If it refuses to start, or its log asks for that, it gets a new disk.
 func (w *world) damage(rng *rand.Rand, harm func(*server)) {
 	if !w.moving.TryLock() {
 		return
@@ -74,9 +74,10 @@ func (w *world) damage(rng *rand.Rand, harm func(*server)) {
 	harm(s)
 	w.sleep(upTo(rng, 3*time.Second))
 	s.mayExit.Store(s.disk.UsedBytes() > 0)
+	logged := w.history.follow(s.host)
 	s.start()
 	w.sleep(3 * time.Second)
-	if s.mayExit.Store(false); !s.runs() {
+	if s.mayExit.Store(false); !s.runs() || logged("empty data directory") {
 		s.kill()
 		s.replaceDisk()
 		s.start()

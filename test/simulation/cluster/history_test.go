@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -53,6 +54,18 @@ func (l processLog) Write(line []byte) (int, error) {
 		fmt.Fprintf(&l.history.log, "%s %s %s", clock(time.Now()), l.process.host, withoutTime)
 	}
 	return len(line), nil
+}
+
+// follow returns a function that reports whether a host has logged a text since the call of follow.
+func (h *history) follow(host string) func(text string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	from := h.log.Len()
+	return func(text string) bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return regexp.MustCompile(regexp.QuoteMeta(" "+host+" ") + ".*" + regexp.QuoteMeta(text)).Match(h.log.Bytes()[from:])
+	}
 }
 
 // print prints the events, and saves the whole log in a file.

@@ -10,6 +10,10 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -33,7 +37,7 @@ func (w *world) set(name, value string, command func() error, read func() ([]str
 // setBrokers is 'goddard config set'.
 func (w *world) setBrokers(key, value string) {
 	w.set(key, value, w.heeding("majority", func() error {
-		return errOf(w.admin().SetBrokerSettings(w.ctx, everywhere, true, map[string]string{key: value}))
+		return errOf(clusteradmin.SetBrokerSettings(w.ctx, w.admin(), everywhere, true, map[string]string{key: value}))
 	}), func() (values []string, err error) {
 		all, err := w.admin().BrokerSettings(w.ctx, everywhere)
 		for _, s := range all {
@@ -57,14 +61,14 @@ func changeSettings(w *world, rng *rand.Rand) {
 func changeDefinitions(w *world, rng *rand.Rand) {
 	hours := strconv.Itoa(1 + rng.IntN(1000))
 	t := topic{name: "defined", attributes: map[string]string{"reserve.time": hours}}
-	w.set("the retention time of topic defined", hours, func() error { return errOf(w.admin().SetTopic(w.ctx, everywhere, t.config())) },
+	w.set("the retention time of topic defined", hours, func() error { return errOf(topicadmin.SetTopic(w.ctx, w.admin(), everywhere, t.config())) },
 		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
 	w.toggle("group temporary", func() error {
-		return errOf(w.admin().SetGroup(w.ctx, everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
+		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
 	}, func() error {
-		return errOf(w.admin().DeleteGroup(w.ctx, everywhere, "temporary", true))
+		return errOf(groupadmin.DeleteGroup(w.ctx, w.admin(), everywhere, "temporary", true))
 	}, func() (bool, error) {
-		all, err := w.admin().Groups(w.ctx, everywhere)
+		all, err := groupadmin.Groups(w.ctx, w.admin(), everywhere)
 		return len(all["temporary"]) > 0, err
 	})
 }
@@ -72,11 +76,11 @@ func changeDefinitions(w *world, rng *rand.Rand) {
 // changeUsers creates or deletes an administrator.
 func changeUsers(w *world, _ *rand.Rand) {
 	command := func(c auth.Command) func() error {
-		return func() error { return errOf(w.admin().ChangeUser(w.ctx, everywhere, c)) }
+		return func() error { return errOf(accessadmin.ChangeUser(w.ctx, w.admin(), everywhere, c)) }
 	}
 	w.toggle("user deputy", command(auth.Command{Op: auth.OpCreate, Name: "deputy", Role: new(auth.Admin), Secret: operatorKey.SecretKey}),
 		command(auth.Command{Op: auth.OpDelete, Name: "deputy"}), func() (bool, error) {
-			listing, err := w.admin().Users(w.ctx, everywhere)
+			listing, err := accessadmin.Users(w.ctx, w.admin(), everywhere)
 			return slices.ContainsFunc(listing.Users, func(u auth.User) bool { return u.Name == "deputy" }), err
 		})
 }

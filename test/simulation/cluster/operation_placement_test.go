@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,23 +32,23 @@ var _ = register(
 func (w *world) promote(s *server) {
 	masters, _ := w.admin().Masters(w.ctx, everywhere)
 	for _, master := range masters {
-		states, _ := w.admin().SyncStates(w.ctx, []string{master.Name})
+		states, _ := clusteradmin.SyncStates(w.ctx, w.admin(), []string{master.Name})
 		for _, r := range states[master.Name].InSync {
 			if hostOf(r.BrokerAddr) == s.host && r.BrokerAddr != master.Addr {
-				w.logf("elect %s in %s: %v", s, master.Name, errOf(w.admin().ElectMaster(w.ctx, master.Cluster, master.Name, r.BrokerID)))
+				w.logf("elect %s in %s: %v", s, master.Name, errOf(clusteradmin.ElectMaster(w.ctx, w.admin(), master.Cluster, master.Name, r.BrokerID)))
 			}
 		}
 	}
 }
 
 func (w *world) changePlacement(q protocol.ChangePlacementRequest) error {
-	return errOf(w.admin().ChangePlacement(w.ctx, &q))
+	return errOf(clusteradmin.ChangePlacement(w.ctx, w.admin(), &q))
 }
 
 // withPlacement returns a command that passes the current placement to a function.
 func (w *world) withPlacement(use func(*protocol.Placement) error) func() error {
 	return func() error {
-		p, err := w.admin().Placement(w.ctx)
+		p, err := clusteradmin.Placement(w.ctx, w.admin())
 		if err != nil {
 			return err
 		}
@@ -69,9 +70,9 @@ func (w *world) grow(groups int) {
 	}))
 	w.do("move the replicas", w.healthy)
 	w.do("expand the topics", w.withPlacement(func(p *protocol.Placement) error {
-		expansion, err := w.admin().PlanExpansion(w.ctx, p, nil)
+		expansion, err := clusteradmin.PlanExpansion(w.ctx, w.admin(), p, nil)
 		if err == nil {
-			err = w.admin().ExpandTopics(w.ctx, expansion)
+			err = clusteradmin.ExpandTopics(w.ctx, w.admin(), expansion)
 		}
 		for _, g := range p.Groups {
 			if err == nil && g.New {
@@ -95,7 +96,7 @@ func (w *world) remove(s *server) {
 		case p.Uses(s.addr()):
 			return errors.New("it still has replicas")
 		}
-		return w.admin().RemoveEmptiedServer(w.ctx, s.addr())
+		return clusteradmin.RemoveEmptiedServer(w.ctx, w.admin(), s.addr())
 	}))
 	w.inject(func() {
 		w.dropServer(s)
@@ -114,7 +115,7 @@ func drain(w *world, rng *rand.Rand) {
 			if p.Group(name).Master() == nil {
 				return errors.New("it has no master")
 			}
-			return use(admin.MasterOf(p.Group(name)))
+			return use(clusteradmin.MasterOf(p.Group(name)))
 		})
 	}
 	began := time.Now()
@@ -122,10 +123,10 @@ func drain(w *world, rng *rand.Rand) {
 	w.sleep(6 * time.Second) // they commit every 5 s
 	began = time.Now()
 	w.do("drain "+name, atMaster(func(master admin.Broker) error {
-		if err := w.admin().SetBrokerWritable(w.ctx, master, false); err != nil {
+		if err := clusteradmin.SetBrokerWritable(w.ctx, w.admin(), master, false); err != nil {
 			return err
 		}
-		left, err := w.admin().Remaining(w.ctx, master)
+		left, err := clusteradmin.ReadRemaining(w.ctx, w.admin(), master)
 		if err == nil && !left.Empty() {
 			return fmt.Errorf("it has %+v", *left)
 		}
@@ -138,5 +139,5 @@ func drain(w *world, rng *rand.Rand) {
 			}
 		}
 	})
-	w.doEverywhere("undo the drain of "+name, atMaster(func(master admin.Broker) error { return w.admin().SetBrokerWritable(w.ctx, master, true) }))
+	w.doEverywhere("undo the drain of "+name, atMaster(func(master admin.Broker) error { return clusteradmin.SetBrokerWritable(w.ctx, w.admin(), master, true) }))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -118,15 +119,15 @@ func (w *world) recreateWithout(t *topic, s *server) {
 func (w *world) recreate(t *topic, between func()) {
 	began := time.Now()
 	w.do("delete topic "+t.name, func() error {
-		if _, err := w.admin().DeleteTopic(w.ctx, everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
+		if _, err := topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
 			return err
 		}
 		return w.healthy() // otherwise the answer may only mean that no broker has registered
 	})
 	between()
 	w.do("create topic "+t.name, func() error {
-		_, err := w.admin().CreateTopic(w.ctx, everywhere, t.config())
-		if _, exists := errors.AsType[*admin.ExistsError](err); exists { // from an attempt that has failed in part, or at a late group
+		_, err := topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())
+		if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists { // from an attempt that has failed in part, or at a late group
 			return w.healthy()
 		}
 		return err

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -42,11 +45,11 @@ func resize(w *world, rng *rand.Rand) {
 	if t.queues == 1 || rng.IntN(2) == 0 {
 		t.queues++
 		w.do(fmt.Sprint("expand to ", t.queues, " queues"), func() error {
-			changes, err := a.PlanExpand(w.ctx, everywhere, t.name, t.queues)
+			changes, err := clusteradmin.PlanExpand(w.ctx, a, everywhere, t.name, t.queues)
 			if err != nil {
-				return err
+				return unlessDone(err)
 			}
-			return errOf(a.Expand(w.ctx, t.name, changes))
+			return errOf(clusteradmin.Expand(w.ctx, a, t.name, changes))
 		})
 	} else {
 		t.queues--
@@ -57,21 +60,29 @@ func resize(w *world, rng *rand.Rand) {
 }
 
 func (w *world) shrink(t *topic) error {
-	changes, err := w.admin().PlanShrink(w.ctx, everywhere, t.name, t.queues)
+	changes, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, t.queues)
 	if err == nil {
-		err = w.admin().StopWrites(w.ctx, t.name, changes)
+		err = clusteradmin.StopWrites(w.ctx, w.admin(), t.name, changes)
 	}
 	if err != nil {
-		return err
+		return unlessDone(err)
 	}
 	w.sleep(settleTime)
-	return w.admin().RemoveQueues(w.ctx, t.name, changes, settleTime)
+	return clusteradmin.RemoveQueues(w.ctx, w.admin(), t.name, changes, settleTime)
+}
+
+// unlessDone drops the error that says that an earlier attempt has changed the number of queues.
+func unlessDone(err error) error {
+	if strings.Contains(err.Error(), "already has") {
+		return nil
+	}
+	return err
 }
 
 // topicValues returns a function that reads a setting of a topic at all masters.
 func (w *world) topicValues(name string, value func(*protocol.TopicConfig) string) func() ([]string, error) {
 	return func() (values []string, err error) {
-		configs, err := w.admin().TopicConfigs(w.ctx, everywhere, name)
+		configs, err := topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, name)
 		for _, c := range configs {
 			values = append(values, value(c))
 		}
@@ -88,10 +99,10 @@ func reset(w *world, rng *rand.Rand) {
 
 func (w *world) resetOffsets(g *group) {
 	w.doEverywhere("reset group "+g.name, func() error {
-		plan, err := w.admin().PlanReset(w.ctx, everywhere, g.name, g.topic.name, nil, admin.Position{})
+		plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, g.name, g.topic.name, nil, groupadmin.Position{})
 		if err != nil {
 			return err
 		}
-		return errOf(w.admin().SetOffsets(w.ctx, plan))
+		return errOf(groupadmin.SetOffsets(w.ctx, w.admin(), plan))
 	})
 }

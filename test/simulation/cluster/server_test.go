@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
@@ -197,7 +197,7 @@ func (w *world) healthy() error {
 	if err != nil || len(w.servers()) == 1 && len(masters) == w.shape.groups {
 		return err
 	}
-	p, err := w.admin().Placement(w.ctx)
+	p, err := clusteradmin.Placement(w.ctx, w.admin())
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (w *world) healthy() error {
 	}
 	for _, g := range p.Groups {
 		inSync := slices.DeleteFunc(slices.Clone(g.Replicas), func(r protocol.PlacedReplica) bool { return !r.Runs || !r.InSync })
-		if g.Master() == nil || g.Moving() || len(inSync) < cmp.Or(int(p.Replicas), len(w.servers())) || !slices.Contains(masters, admin.MasterOf(&g)) {
+		if g.Master() == nil || g.Moving() || len(inSync) < cmp.Or(int(p.Replicas), len(w.servers())) || !slices.Contains(masters, clusteradmin.MasterOf(&g)) {
 			return fmt.Errorf("group %+v; the routes have the masters %v", g, masters)
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -29,13 +31,13 @@ var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world
 func (w *world) failUntilResent(g *group, toTopic bool) handler {
 	var cured sync.Map
 	w.client(func(ctx context.Context) {
-		for resent := (map[admin.Place]bool{}); sleep.For(ctx, 3*time.Second); {
-			dead, _ := w.admin().DeadLetters(ctx, everywhere, g.name) // the next round repeats what fails
+		for resent := (map[topicadmin.Place]bool{}); sleep.For(ctx, 3*time.Second); {
+			dead, _ := groupadmin.ReadDeadLetters(ctx, w.admin(), everywhere, g.name) // the next round repeats what fails
 			if dead == nil {
 				continue
 			}
-			job := &admin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p admin.Place) bool { return resent[p] }}
-			_, _ = w.admin().Resend(ctx, job, func(r admin.Resent) error {
+			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p topicadmin.Place) bool { return resent[p] }}
+			_, _ = messageadmin.Resend(ctx, w.admin(), job, func(r messageadmin.Resent) error {
 				cured.Store(w.model.seen("the dead letters of "+g.name, g.topic, r.Body), true)
 				resent[r.Place()] = r.Err == nil && r.Code == protocol.Success
 				return nil

@@ -56,7 +56,7 @@ type world struct {
 	headStart time.Duration // of the traffic, before operations and faults begin
 	applications
 	operator *sockets
-	session  atomic.Pointer[admin.Admin]
+	session  atomic.Pointer[admin.Conn]
 
 	// Order of the locks: moving, faulting, mu.
 	moving   sleep.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy
@@ -161,7 +161,7 @@ func (w *world) connectOperator() {
 	}
 }
 
-func (w *world) admin() *admin.Admin { return w.session.Load() }
+func (w *world) admin() *admin.Conn { return w.session.Load() }
 
 // schedule yields features in random order and with random pauses: each at least once, and then until busyTime is over.
 func (w *world) schedule(rng *rand.Rand, wanted func(*feature) bool) iter.Seq[*feature] {
