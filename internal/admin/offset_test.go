@@ -33,11 +33,11 @@ func newField(t *testing.T, cfg testcluster.Config, topic string, queues int32, 
 	f := &field{t, open(t, c.NameServerText()), c}
 	settings := protocol.NewTopicConfig(topic)
 	settings.ReadQueueNums, settings.WriteQueueNums = queues, queues
-	if _, err := topicadmin.SetTopic(t.Context(), f, admin.Target{Broker: "broker-a"}, settings); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), f.Conn, admin.Target{Broker: "broker-a"}, settings); err != nil {
 		t.Fatal(err)
 	}
 	for _, g := range groups {
-		if _, err := groupadmin.SetGroup(t.Context(), f, admin.Target{Broker: "broker-a"}, protocol.NewSubscriptionGroupConfig(g)); err != nil {
+		if _, err := groupadmin.SetGroup(t.Context(), f.Conn, admin.Target{Broker: "broker-a"}, protocol.NewSubscriptionGroupConfig(g)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -48,7 +48,7 @@ func newField(t *testing.T, cfg testcluster.Config, topic string, queues int32, 
 func (f *field) send(topic string, queue groupadmin.QueueRef, bodies ...string) {
 	f.Helper()
 	for _, body := range bodies {
-		if _, err := messageadmin.Send(f.Context(), f, &messageadmin.Note{Topic: topic, Body: []byte(body), Queue: &queue}); err != nil {
+		if _, err := messageadmin.Send(f.Context(), f.Conn, &messageadmin.Note{Topic: topic, Body: []byte(body), Queue: &queue}); err != nil {
 			f.Fatal(err)
 		}
 	}
@@ -68,7 +68,7 @@ func (f *field) join(group, topic string) (id string, consumed chan string) {
 	}
 	f.Cleanup(func() { _ = c.Close() })
 	f.until("the member is connected", func() bool {
-		members, err := groupadmin.ReadMembers(f.Context(), f, admin.Target{}, group)
+		members, err := groupadmin.ReadMembers(f.Context(), f.Conn, admin.Target{}, group)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -128,7 +128,7 @@ func TestOffsetPlans(t *testing.T) {
 	ctx, two, nine := t.Context(), int64(2), int64(9)
 	reset := func(group string, q *groupadmin.QueueRef, to groupadmin.Position) func() (*groupadmin.OffsetPlan, error) {
 		return func() (*groupadmin.OffsetPlan, error) {
-			return groupadmin.PlanReset(ctx, f, admin.Target{}, group, "T", q, to)
+			return groupadmin.PlanReset(ctx, f.Conn, admin.Target{}, group, "T", q, to)
 		}
 	}
 	for _, step := range []struct {
@@ -141,15 +141,17 @@ func TestOffsetPlans(t *testing.T) {
 		{"back to a time", reset("G", nil, groupadmin.Position{At: middle}), "0:4>2 again 2 skipped 0, 1:1>0 again 1 skipped 0", ""},
 		{"one queue to an offset", reset("G", &first, groupadmin.Position{Offset: &two}), "0:2>2 again 0 skipped 0", ""},
 		{"skip one message", func() (*groupadmin.OffsetPlan, error) {
-			return groupadmin.PlanSkip(ctx, f, admin.Target{}, "G", "T", first, 1)
+			return groupadmin.PlanSkip(ctx, f.Conn, admin.Target{}, "G", "T", first, 1)
 		}, "0:2>3 again 0 skipped 1", ""},
 		{"skip more than there are", func() (*groupadmin.OffsetPlan, error) {
-			return groupadmin.PlanSkip(ctx, f, admin.Target{}, "G", "T", first, 2)
+			return groupadmin.PlanSkip(ctx, f.Conn, admin.Target{}, "G", "T", first, 2)
 		}, "", "has 1 more"},
-		{"copy", func() (*groupadmin.OffsetPlan, error) { return groupadmin.PlanClone(ctx, f, admin.Target{}, "G", "H") }, "0:0>3 again 0 skipped 3, 1:0>0 again 0 skipped 0", ""},
+		{"copy", func() (*groupadmin.OffsetPlan, error) {
+			return groupadmin.PlanClone(ctx, f.Conn, admin.Target{}, "G", "H")
+		}, "0:0>3 again 0 skipped 3, 1:0>0 again 0 skipped 0", ""},
 		{"the copy has the offsets", reset("H", nil, groupadmin.Position{}), "0:3>0 again 3 skipped 0, 1:0>0 again 0 skipped 0", ""},
 		{"copy from a group that has consumed nothing", func() (*groupadmin.OffsetPlan, error) {
-			return groupadmin.PlanClone(ctx, f, admin.Target{}, "New", "H")
+			return groupadmin.PlanClone(ctx, f.Conn, admin.Target{}, "New", "H")
 		}, "", "has no offsets"},
 		{"an offset beyond the end", reset("G", &first, groupadmin.Position{Offset: &nine}), "", "offset 9 is outside of queue broker-a:0 of topic T, which has 0 to 4"},
 		{"no such queue", reset("G", &groupadmin.QueueRef{"broker-a", 7}, groupadmin.Position{}), "", "has no queue 7"},
@@ -169,7 +171,7 @@ func TestOffsetPlans(t *testing.T) {
 		if got := planText(plan); got != step.want {
 			t.Errorf("%s: %s, want %s", step.situation, got, step.want)
 		}
-		if _, err := groupadmin.SetOffsets(ctx, f, plan); err != nil {
+		if _, err := groupadmin.SetOffsets(ctx, f.Conn, plan); err != nil {
 			t.Fatalf("%s: %v", step.situation, err)
 		}
 	}
@@ -185,12 +187,12 @@ func TestResetWhileMembersRun(t *testing.T) {
 			_, consumed := f.join("G", "T")
 			expect(t, consumed, "a", "b", "c")
 			f.until("the offset is committed", func() bool {
-				progress, err := groupadmin.Progress(t.Context(), f, admin.Target{}, "G")
+				progress, err := groupadmin.Progress(t.Context(), f.Conn, admin.Target{}, "G")
 				return err == nil && progress[protocol.MessageQueue{Topic: "T", BrokerName: "broker-a"}].ConsumerOffset == 3
 			})
-			plan, err := groupadmin.PlanReset(t.Context(), f, admin.Target{}, "G", "T", nil, groupadmin.Position{})
+			plan, err := groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, "G", "T", nil, groupadmin.Position{})
 			if err == nil {
-				_, err = groupadmin.SetOffsets(t.Context(), f, plan)
+				_, err = groupadmin.SetOffsets(t.Context(), f.Conn, plan)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -199,11 +201,11 @@ func TestResetWhileMembersRun(t *testing.T) {
 
 			two := int64(2)
 			for _, group := range []string{"Offline", "G"} {
-				plan, err = groupadmin.PlanReset(t.Context(), f, admin.Target{}, group, "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{Offset: &two})
+				plan, err = groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, group, "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{Offset: &two})
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, err = groupadmin.SetOffsets(t.Context(), f, plan)
+				_, err = groupadmin.SetOffsets(t.Context(), f.Conn, plan)
 				if group == "G" && !server {
 					if err == nil || !strings.Contains(err.Error(), "stop them first") {
 						t.Errorf("one queue of a group with members: %v, want an error", err)

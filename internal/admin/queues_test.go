@@ -84,9 +84,9 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{Brokers: 2}, "T", 2, "Idle")
 	ctx, quiet := t.Context(), 500*time.Millisecond
-	plan, err := groupadmin.PlanReset(ctx, f, admin.Target{}, "Idle", "T", nil, groupadmin.Position{})
+	plan, err := groupadmin.PlanReset(ctx, f.Conn, admin.Target{}, "Idle", "T", nil, groupadmin.Position{})
 	if err == nil {
-		_, err = groupadmin.SetOffsets(ctx, f, plan)
+		_, err = groupadmin.SetOffsets(ctx, f.Conn, plan)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -94,57 +94,57 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	tr := f.traffic("G", "T")
 	f.until("messages are consumed", func() bool { return tr.count() > 0 })
 
-	changes, err := clusteradmin.PlanExpand(ctx, f, admin.Target{}, "T", 4)
+	changes, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4)
 	if err != nil || len(changes) != 2 || changes[0].From != 2 || changes[1].From != 0 {
 		t.Fatalf("%+v, %v", changes, err)
 	}
-	if _, err := clusteradmin.Expand(ctx, f, "T", changes); err != nil {
+	if _, err := clusteradmin.Expand(ctx, f.Conn, "T", changes); err != nil {
 		t.Fatal(err)
 	}
 	last := protocol.MessageQueue{Topic: "T", BrokerName: "broker-b", QueueID: 3}
 	f.until("the last new queue has messages", func() bool {
-		stats, err := topicadmin.TopicStats(ctx, f, admin.Target{}, "T")
+		stats, err := topicadmin.TopicStats(ctx, f.Conn, admin.Target{}, "T")
 		return err == nil && stats[last].MaxOffset > 0
 	})
-	progress, err := groupadmin.Progress(ctx, f, admin.Target{}, "Idle")
+	progress, err := groupadmin.Progress(ctx, f.Conn, admin.Target{}, "Idle")
 	if _, ok := progress[last]; err != nil || !ok || progress[last].ConsumerOffset != 0 {
 		t.Errorf("a group without members has %+v in the new queue, %v; want its first offset", progress[last], err)
 	}
-	if _, err := clusteradmin.PlanExpand(ctx, f, admin.Target{}, "T", 4); err == nil {
+	if _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4); err == nil {
 		t.Error("expanded to the same number again")
 	}
 
-	if changes, err = clusteradmin.PlanShrink(ctx, f, admin.Target{}, "T", 1); err != nil {
+	if changes, err = clusteradmin.PlanShrink(ctx, f.Conn, admin.Target{}, "T", 1); err != nil {
 		t.Fatal(err)
 	}
-	if err := clusteradmin.StopWrites(ctx, f, "T", changes); err != nil {
+	if err := clusteradmin.StopWrites(ctx, f.Conn, "T", changes); err != nil {
 		t.Fatal(err)
 	}
 	notYet := (*clusteradmin.NotEmptyError)(nil)
-	if err := clusteradmin.RemoveQueues(ctx, f, "T", changes, quiet); !errors.As(err, &notYet) || notYet.Unread["Idle"] == 0 || !strings.Contains(err.Error(), "group Idle has") {
+	if err := clusteradmin.RemoveQueues(ctx, f.Conn, "T", changes, quiet); !errors.As(err, &notYet) || notYet.Unread["Idle"] == 0 || !strings.Contains(err.Error(), "group Idle has") {
 		t.Fatalf("%v, want that a group has not consumed the queues", err)
 	}
-	if _, err := groupadmin.DeleteGroup(ctx, f, admin.Target{}, "Idle", true); err != nil {
+	if _, err := groupadmin.DeleteGroup(ctx, f.Conn, admin.Target{}, "Idle", true); err != nil {
 		t.Fatal(err)
 	}
 	f.until("the queues are removed", func() bool {
-		err := clusteradmin.RemoveQueues(ctx, f, "T", changes, quiet)
+		err := clusteradmin.RemoveQueues(ctx, f.Conn, "T", changes, quiet)
 		if err != nil && !errors.As(err, &notYet) {
 			t.Fatal(err)
 		}
 		return err == nil
 	})
-	if stats, err := topicadmin.TopicStats(ctx, f, admin.Target{}, "T"); err != nil || len(stats) != 2 {
+	if stats, err := topicadmin.TopicStats(ctx, f.Conn, admin.Target{}, "T"); err != nil || len(stats) != 2 {
 		t.Errorf("%d queues, %v; want one at each broker", len(stats), err)
 	}
 
 	b := admin.Broker{"DefaultCluster", "broker-b", f.cluster.Brokers[1].Addr}
-	if err := clusteradmin.SetBrokerWritable(ctx, f, b, false); err != nil {
+	if err := clusteradmin.SetBrokerWritable(ctx, f.Conn, b, false); err != nil {
 		t.Fatal(err)
 	}
 	stored, since := int64(-1), time.Now()
 	f.until("the broker is drained", func() bool {
-		r, err := clusteradmin.ReadRemaining(ctx, f, b)
+		r, err := clusteradmin.ReadRemaining(ctx, f.Conn, b)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 
 	// An upgrade restarts one broker after the other.
 	f.cluster.Brokers[1].Start()
-	if err := clusteradmin.SetBrokerWritable(ctx, f, b, true); err != nil {
+	if err := clusteradmin.SetBrokerWritable(ctx, f.Conn, b, true); err != nil {
 		t.Fatal(err)
 	}
 	f.cluster.Brokers[0].Stop()
@@ -172,9 +172,9 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 // shrinking stops the writes to all queues of topic T but one.
 func (f *field) shrinking() []topicadmin.QueueChange {
 	f.Helper()
-	changes, err := clusteradmin.PlanShrink(f.Context(), f, admin.Target{}, "T", 1)
+	changes, err := clusteradmin.PlanShrink(f.Context(), f.Conn, admin.Target{}, "T", 1)
 	if err == nil {
-		err = clusteradmin.StopWrites(f.Context(), f, "T", changes)
+		err = clusteradmin.StopWrites(f.Context(), f.Conn, "T", changes)
 	}
 	if err != nil {
 		f.Fatal(err)
@@ -187,26 +187,26 @@ func TestShrinkWaitsForGroupWithoutOffsetsAtTheBroker(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{Brokers: 2}, "T", 2, "G")
 	skipAll := func() {
-		plan, err := groupadmin.PlanReset(t.Context(), f, admin.Target{}, "G", "T", nil, groupadmin.Position{Latest: true})
+		plan, err := groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, "G", "T", nil, groupadmin.Position{Latest: true})
 		if err == nil {
-			_, err = groupadmin.SetOffsets(t.Context(), f, plan)
+			_, err = groupadmin.SetOffsets(t.Context(), f.Conn, plan)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	skipAll()
-	if _, err := topicadmin.SetTopic(t.Context(), f, admin.Target{Broker: "broker-b"}, protocol.NewTopicConfig("T")); err != nil {
+	if _, err := topicadmin.SetTopic(t.Context(), f.Conn, admin.Target{Broker: "broker-b"}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
 	f.send("T", groupadmin.QueueRef{"broker-b", 1}, "a", "b")
 	changes := f.shrinking()
-	err := clusteradmin.RemoveQueues(t.Context(), f, "T", changes, 0)
+	err := clusteradmin.RemoveQueues(t.Context(), f.Conn, "T", changes, 0)
 	if notYet, ok := errors.AsType[*clusteradmin.NotEmptyError](err); !ok || notYet.Unread["G"] != 2 {
 		t.Fatalf("%v, want that the group has 2 messages to consume", err)
 	}
 	skipAll()
-	if err := clusteradmin.RemoveQueues(t.Context(), f, "T", changes, 0); err != nil {
+	if err := clusteradmin.RemoveQueues(t.Context(), f.Conn, "T", changes, 0); err != nil {
 		t.Errorf("after the group has skipped them: %v", err)
 	}
 }
@@ -219,11 +219,11 @@ func TestShrinkKeepsOtherChanges(t *testing.T) {
 	shrinkAfter := func(read, write, perm int32) (*protocol.TopicConfig, error) {
 		c := protocol.NewTopicConfig("T")
 		c.ReadQueueNums, c.WriteQueueNums, c.Perm = read, write, perm
-		if _, err := topicadmin.SetTopic(t.Context(), f, admin.Target{}, c); err != nil {
+		if _, err := topicadmin.SetTopic(t.Context(), f.Conn, admin.Target{}, c); err != nil {
 			t.Fatal(err)
 		}
-		failure := clusteradmin.RemoveQueues(t.Context(), f, "T", changes, 0)
-		configs, err := topicadmin.TopicConfigs(t.Context(), f, admin.Target{}, "T")
+		failure := clusteradmin.RemoveQueues(t.Context(), f.Conn, "T", changes, 0)
+		configs, err := topicadmin.TopicConfigs(t.Context(), f.Conn, admin.Target{}, "T")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -250,7 +250,7 @@ func TestShrinkWaitsForNewGroup(t *testing.T) {
 		if resp, err := member.Call(t.Context(), f.cluster.Brokers[0].Addr, &remoting.Command{Code: protocol.HeartBeat, Body: heartbeat}); err != nil || resp.Code != protocol.Success {
 			t.Fatal(resp, err)
 		}
-		err := clusteradmin.RemoveQueues(t.Context(), f, "T", f.shrinking(), 0)
+		err := clusteradmin.RemoveQueues(t.Context(), f.Conn, "T", f.shrinking(), 0)
 		if notYet, ok := errors.AsType[*clusteradmin.NotEmptyError](err); want == 0 && err != nil || want > 0 && (!ok || notYet.Unread["G"] != want) {
 			t.Errorf("%s: %v, want to wait for %d messages", model, err, want)
 		}
@@ -262,22 +262,22 @@ func TestExpandAfterInterruptedShrink(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{}, "T", 2, "G")
 	f.send("T", groupadmin.QueueRef{"broker-a", 1}, "a", "b")
-	plan, err := groupadmin.PlanReset(t.Context(), f, admin.Target{}, "G", "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{})
+	plan, err := groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, "G", "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{})
 	if err == nil {
-		_, err = groupadmin.SetOffsets(t.Context(), f, plan)
+		_, err = groupadmin.SetOffsets(t.Context(), f.Conn, plan)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.shrinking()
-	changes, err := clusteradmin.PlanExpand(t.Context(), f, admin.Target{}, "T", 2)
+	changes, err := clusteradmin.PlanExpand(t.Context(), f.Conn, admin.Target{}, "T", 2)
 	if err == nil {
-		_, err = clusteradmin.Expand(t.Context(), f, "T", changes)
+		_, err = clusteradmin.Expand(t.Context(), f.Conn, "T", changes)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	progress, err := groupadmin.Progress(t.Context(), f, admin.Target{}, "G")
+	progress, err := groupadmin.Progress(t.Context(), f.Conn, admin.Target{}, "G")
 	if p := progress[protocol.MessageQueue{Topic: "T", BrokerName: "broker-a", QueueID: 1}]; err != nil || p.BrokerOffset-p.ConsumerOffset != 2 {
 		t.Errorf("%+v, %v; want 2 messages to consume", p, err)
 	}
