@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Manifest describes a backup.
@@ -26,6 +27,8 @@ type Manifest struct {
 	// entries, also if they were left out.
 	Secrets     *archive.Ref `json:"secrets,omitempty"`
 	SecretCount int          `json:"secretCount"`
+	// NameServer is nil if the name server was a Java server or of an older version.
+	NameServer *protocol.NameServerState `json:"nameServer,omitempty"`
 }
 
 // Group is the part of a backup that belongs to a broker group.
@@ -34,6 +37,7 @@ type Group struct {
 	Version   string            `json:"version"` // of its master
 	Format    int               `json:"format"`  // of the data directory
 	Settings  map[string]string `json:"settings"`
+	Changed   map[string]string `json:"changed,omitempty"` // see protocol.BackupSnapshot
 	LogBegin  int64             `json:"logBegin"`
 	LogEnd    int64             `json:"logEnd"`
 	FileBytes int64             `json:"fileBytes"`

@@ -194,7 +194,7 @@ func (o *RestoreOptions) readMetadata(ctx context.Context) ([]metadata.Entry, er
 	if o.Manifest.Secrets != nil && o.Key != nil {
 		refs = append(refs, *o.Manifest.Secrets)
 	}
-	byName := map[[2]string]metadata.Entry{}
+	byName := entrySet{}
 	for i, ref := range refs {
 		content, err := readSingle(ctx, o.Archive, ref, archive.State)
 		if err == nil && i > 0 {
@@ -213,6 +213,8 @@ func (o *RestoreOptions) readMetadata(ctx context.Context) ([]metadata.Entry, er
 			}
 		}
 	}
+	byName.addSettings(o.Manifest)
+	byName.addKeyValues(o.Manifest)
 	return slices.Collect(maps.Values(byName)), nil
 }
 
@@ -242,6 +244,12 @@ func (o *RestoreOptions) stage(ctx context.Context, staging string, groups []Gro
 			return nil, fmt.Errorf("restore the metadata: %w", err)
 		}
 		names = append(names, "metadata")
+	}
+	if s := o.Manifest.NameServer; s != nil && len(s.Settings) > 0 {
+		if err := writeNameServer(staging, s.Settings); err != nil {
+			return nil, fmt.Errorf("restore the settings of the name server: %w", err)
+		}
+		names = append(names, nameServerDir)
 	}
 	text := "# Written by 'goddard backup restore'. These values replace the defaults of the server.\n" + config.FormatProperties(settings)
 	return append(names, SettingsFile), vfs.ReplaceFile(vfs.OS, filepath.Join(staging, SettingsFile), []byte(text))

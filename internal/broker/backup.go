@@ -26,12 +26,14 @@ func (b *Broker) createSnapshots(_ context.Context, d *Deps) error {
 	b.snapshots = snapshot.New(snapshot.Deps{
 		FS: d.FS, Root: b.cfg.Load().Store.Root, Store: b.store, State: b.state, Topics: b.topics, Metadata: d.Metadata, Tier: b.tier,
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
-		Describe: func(s *protocol.BackupSnapshot) {
+		Describe: func(s *protocol.BackupSnapshot) (err error) {
 			cfg := b.cfg.Load()
 			s.Version, s.Format, s.FileBytes, s.Settings = b.version, b.format.Stored(), cfg.Store.LogFileBytes, map[string]string{}
 			for _, key := range protocol.BackupSettings {
 				s.Settings[key], _ = config.Get(cfg, key)
 			}
+			s.Changed, err = b.sharing.settings.Unshared()
+			return err
 		},
 	})
 	return nil

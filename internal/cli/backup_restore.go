@@ -28,8 +28,9 @@ func newBackupRestore() *cobra.Command {
 		Use:   "restore URL --data DIRECTORY",
 		Short: "Make the data directory of a server from a backup",
 		Long: "Write a backup to an empty data directory. No server has to run. The same command continues an interrupted restore.\n\n" +
-			"Then start a server with this directory, at any address. For a cluster, restore on one machine only, and start all servers with\n" +
-			"--join: the others begin with empty directories, and copy the messages.\n\n" + archiveHelp,
+			"Then start a server with this directory, at any address. For a cluster, restore on one machine, and start all servers with\n" +
+			"--join: the others begin with empty directories, and copy the messages. Or restore each group on its own machine, with --broker.\n" +
+			"The exit code is 1 if the backup lacks messages.\n\n" + archiveHelp,
 		Example: "  goddard backup restore file:///mnt/backup/goddard --data /var/lib/goddard --key-file backup.key\n" +
 			"  goddard server --data /var/lib/goddard",
 		PreRunE: func(*cobra.Command, []string) error {
@@ -112,6 +113,9 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 		text += fmt.Sprintf("It reads these settings from %s. Servers that join it need them, too:\n%s", filepath.Join(o.Data, backup.SettingsFile), others)
 	}
 	_, err := fmt.Fprint(cmd.OutOrStdout(), text)
+	if err == nil && !m.Complete() {
+		err = errors.New("the directory is restored and can be used, but lacks messages that were damaged at the time of the backup: an earlier backup may have them, see 'goddard backup list'")
+	}
 	return err
 }
 

@@ -35,7 +35,8 @@ const (
 // change sets a value, or with nil removes it, on all name servers of the cluster. It returns false if the metadata is not shared, or
 // cannot hold a setting of this size.
 func (s *sharedKV) change(namespace, key string, value *string) (shared bool, err error) {
-	if !s.store.Shared() {
+	// A restored entry is kept up to date, because it applies when the server becomes a cluster.
+	if restored, _ := s.store.Get(metadata.KeyValues, metadata.KeyValueKey(namespace, key)); !s.store.Shared() && restored.Revision == 0 {
 		return false, nil
 	}
 	if err := checkKV(namespace, key, value); err != nil {
@@ -58,7 +59,7 @@ func (s *sharedKV) change(namespace, key string, value *string) (shared bool, er
 	case err != nil:
 		return false, protocol.Errorf(protocol.SystemError, "%v", err)
 	}
-	return true, s.follow([]metadata.Entry{{Key: op.Key}}, false)
+	return s.store.Shared(), s.follow([]metadata.Entry{{Key: op.Key}}, false)
 }
 
 // follow copies the present values of entries to the settings. With report, it logs the values that it replaces.

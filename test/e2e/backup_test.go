@@ -239,7 +239,11 @@ func TestBackupOfDamagedLogKeepsWhatFollows(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &b); err != nil || r.code != 1 || len(b.Lost) != 1 || !strings.Contains(b.Lost[0], fmt.Sprint("from offset ", lost.PhysicalOffset)) {
 		t.Errorf("create: %+v, %v", r, err)
 	}
-	w = dial(t, start(t, setup{command: "server", data: restoreBackup(t, url)}).broker)
+	data := t.TempDir()
+	if r := run(t, "", "backup", "restore", url, "--data", data); r.code != 1 || !strings.Contains(r.err, "lacks messages") {
+		t.Errorf("restore: %+v", r)
+	}
+	w = dial(t, start(t, setup{command: "server", data: data}).broker)
 	if got := recordBodies(w.readFrom("t", 0, 11)); !slices.Equal(got, bodies[11:]) {
 		t.Errorf("%d messages follow the damaged one, want %d", len(got), len(bodies[11:]))
 	}

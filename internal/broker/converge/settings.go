@@ -24,13 +24,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// setting is the value of an entry of the kind metadata.Settings. The key is that of the setting, for one broker group GROUP/KEY.
-type setting struct {
-	Value string `json:"value"`
-	// Reset is a random text of the last change that was also meant for brokers with a value of their own; "": there was none.
-	Reset string `json:"reset,omitempty"`
-}
-
 // ownSettings tell brokers apart, so they are never shared.
 var ownSettings = []string{
 	"brokerClusterName", "brokerName", "brokerId", "brokerRole", "brokerIP1", "brokerIP2", "brokerElectionPriority",
@@ -62,7 +55,7 @@ type Settings struct {
 
 	// Mutex is held while the file of changes is read or written, also by requests.
 	sync.Mutex
-	seen map[string]setting // the shared values that the broker has dealt with; nil: not read yet
+	seen map[string]metadata.Setting // the shared values that the broker has dealt with; nil: not read yet
 }
 
 // NewSettings returns Settings.
@@ -91,22 +84,22 @@ func (s *Settings) readLocked() (kept map[string]string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		s.seen = map[string]setting{}
+		s.seen = map[string]metadata.Setting{}
 		for key, line := range lines {
 			reset, value, _ := strings.Cut(line, ":")
-			s.seen[key] = setting{value, reset}
+			s.seen[key] = metadata.Setting{Value: value, Reset: reset}
 		}
 	}
 	return read(s.d.ChangesPath)
 }
 
 // desired returns the shared values for this broker.
-func (s *Settings) desired() map[string]setting {
-	values := map[string]setting{}
+func (s *Settings) desired() map[string]metadata.Setting {
+	values := map[string]metadata.Setting{}
 	for _, e := range s.d.Store.List(metadata.Settings) {
 		key, ofGroup := strings.CutPrefix(e.Key, s.d.Group+"/")
 		_, found := values[key]
-		var v setting
+		var v metadata.Setting
 		if (ofGroup || !found) && !strings.Contains(key, "/") && Shareable(key) && !s.d.Refused(key) && e.Decode(&v) == nil {
 			values[key] = v
 		}
@@ -115,11 +108,8 @@ func (s *Settings) desired() map[string]setting {
 }
 
 // Follow passes the shared values that are new to set, and saves them. set changes the settings of the broker, and returns the keys of those
-// that it has not accepted.
+// that it has not accepted. A broker without controllers has shared values only from a backup, and they replace none of its own.
 func (s *Settings) Follow(set func([]config.KV) (refused []string)) error {
-	if !s.d.Controlled {
-		return nil
-	}
 	s.Lock()
 	defer s.Unlock()
 	desired := s.desired()
@@ -139,7 +129,7 @@ func (s *Settings) Follow(set func([]config.KV) (refused []string)) error {
 			continue
 		}
 		seen = append(seen, config.KV{Key: key, Value: next.Reset + ":" + next.Value})
-		if overrides := saved && own != next.Value && (!known || own != last.Value); overrides && (next.Reset == "" || next.Reset == last.Reset) {
+		if overrides := saved && own != next.Value && (!known || own != last.Value); overrides && (!s.d.Controlled || next.Reset == "" || next.Reset == last.Reset) {
 			s.d.Logger.Warn("this broker keeps its own value of a setting, which differs from the shared one", "key", key, "value", own, "shared", next.Value)
 			continue
 		}
@@ -173,7 +163,7 @@ func (s *Settings) List() (list protocol.SharedSettings, err error) {
 	}
 	list = protocol.SharedSettings{Cluster: map[string]string{}, Own: kept}
 	for _, e := range s.d.Store.List(metadata.Settings) {
-		var v setting
+		var v metadata.Setting
 		if !strings.Contains(e.Key, "/") && e.Decode(&v) == nil {
 			if list.Cluster[e.Key] = v.Value; kept[e.Key] == v.Value {
 				delete(kept, e.Key)
@@ -181,6 +171,15 @@ func (s *Settings) List() (list protocol.SharedSettings, err error) {
 		}
 	}
 	return list, err
+}
+
+// Unshared returns the settings that requests have changed, if the metadata does not have them.
+func (s *Settings) Unshared() (map[string]string, error) {
+	if s.d.Controlled && s.d.Store.Shared() {
+		return nil, nil
+	}
+	list, err := s.List()
+	return list.Cluster, err
 }
 
 // Run calls Follow after each change of the shared settings, until ctx ends.
@@ -208,9 +207,9 @@ func (s *Settings) Run(ctx context.Context, set func([]config.KV) (refused []str
 // of their own.
 func (s *Settings) Ops(values []config.KV, reset bool) (ops []metadata.Op) {
 	for _, kv := range values {
-		next := setting{Value: kv.Value, Reset: rand.Text()[:10]}
+		next := metadata.Setting{Value: kv.Value, Reset: rand.Text()[:10]}
 		if !reset {
-			var old setting
+			var old metadata.Setting
 			if e, exists := s.d.Store.Get(metadata.Settings, kv.Key); exists {
 				_ = e.Decode(&old) // an invalid value is replaced
 			}
@@ -272,7 +271,7 @@ func (s *Settings) Import(ctx context.Context, first bool) error {
 		all, uniform := brokerGroups(s.d.Store, s.d.Cluster, s.d.Group)
 		var ops []metadata.Op
 		for key, value := range kept {
-			ops = append(ops, s.importOps(key, setting{Value: value}, all, uniform && key != "brokerPermission")...)
+			ops = append(ops, s.importOps(key, metadata.Setting{Value: value}, all, uniform && key != "brokerPermission")...)
 		}
 		if _, err := s.d.Store.Change(ctx, ops...); !errors.Is(err, metadata.ErrConflict) {
 			return err
@@ -281,7 +280,7 @@ func (s *Settings) Import(ctx context.Context, first bool) error {
 }
 
 // importOps returns the changes that import one setting. They depend on the entries of all groups, and fail if one of these has changed.
-func (s *Settings) importOps(key string, v setting, all []string, mayBeCommon bool) []metadata.Op {
+func (s *Settings) importOps(key string, v metadata.Setting, all []string, mayBeCommon bool) []metadata.Op {
 	_, ofCluster := s.d.Store.Get(metadata.Settings, key)
 	if own, _ := s.d.Store.Get(metadata.Settings, s.d.Group+"/"+key); ofCluster || own.Revision != 0 {
 		return nil // Follow reports a difference
@@ -292,7 +291,7 @@ func (s *Settings) importOps(key string, v setting, all []string, mayBeCommon bo
 		if g == s.d.Group {
 			continue
 		}
-		var other setting
+		var other metadata.Setting
 		e, exists := s.d.Store.Get(metadata.Settings, g+"/"+key)
 		mayBeCommon = mayBeCommon && exists && e.Decode(&other) == nil && other == v
 		common = append(common, metadata.Drop(metadata.Settings, g+"/"+key).If(e.Revision))

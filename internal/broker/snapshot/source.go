@@ -34,7 +34,7 @@ type Deps struct {
 	Tier     Tier
 	Leads    func() bool // reports whether the broker is the master, and all messages of earlier masters are readable
 	// Describe sets the fields of a snapshot that come from the settings.
-	Describe func(*protocol.BackupSnapshot)
+	Describe func(*protocol.BackupSnapshot) error
 }
 
 // Tier has the messages of tiered topics that are not in the log any more.
@@ -92,7 +92,9 @@ func (s *Source) Begin(ctx context.Context) (*protocol.BackupSnapshot, error) {
 		return nil, err
 	}
 	snapshot.StateBytes = int64(len(packed))
-	s.d.Describe(snapshot)
+	if err := s.d.Describe(snapshot); err != nil {
+		return nil, err
+	}
 	return snapshot, s.keep(snapshot.ID, packed)
 }
 

@@ -164,3 +164,11 @@ func SplitKeyValueKey(joined string) (namespace, key string, err error) {
 	err = json.Unmarshal([]byte(joined), &parts)
 	return parts[0], parts[1], err
 }
+
+// Setting is the value of an entry of the kind Settings. The key is that of the setting, for one broker group GROUP/KEY.
+type Setting struct {
+	Value string `json:"value"`
+	// Reset is a random text of the last change that was also meant for brokers with a value of their own; "": there was none.
+	Reset string `json:"reset,omitempty"`
+}
+

@@ -18,7 +18,7 @@ type Kind string
 const (
 	Topics    Kind = "topic"   // key: name; value: Topic
 	Groups    Kind = "group"   // key: name of a consumer group; value: Group
-	Settings  Kind = "setting" // key: name of a setting of brokers; value: see package broker/converge
+	Settings  Kind = "setting" // key: name of a setting of brokers; value: Setting
 	KeyValues Kind = "kv"      // key: see KeyValueKey; value: a string
 	Resends   Kind = "resend"  // key: BROKER/TOPIC of dead letters; value: which of them were sent again
 	Quotas    Kind = "quota"   // see package access/quota

@@ -20,6 +20,18 @@ type BackupSnapshot struct {
 	FileBytes  int64             `json:"fileBytes"`  // of each file of the log
 	StateBytes int64             `json:"stateBytes"` // of the part BackupState
 	Settings   map[string]string `json:"settings"`   // those in BackupSettings
+	Changed map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
+}
+
+// BackupNameServer is the request of 'goddard backup create' to a name server. The body of the response is NameServerState.
+const BackupNameServer int32 = 900600
+
+// NameServerState is what requests have changed at a name server.
+type NameServerState struct {
+	Settings map[string]string `json:"settings,omitempty"`
+	// Shared is set if the metadata has the key-value settings. Otherwise they are in KeyValues, by namespace and key.
+	Shared    bool `json:"shared,omitempty"`
+	KeyValues map[string]map[string]string `json:"keyValues,omitempty"`
 }
 
 // BackupSettings are the keys of the settings with which the files of a store must be used, and of those that keep its messages.

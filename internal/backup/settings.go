@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package backup
+
+// Settings that requests have changed. A cluster has most of them in its metadata. Other servers have them in files, and a backup has them in
+// its manifest. A restore adds those to the metadata, so that a restored server gets them in one way, alone or in a cluster.
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/nameserver"
+)
+
+// entrySet has entries of the metadata by kind and key.
+type entrySet map[[2]string]metadata.Entry
+
+func (s entrySet) put(kind metadata.Kind, key string, v any) {
+	s[[2]string{string(kind), key}] = metadata.Entry{Kind: kind, Key: key, Value: metadata.Put(kind, key, v).Value}
+}
+
+// addSettings adds the settings of the brokers in a manifest. A value that all groups have becomes that of the cluster.
+func (s entrySet) addSettings(m *Manifest) {
+	for _, g := range m.Groups {
+		for key, value := range g.Changed {
+			delete(s, [2]string{string(metadata.Settings), g.Name + "/" + key})
+			if key == "brokerPermission" || slices.ContainsFunc(m.Groups, func(other Group) bool { return other.Changed[key] != value }) {
+				key = g.Name + "/" + key
+			}
+			s.put(metadata.Settings, key, metadata.Setting{Value: value})
+		}
+	}
+}
+
+// addKeyValues replaces the key-value settings by those in a manifest, if it has them. It leaves out those that no entry can hold.
+func (s entrySet) addKeyValues(m *Manifest) {
+	if m.NameServer == nil || m.NameServer.Shared {
+		return
+	}
+	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool { return e.Kind == metadata.KeyValues })
+	for namespace, table := range m.NameServer.KeyValues {
+		for key, value := range table {
+			s.put(metadata.KeyValues, metadata.KeyValueKey(namespace, key), value)
+		}
+	}
+	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool { return len(e.Key) > metadata.MaxKey || len(e.Value) > metadata.MaxValue })
+}
+
+// nameServerDir is the directory of the name server in a data directory.
+const nameServerDir = "namesrv"
+
+// writeNameServer writes the changed settings of the name server below a directory. Like a request, a backup cannot set paths and addresses.
+func writeNameServer(data string, settings map[string]string) error {
+	var changes []config.KV
+	live := config.NewLive(nameserver.DefaultConfig())
+	for key, value := range settings {
+		if !live.Fixed(key) {
+			changes = append(changes, config.KV{Key: key, Value: value})
+		}
+	}
+	return config.SaveChanges(vfs.OS, filepath.Join(data, nameServerDir, "namesrv.properties"), changes)
+}
