@@ -74,7 +74,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", "agreed.json"), b.log)
 	b.sharing.master = converge.NewMaster(converge.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		Topics: b.topics, Groups: b.groups, Agreements: agreed, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: b.store, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
 		Save: func() error {
 			if !b.state.Replayed() {
 				return errors.Join(b.topics.Flush(), b.groups.Flush(), agreed.Flush())
@@ -97,7 +97,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	})
 	b.state.Add(state.Table{
 		Name: "agreements with the controllers", Files: []string{"agreed.json"},
-		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Run: b.sharing.master.Run,
+		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
 	})
 	return nil
 }
@@ -129,6 +129,11 @@ type scoped struct {
 // errApplying is the response while a broker does not have a decided change yet.
 var errApplying = protocol.Errorf(protocol.SystemBusy, "the change is decided, and this broker is still applying it")
 
+// failedRemoval is the error of a decided deletion that has failed at this broker. The tool gets it instead of errApplying.
+type failedRemoval struct{ error }
+
+func (e failedRemoval) Unwrap() error { return e.error }
+
 // serve serves a request that may have a protocol.Scope.
 func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command, error) {
 	var scope protocol.Scope
@@ -147,6 +152,8 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 		switch err := await(ctx, metadata.ParsePosition(scope.Decided)); {
 		case err == nil && change.await != nil:
 			return okAnswer, nil
+		case errors.As(err, new(failedRemoval)):
+			return nil, errors.Unwrap(err)
 		case err != nil && !errors.Is(err, metadata.ErrOtherSource):
 			return nil, errApplying
 		}
@@ -160,12 +167,14 @@ func (s *sharing) decide(scope *protocol.Scope, change scoped) (*remoting.Comman
 	ctx, cancel := context.WithTimeout(s.running(), max(change.timeout, decideTimeout))
 	defer cancel()
 	groups := strings.Split(scope.Groups, ",")
-	d, err := change.decide(ctx, groups, scope.All)
+	d, err := change.decide(metadata.WithRequest(ctx, uint64(scope.Request)), groups, scope.All)
 	switch unavailable := errors.Is(err, metadata.ErrUnavailable); {
 	case err == nil:
 		return &remoting.Command{Header: header.Of(&protocol.Decision{Decided: d.String(), Groups: strings.Join(d.Groups, ",")})}, nil
 	case (unavailable || errors.Is(err, converge.ErrLocal)) && !slices.Contains(groups, s.group): // it is meant for groups without a master
 		return nil, protocol.Errorf(protocol.ServiceNotAvailable, "%v", err)
+	case unavailable && !scope.Required && scope.Request != 0:
+		return &remoting.Command{Header: header.Of(&protocol.Decision{Unavailable: true, Skipped: true})}, nil
 	case unavailable && !scope.Required:
 		resp, err := change.execute()
 		if err != nil {
@@ -199,6 +208,14 @@ func (s *sharing) deletion(kind metadata.Kind, name string, offsets bool, execut
 				return converge.Decision{}, converge.ErrLocal
 			}
 			return s.master.Delete(ctx, kind, name, offsets)
+		},
+		await: func(ctx context.Context, p metadata.Position) error {
+			return s.master.AwaitDeletion(ctx, kind, name, p, func() error {
+				if _, err := s.reported(s.master.Remove(kind, name, execute)); err != nil {
+					return failedRemoval{err}
+				}
+				return nil
+			})
 		},
 		execute: func() (*remoting.Command, error) { return s.reported(s.master.Remove(kind, name, execute)) },
 	}

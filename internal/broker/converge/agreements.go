@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -28,8 +29,9 @@ const importedKey = "imported"
 // Agreements is a replicated table, see state.Table. Its file, its pages and its state records are JSON objects with the keys KIND/NAME. In
 // a state record, an empty object removes an agreement. Without the table, a master imports again, so nothing is lost with it.
 type Agreements struct {
-	fs   vfs.FS
-	path string
+	fs       vfs.FS
+	path     string
+	messages Log // nil: markers hide nothing
 
 	saving sync.Mutex // held by Flush; before mu
 
@@ -88,7 +90,27 @@ func (a *Agreements) mergeLocked(changed map[string]*agreement) {
 	for key, next := range changed {
 		if a.byKey[key] = next; next == nil || *next == (agreement{}) {
 			delete(a.byKey, key)
+		} else {
+			a.hide(key, next)
 		}
+	}
+}
+
+// hideIn makes the markers with startPrefix hide messages in a log. A marker beyond its end is of a part that was truncated or not copied yet.
+func (a *Agreements) hideIn(messages Log) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.messages = messages
+	for key, marker := range a.byKey {
+		if marker.Position <= messages.LogEnd() {
+			a.hide(key, marker)
+		}
+	}
+}
+
+func (a *Agreements) hide(key string, marker *agreement) {
+	if topic, ok := strings.CutPrefix(key, startPrefix); ok && a.messages != nil {
+		a.messages.HideBefore(topic, marker.Position)
 	}
 }
 
@@ -124,7 +146,7 @@ func (a *Agreements) Page(after string) (page []byte, next string) {
 
 // Restore replaces the table by the results of Page.
 func (a *Agreements) Restore(pages [][]byte) error {
-	all := Agreements{byKey: map[string]*agreement{}}
+	all := Agreements{messages: a.messages, byKey: map[string]*agreement{}}
 	for _, page := range pages {
 		if err := all.Apply(page, 0); err != nil {
 			return err
@@ -156,4 +178,12 @@ func (a *Agreements) Flush() error {
 		return fmt.Errorf("save the agreements with the cluster's metadata: %w", err)
 	}
 	return nil
+}
+
+// marker returns the position of a marker. ok is false if there is none.
+func (a *Agreements) marker(key string) (position int64, ok bool) {
+	if found := a.get(key); found != nil {
+		return found.Position, true
+	}
+	return 0, false
 }

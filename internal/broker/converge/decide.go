@@ -14,6 +14,14 @@ type agreement struct {
 	DeletedAt int64 `json:"deletedAt,omitempty"` // of the entry: deletions until then have been applied
 	Since     int64 `json:"since,omitempty"`     // of the topic, see topic.Config
 	Removed   bool  `json:"removed,omitempty"`   // an administrator has deleted it at this broker since
+
+	// Source is the hash of the source of the metadata, which identifies the cluster. 0: that in the agreement with importedKey.
+	Source   int64 `json:"source,omitempty"`
+	Revision int64 `json:"revision,omitempty"` // of the entry
+
+	// A marker is no agreement on a topic or group. It has only a Position, which is a physical offset.
+	Marker   bool  `json:"marker,omitempty"`
+	Position int64 `json:"position,omitempty"`
 }
 
 func hashOf(settings []byte) int64 {
@@ -30,6 +38,8 @@ type sides struct {
 	deletedAt int64
 	agreed    *agreement // nil: none
 	importing bool
+	foreign bool // the agreement was made in another cluster, so the entry only has the same name
+	outdated bool // the agreement was made with a newer entry, which a recovery has lost
 }
 
 // action is what a master does about a topic or group.
@@ -47,7 +57,7 @@ const (
 // decide compares both sides with their agreement.
 func (s sides) decide() action {
 	agreed := s.agreed
-	if agreed != nil && s.deletedAt > agreed.DeletedAt {
+	if agreed != nil && !s.foreign && s.deletedAt > agreed.DeletedAt {
 		if s.local != nil && s.since <= agreed.Since {
 			return remove
 		}
@@ -62,7 +72,7 @@ func (s sides) decide() action {
 		return take
 	case bytes.Equal(s.local, s.desired):
 		return agree
-	case s.desired == nil:
+	case s.desired == nil, s.foreign, s.outdated:
 		return report
 	case agreed == nil && s.importing:
 		return report

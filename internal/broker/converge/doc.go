@@ -14,6 +14,10 @@
 //	  - definition: the entry of a topic or group in the metadata, see metadata.Definition
 //	  - agreement: the settings when table and definition were last the same. All brokers of the group have the agreements
 //	  - import: the first comparison of a broker group with the table of new controllers. It changes nothing that the group has
+//   - marker: a position in the log that is stored with the agreements, see freshness.go
 //
-// Only a recorded deletion removes anything. RocketMQ has no counterpart.
+// A name does not identify a topic. In the metadata, a creation is identified by the source, which is the id of the cluster, and by the time of
+// the deletion before it. In a broker group, it is identified by the position in the log at which it began. An agreement connects the two.
+//
+// Only a recorded deletion of the same creation removes anything. RocketMQ has no counterpart.
 package converge

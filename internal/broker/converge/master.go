@@ -32,6 +32,7 @@ type Deps struct {
 	Topics     *topic.Table
 	Groups     *group.Table
 	Agreements *Agreements
+	Log Log
 
 	Record func(change []byte) // writes a state record of Agreements. It does not block
 	Save   func() error        // blocks until all changes of the three tables survive a failure
@@ -49,6 +50,7 @@ type Master struct {
 	wake    chan struct{}
 	started atomic.Bool // Run collects changes
 	ready   atomic.Bool // its last round has succeeded
+	fresh freshness
 
 	rounds sync.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
 
@@ -59,7 +61,8 @@ type Master struct {
 
 // NewMaster returns a Master.
 func NewMaster(d Deps) *Master {
-	return &Master{d: d, wake: make(chan struct{}, 1), pending: map[item]struct{}{}}
+	d.Agreements.hideIn(d.Log)
+	return &Master{d: d, fresh: freshness{wake: make(chan struct{}, 1)}, wake: make(chan struct{}, 1), pending: map[item]struct{}{}}
 }
 
 // Controlled returns Deps.Controlled.
@@ -87,16 +90,21 @@ func (m *Master) Changed(kind metadata.Kind, names ...string) {
 // would create it again.
 func (m *Master) Remove(kind metadata.Kind, name string, remove func() error) error {
 	i := item{kind, name}
+	e, defined := m.d.Store.Get(kind, name)
+	if defined && !m.d.Controlled { // from a backup. It would be created again when the server becomes a cluster
+		if _, err := m.d.Store.Change(context.Background(), metadata.Drop(kind, name)); err != nil {
+			return err
+		}
+	}
 	if !m.Active() || !m.shared(i) {
 		return remove()
 	}
-	e, _ := m.d.Store.Get(kind, name)
 	removed := &agreement{DeletedAt: e.DeletedAt, Removed: true}
 	if c := m.d.Topics.Get(name); c != nil && kind == metadata.Topics {
 		removed.Since = c.Since
 	}
 	m.rounds.Lock()
-	m.d.Agreements.update([]string{i.key()}, func(string, *agreement) *agreement { return removed }, m.d.Record)
+	m.setAgreement(i.key(), removed)
 	err := m.d.Save()
 	if err == nil {
 		err = remove()
@@ -156,6 +164,10 @@ func (m *Master) Run(ctx context.Context) error {
 	if !m.d.Controlled {
 		return nil
 	}
+	return background.RunAll(ctx, m.runRounds, m.confirm)
+}
+
+func (m *Master) runRounds(ctx context.Context) error {
 	watcher := m.d.Store.Watch(metadata.Topics, metadata.Groups)
 	defer watcher.Close()
 	defer m.ready.Store(false)
@@ -183,6 +195,9 @@ func (m *Master) Run(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
+			if m.stale() {
+				background.Notify(m.fresh.wake)
+			}
 			fault.Resolved(m.d.Logger, "topics and groups agree with the cluster's metadata again")
 		case ctx.Err() == nil:
 			fault.FailedBecause(m.d.Logger, slog.LevelWarn, "topics and groups of this broker may differ from the cluster's metadata, retrying", err)
@@ -193,11 +208,8 @@ func (m *Master) Run(ctx context.Context) error {
 	}
 }
 
-// start makes everything pending. The copy of this server may be older than what the last master has applied, so it waits for the controllers.
-func (m *Master) start(ctx context.Context) error {
-	if err := m.d.Store.Sync(ctx); err != nil {
-		return err
-	}
+// start makes everything pending.
+func (m *Master) start() {
 	m.started.Store(true)
 	_, topics := m.d.Topics.All()
 	for _, c := range topics {
@@ -211,16 +223,20 @@ func (m *Master) start(ctx context.Context) error {
 		i := itemOf(key)
 		m.Changed(i.kind, i.name)
 	}
-	return nil
 }
 
 // round compares what is pending. After an error, it stays pending.
 func (m *Master) round(ctx context.Context, watcher *metadata.Watcher) (err error) {
-	if !m.started.Load() {
-		if err := m.start(ctx); err != nil {
+	// The copy of this server may be older than what the last master has applied, or have a deletion without the creation that has followed.
+	if !m.started.Load() || m.stale() {
+		if err := m.d.Store.Sync(ctx); err != nil {
 			return err
 		}
 	}
+	if !m.started.Load() {
+		m.start()
+	}
+	m.markFormer()
 	for _, e := range watcher.Take() {
 		m.Changed(e.Kind, e.Key)
 	}
@@ -249,7 +265,7 @@ func (m *Master) round(ctx context.Context, watcher *metadata.Watcher) (err erro
 	}
 	if err == nil && m.importing() {
 		if err = m.d.Import(ctx, m.d.Agreements.get(importedKey) == nil); err == nil {
-			m.d.Agreements.update([]string{importedKey}, func(string, *agreement) *agreement { return m.imported() }, m.d.Record)
+			m.setAgreement(importedKey, m.imported())
 		}
 	}
 	return errors.Join(err, m.d.Save())
@@ -284,10 +300,14 @@ func (m *Master) follow(items []item) (toReport []*compared, err error) {
 	defer m.rounds.Unlock()
 	by := m.sort(items)
 	if deleted := by[remove]; len(deleted) > 0 {
-		if err := m.remove(deleted); err != nil {
+		unused, err := m.spare(deleted)
+		if err == nil {
+			err = m.remove(unused)
+		}
+		if err != nil {
 			return nil, err
 		}
-		m.agree(deleted, func(*compared) []byte { return nil })
+		m.agree(unused, func(*compared) []byte { return nil })
 		for a, list := range m.sort(itemsOf(deleted)) {
 			by[a] = append(by[a], list...)
 		}
@@ -314,13 +334,14 @@ func (m *Master) agree(list []*compared, settings func(*compared) []byte) {
 	for i, c := range list {
 		keys[i], byKey[c.key()] = c.key(), c
 	}
+	source := m.source()
 	m.d.Agreements.update(keys, func(key string, old *agreement) *agreement {
 		c := byKey[key]
 		switch agreed := settings(c); {
 		case old != c.agreed: // see Remove
 			return old
 		case agreed != nil:
-			return &agreement{Hash: hashOf(agreed), DeletedAt: c.deletedAt, Since: c.since}
+			return &agreement{Hash: hashOf(agreed), DeletedAt: c.deletedAt, Since: c.since, Source: source, Revision: c.revision}
 		}
 		return nil
 	}, m.d.Record)

@@ -4,6 +4,8 @@
 package converge
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -43,15 +45,32 @@ func (m *Master) Shares(kind metadata.Kind, name string) bool { return m.shared(
 type compared struct {
 	item
 	sides
-	topic      *topic.Config // of local
-	group      *group.Config // of local
-	revision   int64         // of the entry; 0: there is none
+	topic      *topic.Config   // of local
+	group      *group.Config   // of local
+	revision   int64           // of the entry; 0: there is none
+	origin     metadata.Origin // of the entry
 	definition *metadata.Definition
 }
 
 // imported returns the agreement for importedKey.
 func (m *Master) imported() *agreement {
-	return &agreement{Hash: hashOf([]byte(m.d.Store.Position().Source))}
+	return &agreement{Hash: m.source()}
+}
+
+// source returns agreement.Source for the present metadata.
+func (m *Master) source() int64 { return hashOf([]byte(m.d.Store.Position().Source)) }
+
+// relate compares the cluster in which an agreement was made with that of an entry, and returns sides.foreign and sides.outdated.
+func (m *Master) relate(agreed *agreement, e *metadata.Entry) (foreign, outdated bool) {
+	source := cmp.Or(agreed.Source, cmp.Or(m.d.Agreements.get(importedKey), m.imported()).Hash)
+	same := func(other string) bool { return hashOf([]byte(other)) == source }
+	switch {
+	case source == m.source():
+		return false, false
+	case same(e.Origin.Source):
+		return false, e.Origin.Revision < agreed.Revision
+	}
+	return !slices.ContainsFunc(m.d.Store.Lineage(), same), false
 }
 
 // importing reports whether the broker group has not reported everything to the present controllers yet.
@@ -72,7 +91,13 @@ func (m *Master) compare(i item) (*compared, error) {
 		c.local = metadata.GroupSettings(c.group)
 	}
 	e, exists := m.d.Store.Get(i.kind, i.name)
-	c.revision, c.deletedAt = e.Revision, e.DeletedAt
+	c.revision, c.deletedAt, c.origin = e.Revision, e.DeletedAt, e.Origin
+	if c.agreed != nil {
+		if c.foreign, c.outdated = m.relate(c.agreed, &e); !c.foreign {
+			// A recovery may lose a deletion that was applied here, and a later import may bring it back.
+			c.deletedAt = max(c.deletedAt, c.agreed.DeletedAt)
+		}
+	}
 	if exists {
 		c.definition = new(metadata.Definition)
 		if err := e.Decode(c.definition); err != nil {

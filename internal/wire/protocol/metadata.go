@@ -28,6 +28,8 @@ type Scope struct {
 	All      bool   `header:"goddardAll,omitempty"`      // also broker groups that the tool does not know, because none of their brokers runs
 	Required bool   `header:"goddardRequired,omitempty"` // fail if the controllers do not answer, instead of executing the request
 	Decided  string `header:"goddardDecided,omitempty"`  // see Decision
+	// Request is random, and the same at all brokers that a tool asks for one decision. The controllers make only the first of these changes.
+	Request int64 `header:"goddardRequest,omitempty"`
 }
 
 // Decision is the header of the response to a request with Scope.Groups.
@@ -36,6 +38,8 @@ type Decision struct {
 	Groups  string `header:"goddardGroups,omitempty"`  // the broker groups that follow the controllers, separated by commas
 	// Unavailable is set if the controllers have not answered. Asking other brokers for a decision would only take time.
 	Unavailable bool `header:"goddardUnavailable,omitempty"`
+	// Skipped is set with Unavailable if the broker has not executed a request with Scope.Request: it may have read it late. The tool sends it again.
+	Skipped bool `header:"goddardSkipped,omitempty"`
 }
 
 // Definitions is the body of APPLY_DEFINITIONS (900112, Goddard only), a request to a master. With Scope.Groups, it has the definitions

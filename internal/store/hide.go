@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+// HideBefore hides the messages of a topic below a physical offset as if they had expired, until the store is closed. Queue offsets do not change.
+func (s *Store) HideBefore(topic string, physicalOffset int64) {
+	if start, _ := s.queues.topicStart(topic); start < physicalOffset {
+		s.queues.setTopicStart(topic, physicalOffset)
+	}
+}
