@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // Deps holds the dependencies of a Master.
@@ -32,7 +33,7 @@ type Deps struct {
 	Topics     *topic.Table
 	Groups     *group.Table
 	Agreements *Agreements
-	Log Log
+	Log        Log
 
 	Record func(change []byte) // writes a state record of Agreements. It does not block
 	Save   func() error        // blocks until all changes of the three tables survive a failure
@@ -50,9 +51,9 @@ type Master struct {
 	wake    chan struct{}
 	started atomic.Bool // Run collects changes
 	ready   atomic.Bool // its last round has succeeded
-	fresh freshness
+	fresh   freshness
 
-	rounds sync.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
+	rounds sleep.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
 
 	mu      sync.Mutex
 	pending map[item]struct{} // to be compared
