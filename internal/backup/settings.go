@@ -48,7 +48,9 @@ func (s entrySet) addKeyValues(m *Manifest) {
 			s.put(metadata.KeyValues, metadata.KeyValueKey(namespace, key), value)
 		}
 	}
-	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool { return len(e.Key) > metadata.MaxKey || len(e.Value) > metadata.MaxValue })
+	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool {
+		return len(e.Key) > metadata.MaxKey || len(e.Value) > metadata.MaxValue
+	})
 }
 
 // nameServerDir is the directory of the name server in a data directory.

@@ -99,8 +99,8 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 		locks:           locks,
 	}
 	if err := s.sharedKV.restore(); err != nil {
- return nil, err
-}
+		return nil, err
+	}
 	s.masterCheck = newMasterCheck(s.table, s.started)
 	if s.metrics, err = newMetrics(d.Metrics, s.table); err != nil {
 		return nil, fmt.Errorf("name server metrics: %w", err)

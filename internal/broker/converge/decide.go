@@ -38,8 +38,8 @@ type sides struct {
 	deletedAt int64
 	agreed    *agreement // nil: none
 	importing bool
-	foreign bool // the agreement was made in another cluster, so the entry only has the same name
-	outdated bool // the agreement was made with a newer entry, which a recovery has lost
+	foreign   bool // the agreement was made in another cluster, so the entry only has the same name
+	outdated  bool // the agreement was made with a newer entry, which a recovery has lost
 }
 
 // action is what a master does about a topic or group.

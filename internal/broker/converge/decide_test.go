@@ -32,9 +32,9 @@ func TestDecide(t *testing.T) {
 		"deleted and defined again in the same way":  {sides{local: a, since: 100, desired: a, deletedAt: 11, agreed: onA}, remove},
 		"the last master deleted it, and it is used": {sides{local: a, since: 200, deletedAt: 11, agreed: onA}, report},
 		"a deletion of what was never agreed on":     {sides{local: a, deletedAt: 11}, report},
-		"deleted in another cluster": {sides{local: a, since: 100, deletedAt: 11, agreed: onA, foreign: true}, report},
-		"defined in another cluster": {sides{local: a, desired: b, deletedAt: 10, agreed: onA, foreign: true}, report},
-		"an older definition, after a recovery": {sides{local: a, desired: b, deletedAt: 10, agreed: onA, outdated: true}, report},
+		"deleted in another cluster":                 {sides{local: a, since: 100, deletedAt: 11, agreed: onA, foreign: true}, report},
+		"defined in another cluster":                 {sides{local: a, desired: b, deletedAt: 10, agreed: onA, foreign: true}, report},
+		"an older definition, after a recovery":      {sides{local: a, desired: b, deletedAt: 10, agreed: onA, outdated: true}, report},
 		"an older deletion, after a recovery":        {sides{local: a, since: 100, deletedAt: 9, agreed: onA}, report},
 	} {
 		if got := tt.decide(); got != tt.want {

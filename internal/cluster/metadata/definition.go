@@ -171,4 +171,3 @@ type Setting struct {
 	// Reset is a random text of the last change that was also meant for brokers with a value of their own; "": there was none.
 	Reset string `json:"reset,omitempty"`
 }
-

@@ -17,10 +17,10 @@ type BackupSnapshot struct {
 	Format     int               `json:"format"` // of the data directory
 	LogBegin   int64             `json:"logBegin"`
 	LogEnd     int64             `json:"logEnd"`
-	FileBytes  int64             `json:"fileBytes"`  // of each file of the log
-	StateBytes int64             `json:"stateBytes"` // of the part BackupState
-	Settings   map[string]string `json:"settings"`   // those in BackupSettings
-	Changed map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
+	FileBytes  int64             `json:"fileBytes"`         // of each file of the log
+	StateBytes int64             `json:"stateBytes"`        // of the part BackupState
+	Settings   map[string]string `json:"settings"`          // those in BackupSettings
+	Changed    map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
 }
 
 // BackupNameServer is the request of 'goddard backup create' to a name server. The body of the response is NameServerState.
@@ -30,7 +30,7 @@ const BackupNameServer int32 = 900600
 type NameServerState struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Shared is set if the metadata has the key-value settings. Otherwise they are in KeyValues, by namespace and key.
-	Shared    bool `json:"shared,omitempty"`
+	Shared    bool                         `json:"shared,omitempty"`
 	KeyValues map[string]map[string]string `json:"keyValues,omitempty"`
 }
 

@@ -186,7 +186,7 @@ var requestNames = map[int32]string{
 	GetDamagedLog:                        "GET_DAMAGED_LOG",
 	GetLog:                               "GET_LOG",
 	BeginBackup:                          "BEGIN_BACKUP",
-	BackupNameServer: "BACKUP_NAMESRV",
+	BackupNameServer:                     "BACKUP_NAMESRV",
 	ReadBackup:                           "READ_BACKUP",
 	ListUsers:                            "LIST_USERS",
 	ChangeUser:                           "CHANGE_USER",
