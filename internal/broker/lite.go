@@ -17,7 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -35,17 +34,7 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 	})
 	b.Pop().OnAvailable(s.Available)
 	b.lite = s
-	b.state.Add(state.Table{
-		Name: "lite topics", Arrived: func(a store.Arrival) { s.Available("", a.Topic) },
-		Dependents: func(d *state.Deletion) (queues []string) {
-			for _, name := range d.Topics {
-				if t := b.topics.Get(name); t != nil && t.MessageType == topic.Lite {
-					queues = append(queues, s.Queues(name)...)
-				}
-			}
-			return queues
-		},
-	})
+	b.state.Add(state.Table{Name: "lite topics", Arrived: func(a store.Arrival) { s.Available("", a.Topic) }})
 	return nil
 }
 

@@ -26,6 +26,14 @@ func (l Local) Range(topic string, queueID int32) (low, end int64) {
 	return q.Range(l.s.start(q))
 }
 
+// PhysicalEnd returns the physical offset behind the last readable message of a queue, or 0 if it has never had one.
+func (l Local) PhysicalEnd(topic string, queueID int32) int64 {
+	if q := l.s.queues.get(topic, queueID); q != nil {
+		return q.PhysicalEnd()
+	}
+	return 0
+}
+
 // Read is like Store.Read. It does not count in the statistics.
 func (l Local) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	var res ReadResult
@@ -64,13 +72,26 @@ func (l Local) Records(dst []byte, from, end int64, limit int) (records []byte, 
 	return dst, next, err
 }
 
-// Continue makes a queue that has never had a message in this store begin at an offset, because its earlier messages were in a part of the
-// log that this store does not have. It does nothing for other queues. No messages may be appended meanwhile.
+// Continue makes a queue without messages in the log continue at an offset, because its earlier messages were in a part of the log that this
+// store does not have. It does nothing for other queues, and never lowers an offset. Messages may be copied meanwhile, but not appended.
 func (l Local) Continue(topic string, queueID int32, next int64) error {
 	s := l.s
-	begin := s.log.Min()
-	if next <= 0 || begin == 0 || s.NextOffset(topic, queueID) > 0 {
+	s.copier.mu.Lock()
+	defer s.copier.mu.Unlock()
+	begin, have := s.log.Min(), s.NextOffset(topic, queueID)
+	if next > maxQueueOffset || queueID < 0 || !ValidTopic(topic) {
+		return fmt.Errorf("queue %d of topic %.64q cannot continue at offset %d", queueID, topic, next)
+	}
+	if begin == 0 || have >= next {
 		return nil
+	}
+	if q := s.queues.get(topic, queueID); q != nil && have > 0 {
+		if q.End() != have || q.PhysicalEnd() > begin {
+			return nil
+		}
+		if err := s.removeQueues(q); err != nil { // its last files are lost or stale
+			return err
+		}
 	}
 	q, err := s.queueFor(topic, queueID)
 	if err != nil {

@@ -106,30 +106,45 @@ func (t *queueTable) setBatched(topic string) {
 	}
 }
 
-// removeTopic removes a topic's queues and returns them. Until removed is called, the topic gets no new ones. ok is
-// false if another goroutine is deleting the topic.
-func (t *queueTable) removeTopic(topic string) (list []*queue, ok bool) {
+// remove removes a queue, and reports whether the table had it.
+func (t *queueTable) remove(q *queue) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.deleting[topic] {
-		return nil, false
+	had := t.byName[q.name] == q
+	if had {
+		delete(t.byName, q.name)
 	}
-	t.deleting[topic] = true
+	return had
+}
+
+// removeTopics removes the queues of topics and returns them. taken has the topics that no other goroutine is deleting. They get no new
+// queues until removed is called.
+func (t *queueTable) removeTopics(topics []string) (list []*queue, taken map[string]bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	taken = map[string]bool{}
+	for _, topic := range topics {
+		if !t.deleting[topic] {
+			t.deleting[topic], taken[topic] = true, true
+			delete(t.batched, topic)
+			delete(t.starts, topic)
+		}
+	}
 	for name, q := range t.byName {
-		if name.Topic == topic {
+		if taken[name.Topic] {
 			list = append(list, q)
 			delete(t.byName, name)
 		}
 	}
-	delete(t.batched, topic)
-	delete(t.starts, topic)
-	return list, true
+	return list, taken
 }
 
-func (t *queueTable) removed(topic string) {
+func (t *queueTable) removed(topics map[string]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.deleting, topic)
+	for topic := range topics {
+		delete(t.deleting, topic)
+	}
 }
 
 // count returns the number of queues that have messages, and of their units. The next start compares these totals to detect

@@ -6,6 +6,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -162,18 +163,29 @@ func (s *Store) entries(topic string, queueID int32, from int64, count int, repa
 // consumequeue.ValidTopic.
 func ValidTopic(topic string) bool { return consumequeue.ValidTopic(topic) }
 
-// DeleteTopic removes the topic's queues. Its records stay in the log until their files are removed. A new topic of the
+// DeleteTopic removes the queues of topics. Their records stay in the log until their files are removed. A new topic of the
 // same name starts at queue offset 0. The caller removes the topic from the settings first: see Topics.TopicExists. If
 // the name is not valid (see ValidTopic), DeleteTopic changes nothing and returns an error.
-func (s *Store) DeleteTopic(topic string) error {
-	if !ValidTopic(topic) {
-		return fmt.Errorf("topic name %.64q is not valid", topic)
+func (s *Store) DeleteTopic(topics ...string) error {
+	for _, topic := range topics {
+		if !ValidTopic(topic) {
+			return fmt.Errorf("topic name %.64q is not valid", topic)
+		}
 	}
-	gone, ok := s.queues.removeTopic(topic)
-	if !ok {
-		return nil
+	for some := range slices.Chunk(topics, removedTogether) {
+		if err := s.deleteTopics(some); err != nil {
+			return err
+		}
 	}
-	defer s.queues.removed(topic)
+	return nil
+}
+
+// removedTogether is the number of topics or queues that are removed with one checkpoint. No other queue is saved meanwhile.
+const removedTogether = 500
+
+func (s *Store) deleteTopics(names []string) error {
+	gone, topics := s.queues.removeTopics(names)
+	defer s.queues.removed(topics)
 
 	// From here on, no queue may be saved: that would create files in a directory that is being removed.
 	s.checkpoints.mu.Lock()
@@ -195,8 +207,10 @@ func (s *Store) DeleteTopic(topic string) error {
 		s.dispatched.mu.Unlock()
 	}
 	for _, set := range s.sets {
-		if err := set.RemoveTopic(topic); err != nil {
-			return err
+		for topic := range topics {
+			if err := set.RemoveTopic(topic); err != nil {
+				return err
+			}
 		}
 	}
 	if len(gone) == 0 {

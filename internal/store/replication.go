@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -222,6 +223,14 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record may be the first one of a topic that was deleted and created again: whether it is the
 // first one of a queue that exists. Records before it must be appended first, so that copiedEntry can decide this.
 func (s *Store) startsAgain(rec *message.Record) bool {
+	if s.dispatchesLMQs() {
+		names, offsets := storedLMQs(rec)
+		for i, name := range names {
+			if offsets[i] == 0 && s.queues.get(name, 0) != nil {
+				return true
+			}
+		}
+	}
 	return queued(rec.SysFlag) && rec.QueueOffset == 0 && s.queues.get(text(rec.Topic), rec.QueueID) != nil
 }
 
@@ -244,14 +253,7 @@ func (s *Store) copiedEntry(rec *message.Record, record []byte) (commitlog.Entry
 	if rec.SysFlag&message.FlagInnerBatch != 0 { // the settings of the topic may not be known yet
 		s.queues.setBatched(text(rec.Topic))
 	}
-	q, err := s.copiedQueue(text(rec.Topic), rec.QueueID, rec.PhysicalOffset)
-	if q != nil && r.queueOffset == 0 && s.log.NextOffset(&q.counter) > 0 {
-		// The master has deleted the topic and created it again.
-		if err := s.removeQueue(q); err != nil {
-			return e, err
-		}
-		q, err = s.copiedQueue(text(rec.Topic), rec.QueueID, rec.PhysicalOffset)
-	}
+	q, err := s.restartedQueue(text(rec.Topic), rec.QueueID, r.queueOffset, rec.PhysicalOffset)
 	if q == nil || err != nil || r.messages > 1 && q.Layout() != consumequeue.Batch {
 		return e, err
 	}
@@ -262,21 +264,36 @@ func (s *Store) copiedEntry(rec *message.Record, record []byte) (commitlog.Entry
 	return e, err
 }
 
-// removeQueue removes a queue and its files. Its next message creates a new one.
-func (s *Store) removeQueue(q *queue) error {
+// removeQueues removes queues and their files. The next message of each creates a new one.
+func (s *Store) removeQueues(queues ...*queue) error {
 	s.checkpoints.mu.Lock() // no queue is saved meanwhile
 	defer s.checkpoints.mu.Unlock()
-	s.queues.mu.Lock()
-	delete(s.queues.byName, q.name)
-	s.queues.mu.Unlock()
-	s.log.RemoveQueues([]*commitlog.Counter{&q.counter})
-	s.dispatched.mu.Lock()
-	err := q.RemoveFiles()
-	s.dispatched.mu.Unlock()
-	if err != nil {
-		return err
+	for _, q := range queues {
+		if !s.queues.remove(q) {
+			continue
+		}
+		s.log.RemoveQueues([]*commitlog.Counter{&q.counter})
+		s.dispatched.mu.Lock()
+		err := q.RemoveFiles()
+		s.dispatched.mu.Unlock()
+		if err != nil {
+			return fmt.Errorf("remove queue %d of topic %s: %w", q.name.QueueID, q.name.Topic, err)
+		}
 	}
 	return s.checkpoints.checkpointLocked(false)
+}
+
+// restartedQueue is like copiedQueue for a message with a queue offset. If that is 0 although the queue has had messages, the master has deleted
+// the queue and created it again, and so does restartedQueue.
+func (s *Store) restartedQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
+	q, err := s.copiedQueue(topic, id, physicalOffset)
+	if q == nil || queueOffset != 0 || s.log.NextOffset(&q.counter) == 0 {
+		return q, err
+	}
+	if err := s.removeQueues(q); err != nil {
+		return nil, err
+	}
+	return s.copiedQueue(topic, id, physicalOffset)
 }
 
 // copiedQueue returns the queue for the record of the master at a physical offset, and creates it if it does not exist. It returns
@@ -299,7 +316,7 @@ func (s *Store) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 	names, offsets := storedLMQs(rec)
 	var lmqs commitlog.LMQs
 	for i, name := range names {
-		q, err := s.copiedQueue(name, 0, rec.PhysicalOffset)
+		q, err := s.restartedQueue(name, 0, offsets[i], rec.PhysicalOffset)
 		if err != nil {
 			return nil, err
 		}
@@ -321,11 +338,13 @@ func (s *Store) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	}
 	s.copier.mu.Lock()
 	defer s.copier.mu.Unlock()
-	for _, q := range s.queues.all() {
-		if end := q.PhysicalEnd(); end > 0 && end <= physicalOffsets[q.name.Topic] {
-			if err := s.removeQueue(q); err != nil {
-				return fmt.Errorf("remove queue %d of the deleted topic %s: %w", q.name.QueueID, q.name.Topic, err)
-			}
+	old := slices.DeleteFunc(s.queues.all(), func(q *queue) bool {
+		end := q.PhysicalEnd()
+		return end == 0 || end > physicalOffsets[q.name.Topic]
+	})
+	for some := range slices.Chunk(old, removedTogether) {
+		if err := s.removeQueues(some...); err != nil {
+			return err
 		}
 	}
 	return nil

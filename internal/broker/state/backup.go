@@ -24,14 +24,14 @@ type Backup struct {
 // Backup returns all tables of a master. It blocks.
 func (s *State) Backup() (*Backup, error) {
 	b := &Backup{Applied: s.store.Released(), Files: map[string][]byte{}}
-	if err := s.flush(); err != nil {
-		return nil, fmt.Errorf("copy the state files: %w", err)
-	}
 	// Backwards, because a table may refer to those before it: the topics must be the newest.
 	for _, t := range slices.Backward(s.tables()) {
 		if t.Backup != nil {
 			t.Backup(b)
 			continue
+		}
+		if err := inOrder(t.Flush); err != nil {
+			return nil, fmt.Errorf("copy the %s: %w", t.Name, err)
 		}
 		for _, name := range t.Files {
 			content, err := vfs.ReadFile(s.d.FS, filepath.Join(s.d.Dir, name))

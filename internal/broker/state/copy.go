@@ -9,6 +9,7 @@ package state
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,8 @@ type copier struct {
 	recorder string // from which the changes come since the tables were copied; "": unknown
 	// behind is where the log of the master ended when the tables were copied, if the log here was shorter. It can still bring messages of
 	// topics that were deleted before that. So the topics are copied again when it is complete up to there. Otherwise behind is 0.
-	behind int64
+	behind   int64
+	catching bool // Table.CaughtUp is to be called for the last copy
 
 	stale     atomic.Bool // they must be copied again although recorder is the same
 	java      atomic.Bool // the master does not support GET_STATE
@@ -140,6 +142,10 @@ func (s *State) updateTables(ctx context.Context, m Master) error {
 	if err == nil && copied {
 		s.applier.ClearFailure()
 	}
+	if c.catching = c.catching || copied; err == nil && c.catching && (c.behind == 0 || c.java.Load()) {
+		err = s.caughtUp(ctx, m)
+		c.catching = err != nil
+	}
 	s.applier.Continue(from)
 	if err != nil {
 		if stale {
@@ -161,6 +167,18 @@ func (s *State) updateTables(ctx context.Context, m Master) error {
 		return nil
 	}
 	c.completed.Store(true)
+	return nil
+}
+
+func (s *State) caughtUp(ctx context.Context, m Master) error {
+	for _, t := range s.tables() {
+		if t.CaughtUp == nil {
+			continue
+		}
+		if err := t.CaughtUp(ctx, m); err != nil {
+			return fmt.Errorf("complete the %s: %w", t.Name, err)
+		}
+	}
 	return nil
 }
 

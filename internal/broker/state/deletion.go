@@ -3,18 +3,65 @@
 
 package state
 
-import (
-	"fmt"
-	"slices"
+// A deletion is recorded first. It takes these steps at the master:
+//
+//	1. The deletion, with all that depends on it, is written to package deletions and to the log.
+//	2. The settings of the topics or of the group are removed. When that is committed, no election can take the deletion back.
+//	3. Queues, offsets and what other tables have are removed.
+//	4. The end is recorded. Now the topics can be created again.
+//
+// After an error, a crash or a failover, the master repeats the steps. A deletion that has not reached step 2 is abandoned instead: nothing
+// was removed, no success was reported, and the topic may have been in use since.
 
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
+	"github.com/goddard-mq/goddard/internal/broker/versioned"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Deletion is the deletion of topics, or of a consumer group.
-type Deletion struct {
-	Topics   []string `json:"topics,omitempty"`
-	Group    string   `json:"group,omitempty"`
-	Progress bool     `json:"progress,omitempty"` // the offsets of the group go, too
+type Deletion = deletions.Deletion
+
+func (s *State) deletionTable() Table {
+	const file = "deletions.json"
+	t := deletions.New(versioned.File{FS: s.d.FS, Path: filepath.Join(s.d.Dir, file), Logger: s.log, Content: "deletions"})
+	s.deletions, s.resume = t, make(chan struct{}, 1)
+	return Table{
+		Name: "deletions", Kind: deletions.Kind, Apply: s.applyDeletion, Page: t.Page, Restore: t.Restore,
+		Files: []string{file}, Flush: t.Flush, Close: t.Close, Run: s.runDeletions,
+		Open: func() error {
+			err := t.Load()
+			t.Confine(0, s.store.LogEnd())
+			return err
+		},
+		Backup:   func(b *Backup) { b.Files[file] = t.File() },
+		CaughtUp: func(context.Context, Master) error { return s.removeDeletedLightQueues() },
+		Lead: func() error {
+			t.Confine(0, s.store.LogEnd())
+			for _, d := range t.Pending() {
+				s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)(false)
+			}
+			return inOrder(t.Flush, s.removeDeletedLightQueues)
+		},
+		Cleaned: func() {
+			if begin, _ := s.store.LogRange(); s.leads.Load() || s.Complete() {
+				t.Confine(begin, math.MaxInt64)
+			}
+		},
+	}
 }
 
 // RemoveTopics deletes topics at a master: their settings, their queues, the topics that depend on them, and what all other tables have about
@@ -27,19 +74,157 @@ func (s *State) RemoveGroup(name string, progress bool) error {
 }
 
 func (s *State) delete(d *Deletion) error {
-	all := slices.Clone(d.Topics)
 	for _, t := range s.tables() {
 		if t.Dependents != nil {
-			all = append(all, t.Dependents(d)...)
+			d.Dependents = append(d.Dependents, t.Dependents(d)...)
 		}
 	}
-	defer s.d.Topics.BeginRemoval(all...)()
+	end := s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)
+	d.ID, d.At, d.Parents = rand.Text(), s.store.LogEnd(), s.parents(d.Topics)
+	s.deleting.Store(d.ID, nil)
+	err := s.execute(d)
+	s.deleting.Delete(d.ID)
+	if end(!s.isPending(d.ID)); err != nil {
+		background.Notify(s.resume)
+	}
+	return err
+}
+
+func (s *State) isPending(id string) bool {
+	return slices.ContainsFunc(s.deletions.Pending(), func(d Deletion) bool { return d.ID == id })
+}
+
+// execute takes all steps of a deletion.
+func (s *State) execute(d *Deletion) error {
+	if err := s.recordDeletion(deletions.Change{Begun: []Deletion{*d}}); err != nil {
+		return err
+	}
 	if d.Group != "" {
-		if err := s.removeGroup(d.Group, d.Progress); err != nil || len(all) == 0 {
+		if err := s.removeGroup(d.Group, d.Progress); err != nil {
 			return err
 		}
 	}
-	return s.removeTopics(s.store.LogEnd(), all...)
+	names := slices.Concat(d.Topics, d.Dependents)
+	if err := s.removeTopics(s.store.LogEnd(), names, d.Parents); err != nil {
+		return err
+	}
+	ended := deletions.Change{Ended: d.ID, Group: d.Group, Progress: d.Progress, Tombstones: map[string]int64{}}
+	for _, name := range names {
+		if protocol.IsLMQ(name) {
+			ended.Tombstones[name] = d.At // it may have new messages already
+		}
+	}
+	for _, name := range d.Parents {
+		ended.Tombstones[name] = s.store.LogEnd()
+	}
+	if err := s.saveRemovals(len(ended.Tombstones) > 0); err != nil {
+		return err
+	}
+	return s.recordDeletion(ended)
+}
+
+// saveRemovals saves the tables from which a deletion has removed something, unless the next start finds that in the log. Offsets in
+// other queues than light ones need no second write: see offset.Table.CheckDeleted.
+func (s *State) saveRemovals(lightQueues bool) error {
+	var steps []func() error
+	for _, t := range s.tables() {
+		if !s.Replayed() && (t.RemoveTopic != nil || t.RemoveGroup != nil) {
+			steps = append(steps, t.Flush)
+		}
+	}
+	if lightQueues {
+		steps = append(steps, s.d.Offsets.Flush)
+	}
+	return inOrder(steps...)
+}
+
+// recordDeletion blocks until a change is on disk. Older slaves ignore its record.
+func (s *State) recordDeletion(c deletions.Change) error {
+	if err := inOrder(func() error { return s.deletions.Apply(c) }, s.deletions.Flush); err != nil {
+		return fmt.Errorf("record the deletion: %w", err)
+	}
+	s.OptionalRecorder(deletions.Kind)(versioned.Encode(c))
+	s.store.Commit()
+	return nil
+}
+
+// applyDeletion applies what the records of topics and groups do not say.
+func (s *State) applyDeletion(change []byte, _ int64) error {
+	c, err := deletions.Decode(change)
+	if err != nil {
+		return err
+	}
+	for name, at := range c.Tombstones {
+		queues := []string{name}
+		if !protocol.IsLMQ(name) {
+			queues = s.liteQueues(queues)
+		}
+		if err := s.removeTopics(at, queues, nil); err != nil {
+			return err
+		}
+	}
+	if c.Group != "" {
+		s.groupRemoved(c.Group, c.Progress)
+	}
+	return s.deletions.Apply(c)
+}
+
+// resumePause is the time between two attempts to finish a deletion.
+const resumePause = 500 * time.Millisecond
+
+// runDeletions finishes the deletions of earlier masters, and those that have failed, until ctx ends.
+func (s *State) runDeletions(ctx context.Context) error {
+	var fault faultlog.Fault
+	for ctx.Err() == nil {
+		if err := s.resumeDeletions(); err != nil {
+			fault.Failed(s.log, slog.LevelWarn, "cannot finish the deletion of a topic or group, retrying", "err", err)
+			background.Wait(ctx, resumePause, nil)
+			continue
+		}
+		fault.Resolved(s.log, "all deletions are finished")
+		select {
+		case <-ctx.Done():
+		case <-s.resume:
+		}
+	}
+	return nil
+}
+
+// resumeDeletions finishes or abandons the pending deletions on which no request works.
+func (s *State) resumeDeletions() error {
+	var errs []error
+	for _, d := range s.deletions.Pending() {
+		if _, busy := s.deleting.Load(d.ID); busy || !s.isPending(d.ID) {
+			continue
+		}
+		end := s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)
+		err := s.resumeDeletion(d)
+		end(!s.isPending(d.ID))
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+func (s *State) resumeDeletion(d Deletion) error {
+	newer := func(name string) bool {
+		if protocol.IsLMQ(name) {
+			return s.store.Local().PhysicalEnd(name, 0) > d.At
+		}
+		c := s.d.Topics.Get(name)
+		return c != nil && c.Since > d.At
+	}
+	for _, names := range []*[]string{&d.Topics, &d.Dependents, &d.Parents} {
+		*names = slices.DeleteFunc(slices.Clone(*names), newer)
+	}
+	noSettings := func(name string) bool { return protocol.IsLMQ(name) || s.d.Topics.Get(name) == nil }
+	if !slices.ContainsFunc(d.Topics, noSettings) && (d.Group == "" || s.d.Groups.Exists(d.Group)) {
+		return s.recordDeletion(deletions.Change{Ended: d.ID})
+	}
+	if err := s.execute(&d); err != nil {
+		return err
+	}
+	s.log.Info("an interrupted deletion is finished", "topics", d.Topics, "group", d.Group)
+	return nil
 }
 
 // removeGroup deletes a group at a master.
@@ -48,11 +233,7 @@ func (s *State) removeGroup(name string, progress bool) error {
 	if _, err := s.d.Groups.Delete(name); err != nil {
 		return err
 	}
-	for _, t := range s.tables() {
-		if t.RemoveGroup != nil {
-			t.RemoveGroup(name, progress)
-		}
-	}
+	s.groupRemoved(name, progress)
 	if progress {
 		hasMembers := s.d.Members.Consumers(name) != nil
 		own, broadcast := s.d.Offsets.RemoveGroup(name, hasMembers), s.d.Offsets.RemoveGroup(offset.BroadcastGroup(name), hasMembers)
@@ -64,4 +245,12 @@ func (s *State) removeGroup(name string, progress bool) error {
 		}
 	}
 	return nil
+}
+
+func (s *State) groupRemoved(name string, progress bool) {
+	for _, t := range s.tables() {
+		if t.RemoveGroup != nil {
+			t.RemoveGroup(name, progress)
+		}
+	}
 }

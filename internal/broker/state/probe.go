@@ -4,6 +4,8 @@
 package state
 
 import (
+	"slices"
+
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 )
@@ -27,4 +29,9 @@ func (p Probe) Apply(content []byte, physicalOffset int64) error {
 // Keep keeps an offset of a generation for the master.
 func (p Probe) Keep(k offset.Kept) {
 	p.s.kept.put(keptOffset{topic: k.Topic, group: k.Group, queue: k.Queue, generation: k.Generation}, k.Offset)
+}
+
+// Remove removes the table of a kind from the list, which is then like that of an earlier release.
+func (p Probe) Remove(kind string) {
+	p.s.list.Store(new(slices.DeleteFunc(slices.Clone(p.s.tables()), func(t *Table) bool { return t.Kind == kind })))
 }

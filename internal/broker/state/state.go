@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"math"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -72,12 +74,16 @@ type State struct {
 	copier   copier
 	kept     *keptOffsets
 	commits  commits
-	deleted  map[string]int64 // topics whose deletion, at a physical offset, was not committed when the broker became the master
+
+	deletions *deletions.Table
+	deleting  sync.Map         // ids of the deletions on which requests work
+	resume    chan struct{}    // has an element after a deletion has failed
+	deleted   map[string]int64 // topics whose deletion, at a physical offset, was not committed when the broker became the master
 }
 
 // New returns the state of a broker whose tables were read from their files.
 func New(d Deps) *State {
-	s := &State{d: d, log: d.Logger, saved: d.Offsets.LogOffset(), kept: newKeptOffsets()}
+	s := &State{d: d, log: d.Logger, saved: d.Offsets.LogOffset(), kept: newKeptOffsets(), deleted: map[string]int64{}}
 	s.recorder = statelog.NewRecorder(&s.source, d.Host)
 	s.applier = statelog.NewApplier(&s.source, s.apply, s.unapplied)
 	s.commits.wake, s.copier.wake, s.copier.failed = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
@@ -93,6 +99,11 @@ func New(d Deps) *State {
 // Open applies the changes that are in the log, but not in the files.
 func (s *State) Open(st *store.Store) error {
 	s.store, s.source.Store = st, st
+	for _, t := range s.tables() {
+		if err := inOrder(t.Open); err != nil {
+			return err
+		}
+	}
 	if s.d.Replica {
 		s.applier.Start()
 	}
@@ -143,9 +154,6 @@ func (s *State) Lead() error {
 		s.recorder.Start()
 	}
 	s.leads.Store(true)
-	s.CommitAllKept()
-	s.limitOffsets(followed)
-	EnsureRetryTopics(s.d.Topics, s.d.Groups)
 	var steps []func() error
 	if !followed && s.saved >= 0 {
 		steps = append(steps, s.removeUnknownQueues)
@@ -157,6 +165,9 @@ func (s *State) Lead() error {
 		return err
 	}
 	s.known.Store(true)
+	if !s.Recording() { // no slave has to confirm them
+		_ = s.resumeDeletions() // runDeletions tries again, and logs the error
+	}
 	return nil
 }
 
@@ -196,7 +207,10 @@ func (s *State) Tasks(settled func(ctx context.Context) bool) []func(context.Con
 func (s *State) EndLateTransactions() error { return s.d.Transactions.EndLate() }
 
 // Cut is called when the log of a slave continues at a physical offset with the records of another master.
-func (s *State) Cut(end int64) { s.applier.Cut(end) }
+func (s *State) Cut(end int64) {
+	s.applier.Cut(end)
+	s.deletions.Confine(0, end)
+}
 
 // NewMaster is called before Follow with the end of the log, which the new master may not have.
 func (s *State) NewMaster(end int64) {

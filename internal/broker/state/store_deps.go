@@ -82,7 +82,7 @@ func (s ForStore) Expired(r []store.Removal, why store.Cause) {
 
 func (s ForStore) Cleaned() {
 	for _, t := range s.tables() {
-		if t.Cleaned != nil {
+		if t.Cleaned != nil && s.opened.Load() {
 			t.Cleaned()
 		}
 	}

@@ -34,6 +34,8 @@ type Table struct {
 	Page func(after string) (page []byte, next string)
 	// Restore replaces the table of a slave by the results of Page. There are no pages if the master does not have the table.
 	Restore func(pages [][]byte) error
+	// CaughtUp is called at a slave when its log has reached the copy. A Java master does not say where that is: then it follows each copy.
+	CaughtUp func(ctx context.Context, m Master) error
 	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
 	copy func(ctx context.Context, m Master) error
 
@@ -41,9 +43,11 @@ type Table struct {
 
 	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.
 	Files []string
+	// Open is called when the store is open, before records are applied.
+	Open func() error
 	// Flush blocks until the table is on disk. It is called before each write of the consumer offsets. nil: each change is saved at once.
 	Flush func() error
-	// Backup adds the table of a master to a backup, instead of the Files on disk. It may block.
+	// Backup adds the table of a master to a backup, instead of Flush and Files. It may block.
 	Backup func(b *Backup)
 	// Close is called before the store is closed, also if the start has failed.
 	Close func() error
@@ -110,6 +114,9 @@ func (s *State) flush() error {
 // Close closes all tables.
 func (s *State) Close() error {
 	var errs []error
+	if err := s.d.Offsets.Flush(); err != nil { // first, because that saves the others
+		errs = append(errs, fmt.Errorf("close consumer offsets: %w", err))
+	}
 	for _, t := range s.tables() {
 		if err := inOrder(t.Close); err != nil {
 			errs = append(errs, fmt.Errorf("close %s: %w", t.Name, err))

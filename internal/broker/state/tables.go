@@ -43,9 +43,16 @@ func (s *State) builtIn() []Table {
 		Backup: func(b *Backup) { b.Files[groupsFile] = d.Groups.File() },
 	}, {
 		Name: "request modes", Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
-	}, {
+	}, s.deletionTable(), s.queueEndsTable(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
-		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets, Close: d.Offsets.Flush,
+		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
+		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"},
+		Lead: func() error {
+			s.CommitAllKept()
+			s.limitOffsets(d.Replica)
+			EnsureRetryTopics(d.Topics, d.Groups)
+			return nil
+		},
 		Backup: func(b *Backup) {
 			name, content := d.Offsets.File(b.Applied)
 			b.Files[name] = content
@@ -70,7 +77,7 @@ func (s *State) applyTopic(change []byte, physicalOffset int64) error {
 	if err != nil || deleted == "" {
 		return err
 	}
-	return s.removeTopics(physicalOffset, deleted)
+	return s.removeTopics(physicalOffset, []string{deleted}, s.parents([]string{deleted}))
 }
 
 func (s *State) copyTopics(ctx context.Context, m Master) error {
@@ -105,7 +112,7 @@ func (s *State) copyTopics(ctx context.Context, m Master) error {
 	if err != nil {
 		return err
 	}
-	if err := s.removeTopics(end, deleted...); err != nil {
+	if err := s.removeTopics(end, deleted, s.parents(deleted)); err != nil {
 		return err
 	}
 	s.newTypes.copied(end)

@@ -5,6 +5,8 @@ package state
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -12,9 +14,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// removeTopics deletes topics that end at a physical offset. A slave does not wait for the disk, because it may apply thousands of
-// deletions, and finds them in its log after a crash: see Sync.
-func (s *State) removeTopics(end int64, names ...string) error {
+// removeTopics deletes topics that end at a physical offset, and the lite topics of parents. A slave does not wait for the disk, because it
+// may apply thousands of deletions, and finds them in its log after a crash: see Sync.
+func (s *State) removeTopics(end int64, names, parents []string) error {
+	if len(names) == 0 {
+		return nil
+	}
 	d, leads := &s.d, s.leads.Load()
 	read := false
 	for _, name := range names {
@@ -34,6 +39,11 @@ func (s *State) removeTopics(end int64, names ...string) error {
 	} else if _, err := d.Topics.Delete(names...); err != nil {
 		return err
 	}
+	lite := s.liteQueues(parents) // only now no send creates further ones
+	for _, name := range lite {
+		d.Offsets.MarkDeleted(name, end)
+	}
+	names = slices.Concat(names, lite)
 	for _, name := range names {
 		for _, t := range s.tables() {
 			if t.RemoveTopic != nil {
@@ -41,9 +51,11 @@ func (s *State) removeTopics(end int64, names ...string) error {
 			}
 		}
 		d.Offsets.RemoveTopic(name)
-		if err := s.removeQueues(name, end, leads); err != nil {
-			return fmt.Errorf("delete the queues of topic %s: %w", name, err)
-		}
+	}
+	if err := s.removeQueues(names, end, leads); err != nil {
+		return fmt.Errorf("delete the queues of topic %s: %w", names[0], err)
+	}
+	for _, name := range names {
 		if c := d.Topics.Get(name); c != nil { // an LMQ topic, or the retry topic of a group that has members again
 			d.Offsets.TopicCreated(name, c.ReadQueueNums)
 		}
@@ -51,18 +63,20 @@ func (s *State) removeTopics(end int64, names ...string) error {
 	return nil
 }
 
-// removeQueues removes the queues of a deleted topic. Those of a slave may have messages of a new topic of that name already. If the deletion is
+// removeQueues removes the queues of deleted topics. Those of a slave may have messages of a new topic of that name already. If the deletion is
 // not committed yet, they are removed when it is: see recordOffsets.
-func (s *State) removeQueues(name string, end int64, leads bool) error {
-	switch {
-	case leads:
-		return s.store.DeleteTopic(name)
-	case end < s.store.Readable():
-		return s.store.RemoveOldQueues(map[string]int64{name: end})
-	case s.deleted == nil:
-		s.deleted = map[string]int64{}
+func (s *State) removeQueues(names []string, end int64, leads bool) error {
+	if leads {
+		return s.store.DeleteTopic(names...)
 	}
-	s.deleted[name] = end
+	ends := map[string]int64{}
+	for _, name := range names {
+		ends[name] = end
+	}
+	if end < s.store.Readable() {
+		return s.store.RemoveOldQueues(ends)
+	}
+	maps.Copy(s.deleted, ends)
 	return nil
 }
 

@@ -29,7 +29,10 @@ type FirstSend struct {
 // restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	t.mu.Lock()
-	t.waitRemovedLocked(s.Topic)
+	if err := t.awaitNameLocked(s.Topic); err != nil {
+		t.mu.Unlock()
+		return nil, err
+	}
 	if c := t.names.Get(s.Topic); c != nil {
 		t.mu.Unlock()
 		return c, t.WaitDurable(c)
@@ -117,7 +120,10 @@ func (t *Table) Ensure(c *protocol.TopicConfig) (*Config, error) {
 		return have, t.WaitDurable(have)
 	}
 	t.mu.Lock()
-	t.waitRemovedLocked(c.TopicName)
+	if err := t.awaitNameLocked(c.TopicName); err != nil {
+		t.mu.Unlock()
+		return nil, err
+	}
 	if have := t.names.Get(c.TopicName); have != nil {
 		t.mu.Unlock()
 		return have, t.WaitDurable(have)

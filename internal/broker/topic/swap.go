@@ -23,21 +23,23 @@ func (t *Table) Swap(list []Replacement) error { return cmp.Or(t.SwapLocally(lis
 
 // SwapLocally is like Swap, but does not wait for the slaves.
 func (t *Table) SwapLocally(list []Replacement) error {
+	var refusal error
 	var last uint64
 	var changed []string
 	for _, r := range list {
 		next := newConfig(r.New)
 		t.mu.Lock()
-		t.waitRemovedLocked(next.TopicName)
-		if t.names.Get(next.TopicName) == r.Old && !tooManyQueues(r.New, r.Old) && (r.Old == nil || r.Old.QueueType == next.QueueType) {
+		if err := t.awaitNameLocked(next.TopicName); err != nil {
+			refusal = err
+		} else if t.names.Get(next.TopicName) == r.Old && !tooManyQueues(r.New, r.Old) && (r.Old == nil || r.Old.QueueType == next.QueueType) {
 			last, changed = t.putLocked(next), append(changed, next.TopicName)
 		}
 		t.mu.Unlock()
 	}
 	if last == 0 {
-		return nil
+		return refusal
 	}
-	return t.settle(last, changed...)
+	return cmp.Or(t.settle(last, changed...), refusal)
 }
 
 // Preview returns the settings that Update would give to a topic that has the settings before, nil if it does not exist. The error is a

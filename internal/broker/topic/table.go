@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,10 +65,11 @@ type Table struct {
 
 	retention atomic.Pointer[retentionTimes] // as of the last call of retentionTimes
 
-	mu       sync.Mutex          // serializes changes, so that names, version and journal agree
-	removing map[string]struct{} // see BeginRemoval
-	removed  sync.Cond
-	version  protocol.DataVersion
+	mu         sync.Mutex          // serializes changes, so that names, version and journal agree
+	removing   map[string]struct{} // see BeginRemoval
+	unfinished map[string]struct{} // see BeginRemoval
+	removed    sync.Cond
+	version    protocol.DataVersion
 }
 
 // Open reads the topics from o.Path and adds missing system topics. The caller closes the table.
@@ -78,7 +78,7 @@ func Open(o Options) (*Table, error) {
 		o.Now = time.Now
 	}
 	o.FS = cmp.Or(o.FS, vfs.OS)
-	t := &Table{o: o, system: systemNames(&o), names: nametable.New[Config](), removing: map[string]struct{}{}}
+	t := &Table{o: o, system: systemNames(&o), names: nametable.New[Config](), removing: map[string]struct{}{}, unfinished: map[string]struct{}{}}
 	t.removed.L = &t.mu
 	journal, found, replayed, err := t.load()
 	if err != nil {
@@ -229,7 +229,9 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes) (n uint64, err 
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.waitRemovedLocked(c.TopicName)
+	if err := t.awaitNameLocked(c.TopicName); err != nil {
+		return 0, err
+	}
 	before := t.names.Get(c.TopicName)
 	next, err := t.updated(before, c, changes)
 	if err != nil {
@@ -276,36 +278,6 @@ func attributesOf(c *Config) map[string]string {
 		return nil
 	}
 	return c.Attributes
-}
-
-// BeginRemoval blocks the creation of topics of these names until end is called: while the queues of a deleted topic are being
-// removed, the first messages of a new one would go with them. Only retry topics are created without waiting.
-func (t *Table) BeginRemoval(names ...string) (end func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.waitRemovedLocked(names...)
-	for _, name := range names {
-		t.removing[name] = struct{}{}
-	}
-	return func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		for _, name := range names {
-			delete(t.removing, name)
-		}
-		t.removed.Broadcast()
-	}
-}
-
-// waitRemovedLocked waits until no topic of these names is being removed. It unlocks t.mu meanwhile.
-func (t *Table) waitRemovedLocked(names ...string) {
-	removing := func(name string) bool {
-		_, ok := t.removing[name]
-		return ok
-	}
-	for slices.ContainsFunc(names, removing) {
-		t.removed.Wait()
-	}
 }
 
 // Delete removes topics, and returns the names of those that existed. Errors are those of Update.
