@@ -21,12 +21,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -82,6 +84,7 @@ type Deps struct {
 	Pinned   []string        // keys of the settings in flags and environment. Values for the whole cluster do not replace them
 
 	Gate    router.Gate      // access control; the broker sets its Key
+	Quotas  *quota.Limiter   // for the rates of consumer groups
 	Users   *auth.Directory  // needed with Gate.Guard
 	Archive *archive.Archive // of tiered topics; nil: the one at tieredStoreURL
 	Routes  []router.Route   // of the process, which the broker serves, too
@@ -132,6 +135,7 @@ type Broker struct {
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
 	pendingPulls *longpoll.PendingPulls
+	rates        *grouprate.Limiter
 	pop          *pop.Service
 
 	// Connections to name servers, controllers and other brokers. Registrations have their own, because they take a second with many topics: a
@@ -242,12 +246,15 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 }
 
 // createRegistrar creates the clients for name servers, controllers and other brokers.
-func (b *Broker) createRegistrar(context.Context, *Deps) error {
+func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger, rc.Sign = b.log, router.Signer(b.gate.Guard.Credentials())
 	rc.Language = remoting.LanguageGo // see remoting.Server.Shutdown
 	b.client, b.registrations = remoting.NewClient(nil, b.key.Dial, rc), remoting.NewClient(nil, b.key.Dial, rc)
 	b.nameServers = route.NewNameServers(route.Addresses{Fixed: b.cfg.Load().Names.Addrs}, b.client, routeTimeout)
+	id := &b.cfg.Load().Identity
+	others := grouprate.Masters{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client}
+	b.rates = grouprate.New(grouprate.Deps{Rate: d.Quotas.GroupRate, Others: others.Demands})
 	b.registrar = registration.New(registration.Options{
 		Logger: b.log, Client: b.registrations, Topics: b.topics,
 		Config:     func() *registration.Config { return &b.cfg.Load().Names },

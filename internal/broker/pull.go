@@ -20,7 +20,7 @@ import (
 func (b *Broker) newPullHandler() *pullHandler {
 	return &pullHandler{consume.New(consume.Deps{
 		Settings: derived(b.cfg, pullSettings), Role: b.role, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
-		PendingPulls: b.pendingPulls, Filters: b.newReadFilters(), Stats: b.stats, Broadcast: b.broadcast, KeepStart: b.state.KeepStart,
+		PendingPulls: b.pendingPulls, Filters: b.newReadFilters(), Stats: b.stats, Rates: b.rates, Broadcast: b.broadcast, KeepStart: b.state.KeepStart,
 	})}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth/useradmin"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -22,6 +23,7 @@ type handlers struct {
 	back         *sendBackHandler
 	reply        *replyHandler
 	pull         *pullHandler
+	rates        *grouprate.Limiter
 	query        *queryHandler
 	replicas     *replicaHandler
 	timers       *timerHandler
@@ -50,6 +52,7 @@ func (b *Broker) newHandlers() *handlers {
 		back:         &sendBackHandler{sender: b.sender},
 		reply:        &replyHandler{cfg: b.cfg, sender: b.sender, producers: b.members},
 		pull:         b.newPullHandler(),
+		rates:        b.rates,
 		query:        &queryHandler{cfg: b.cfg, gate: b.gate, topics: b.topics, store: b.store, tier: b.tier},
 		timers:       b.timerHandler(),
 		transactions: &transactionHandler{sender: b.sender, transactions: b.transactions},
@@ -207,6 +210,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{Code: protocol.GetTopicDefinition, Name: "topic definition", Access: router.Get.On(router.Topic), Handle: h.definitions.topic},
 		{Code: protocol.GetResends, Name: "resent dead letters", Access: router.Get.On(router.Topic), Handle: h.topics.resends.get},
 		{Code: protocol.AddResends, Name: "mark dead letters as resent", Access: router.Pub.On(router.Topic), Handle: h.topics.resends.add},
+		{Code: protocol.GetGroupDemand, Name: "demand of groups", Access: router.Internal.On(router.Cluster), Handle: h.rates.ServeDemand},
 		{Code: protocol.GetState, Name: "state", Access: router.Internal.On(router.Cluster), Handle: h.replicas.tablePage},
 		{Code: protocol.GetDamagedLog, Name: "damaged log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.damagedLog},
 		{Code: protocol.GetLog, Name: "log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.logPart},

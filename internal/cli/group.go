@@ -5,6 +5,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -22,15 +23,17 @@ func newGroup() *cobra.Command {
 type groupSettings struct {
 	enable, broadcast, orderly bool
 	retryMax, retryQueues      int32
+	orderBy                    string
 	attributes                 []string
 }
 
-var groupSettingFlags = []string{"enable", "broadcast", "orderly", "retry-max", "retry-queues", "attribute"}
+var groupSettingFlags = []string{"enable", "broadcast", "orderly", "order-by", "retry-max", "retry-queues", "attribute"}
 
 func (s *groupSettings) addTo(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.enable, "enable", true, "whether the group may consume")
 	flags.BoolVar(&s.broadcast, "broadcast", true, "whether its members may consume in broadcasting mode")
 	flags.BoolVar(&s.orderly, "orderly", false, "whether clients of the gRPC proxy receive its messages in order")
+	flags.StringVar(&s.orderBy, "order-by", protocol.OrderByQueue, "with --orderly, what a message in flight holds back: its `queue|key`; pull consumers always lock queues")
 	flags.Int32Var(&s.retryMax, "retry-max", protocol.DefaultRetryMaxTimes, "number of retries before a failed message becomes a dead letter; 0: none")
 	flags.Int32Var(&s.retryQueues, "retry-queues", protocol.DefaultRetryQueueNums, "number of queues of the retry topic; 0: failed messages are dropped")
 	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as lite.bind.topic=chats, or -NAME to remove one; can be repeated")
@@ -59,10 +62,19 @@ func (s *groupSettings) apply(flags *pflag.FlagSet, cfg *protocol.SubscriptionGr
 	if flags.Changed("retry-queues") {
 		cfg.RetryQueueNums = s.retryQueues
 	}
-	if len(s.attributes) > 0 {
+	attributes := s.attributes
+	switch {
+	case s.orderBy != protocol.OrderByQueue && s.orderBy != protocol.OrderByKey:
+		return usagef("--order-by=%.40q: want queue or key", s.orderBy)
+	case s.orderBy == protocol.OrderByKey && !cfg.ConsumeMessageOrderly:
+		return usagef("--order-by key needs an orderly group: add --orderly")
+	case flags.Changed("order-by"):
+		attributes = append(slices.Clip(attributes), protocol.AttrOrderBy+"="+s.orderBy)
+	}
+	if len(attributes) > 0 {
 		cfg.Attributes = map[string]string{} // changes: the others stay
 	}
-	return addAttributes(cfg.Attributes, s.attributes, true)
+	return addAttributes(cfg.Attributes, attributes, true)
 }
 
 // groupText returns a short description of the settings.

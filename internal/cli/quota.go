@@ -18,13 +18,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 func newQuota() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quota",
-		Short: "Limit the messages, bytes and connections of users and topics",
+		Short: "Limit the messages, bytes and connections of users, topics and consumer groups",
 		Long: "Limit what a user may send and read, the connections of a user, and the traffic of a topic. Each server applies the limits by\n" +
 			"itself. The name * sets the quota of each user or topic that has no own quota. Quotas of users need access control (--auth).",
 		Example: "  goddard quota set --topic orders --messages 1000 --bytes 10MiB\n  goddard quota set --user '*' --connections 100\n  goddard quota list",
@@ -36,23 +37,24 @@ func newQuota() *cobra.Command {
 // quotaFlags are the flags of the commands that change a quota.
 type quotaFlags struct {
 	clusterFlags
-	user, topic string
+	user, topic, group string
 }
 
 func (f *quotaFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user, or * for each user without an own quota")
 	cmd.Flags().StringVar(&f.topic, "topic", "", "`name` of the topic, or * for each topic without an own quota")
+	cmd.Flags().StringVar(&f.group, "group", "", "`name` of the consumer group")
 	f.clusterFlags.addTo(cmd)
 }
 
 // change sends a change for the subject of the flags.
 func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, error) {
-	if (f.user == "") == (f.topic == "") {
-		return quota.Listing{}, usagef("use either --user or --topic")
+	named := slices.DeleteFunc([]quota.Subject{{Kind: quota.User, Name: f.user}, {Kind: quota.Topic, Name: f.topic}, {Kind: quota.Group, Name: f.group}},
+		func(s quota.Subject) bool { return s.Name == "" })
+	if len(named) != 1 {
+		return quota.Listing{}, usagef("use either --user or --topic or --group")
 	}
-	if c.Subject = (quota.Subject{Kind: quota.User, Name: f.user}); f.topic != "" {
-		c.Subject = quota.Subject{Kind: quota.Topic, Name: f.topic}
-	}
+	c.Subject = named[0]
 	if err := c.Check(); err != nil {
 		return quota.Listing{}, asUsage(err)
 	}
@@ -71,10 +73,14 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	return listing, f.explain(err)
 }
 
-// isUnknown reports whether the cluster says that it does not have a user or a topic. Only administrators learn that of a user.
+// isUnknown reports whether the cluster says that it does not have the subject of a quota. Only administrators learn that of a user.
 func isUnknown(ctx context.Context, a *admin.Conn, t admin.Target, s quota.Subject) bool {
 	if s.Name == "*" {
 		return false
+	}
+	if s.Kind == quota.Group {
+		_, err := groupadmin.Group(ctx, a, t, s.Name)
+		return errors.Is(err, groupadmin.ErrNoGroup)
 	}
 	if s.Kind == quota.Topic {
 		_, err := a.TopicRoute(ctx, s.Name)
@@ -88,10 +94,11 @@ func newQuotaSet() *cobra.Command {
 	var f quotaFlags
 	var c quota.Change
 	cmd := &cobra.Command{
-		Use:   "set (--user NAME | --topic NAME)",
-		Short: "Set limits of a user or a topic",
+		Use:   "set (--user NAME | --topic NAME | --group NAME)",
+		Short: "Set limits of a user, a topic or a consumer group",
 		Long: "Set limits of a user or a topic at each server. The other limits of the quota stay as they are. 0 means no limit.\n" +
-			"Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.",
+			"Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.\n\n" +
+			"A consumer group has only --messages: what it may get per second from the whole cluster. Its consumers wait instead of failing.",
 		Example: "  goddard quota set --user shop --messages 5000 --read-bytes 20MiB --connections 50\n  goddard quota set --topic logs --bytes 1MiB",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c == (quota.Change{}) {
@@ -102,7 +109,7 @@ func newQuotaSet() *cobra.Command {
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().Var(limitFlag{to: &c.Messages}, "messages", "messages that may be sent per second")
+	cmd.Flags().Var(limitFlag{to: &c.Messages}, "messages", "messages that may be sent per second, or with --group delivered")
 	cmd.Flags().Var(limitFlag{to: &c.Bytes, bytes: true}, "bytes", "bytes that may be sent per second")
 	cmd.Flags().Var(limitFlag{to: &c.ReadBytes, bytes: true}, "read-bytes", "bytes that consumers may read per second")
 	cmd.Flags().Var(limitFlag{to: &c.Connections}, "connections", "connections of the producers and consumers of a user")
@@ -112,8 +119,8 @@ func newQuotaSet() *cobra.Command {
 func newQuotaDelete() *cobra.Command {
 	var f quotaFlags
 	cmd := &cobra.Command{
-		Use:   "delete (--user NAME | --topic NAME)",
-		Short: "Delete the quota of a user or a topic",
+		Use:   "delete (--user NAME | --topic NAME | --group NAME)",
+		Short: "Delete the quota of a user, a topic or a consumer group",
 		Long:  "Delete the quota of a user or a topic. Then the quota * applies, if there is one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			listing, err := f.change(cmd, quota.Change{Delete: true})

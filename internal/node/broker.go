@@ -132,6 +132,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Metadata: n.metadata,
 		Gate:     n.gate(),
 		Users:    n.users,
+		Quotas:   n.quotas,
 		Routes:   n.brokerRoutes(),
 		Pinned:   n.cfg.Pinned,
 

@@ -33,6 +33,8 @@ var ownKeys = map[string]string{
 	"unconsumedQueueTimeout":     "when a queue that nobody pulls is a fault",
 	"stuckConsumerTimeout":       "when a member that does not commit is one",
 
+	"popOrderLookAhead":        "order by key",
+	"queueIndex":               "the packed queue index",
 	"popInflightLimit":         "bound of the memory for leases",
 	"popInflightLimitPerTopic": "one group could use all of that",
 

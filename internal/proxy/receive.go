@@ -161,6 +161,7 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 		ConsumerGroup: req.Group.Name, Topic: topic, QueueID: protocol.AnyQueue, MaxMessages: min(req.BatchSize, protocol.MaxPopMessages),
 		InvisibleTime: invisible.Milliseconds(), InitMode: protocol.PopFromMax, ExpType: subscription.ExpressionType, Exp: subscription.SubString,
 		Order: group.ConsumeMessageOrderly, AttemptID: req.GetAttemptId(),
+		OneKey: req.AutoRenew, // a push consumer retries locally, while the rest of the response waits
 	}
 	if req.AutoRenew {
 		if r.renewing, err = s.sessions.touch(from); err != nil {

@@ -115,6 +115,16 @@ func (l *Limiter) current() map[Subject]*Quota {
 // Active reports whether there is any quota. l may be nil.
 func (l *Limiter) Active() bool { return l != nil && l.quotas.Load() != nil }
 
+// GroupRate returns the messages per second that a consumer group may get from the cluster, or 0 without a limit. l may be nil.
+func (l *Limiter) GroupRate(group string) int64 {
+	if l.Active() {
+		if q := l.current()[Subject{Group, group}]; q != nil {
+			return q.Messages
+		}
+	}
+	return 0
+}
+
 func (l *Limiter) forgetIdle(now time.Time) {
 	quotas := l.current()
 	l.mu.Lock()

@@ -6,6 +6,7 @@ package quota
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -24,12 +25,13 @@ type Kind string
 const (
 	User  Kind = "user"
 	Topic Kind = "topic"
+	Group Kind = "group" // a consumer group. Its only limit is Quota.Messages: those delivered per second, by the whole cluster
 )
 
 // Default is the name of the default quota.
 const Default = "*"
 
-// Subject is a user or a topic.
+// Subject is a user, a topic or a consumer group.
 type Subject struct {
 	Kind Kind   `json:"kind"`
 	Name string `json:"name"`
@@ -61,6 +63,7 @@ type Listing struct {
 	Quotas []Quota `json:"quotas"`
 	Shared bool    `json:"shared"` // all servers of the cluster have the same quotas
 	Users  bool    `json:"users"`  // access control is on, so that requests have users
+	Groups bool    `json:"groups"` // the server applies the quotas of consumer groups
 }
 
 const (
@@ -72,8 +75,12 @@ const (
 // Check returns an error if the subject or a limit is not valid.
 func (c *Change) Check() error {
 	switch {
-	case c.Kind != User && c.Kind != Topic:
-		return fmt.Errorf("a quota is for a user or a topic, not for %.40q", c.Kind)
+	case c.Kind != User && c.Kind != Topic && c.Kind != Group:
+		return fmt.Errorf("a quota is for a user or a topic or a group, not for %.40q", c.Kind)
+	case c.Kind == Group && strings.Contains(c.Name, Default):
+		return errors.New("consumer groups have no default quota and no patterns: name one group")
+	case c.Kind == Group && slices.ContainsFunc([]*int64{c.Bytes, c.ReadBytes, c.Connections}, func(limit *int64) bool { return limit != nil && *limit != 0 }):
+		return errors.New("a consumer group has only a limit of messages: set the other limits for a user or a topic")
 	case c.Name != Default && strings.Contains(c.Name, Default):
 		return errors.New(`a quota has no patterns: name one user or topic, or "*" for each one without its own quota`)
 	case c.Name == "" || len(c.Name) > maxName || !utf8.ValidString(c.Name) || strings.ContainsFunc(c.Name, unicode.IsControl):
@@ -85,6 +92,9 @@ func (c *Change) Check() error {
 		if limit != nil && (*limit < 0 || *limit > maxLimit) {
 			return fmt.Errorf("the limit %d is not from 0 (no limit) to %d", *limit, int64(maxLimit))
 		}
+	}
+	if c.Kind == Group {
+		return protocol.CheckGroup(c.Name)
 	}
 	if c.Kind == Topic && c.Name != Default {
 		return protocol.CheckTopic(c.Name)

@@ -68,6 +68,13 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 	if err != nil {
 		return result, err
 	}
+	if c.Kind == quota.Group && !c.Delete {
+		for _, b := range masters { // one that does not answer gets the quota later, or fails below
+			if listing, err := askAuth[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ListQuotas}, nil); err == nil && !listing.Groups {
+				return result, admin.Invalid("%s would ignore the rate of a consumer group: upgrade it first", b)
+			}
+		}
+	}
 	failure := &admin.PartialError{Op: "change the quota of " + c.String()}
 	for _, b := range brokers {
 		one, err := askAuth[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ChangeQuota}, c)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -61,7 +62,9 @@ type pulling struct {
 	puller  offset.Puller // has a client if the group consumes in broadcasting mode
 	cold    bool          // reads from the disk
 	read    store.ReadRequest
-	wasRead bool // result is from the store
+	limited bool          // the group has a rate
+	pause   time.Duration // if not 0, the rate allows no message for this time
+	wasRead bool          // result is from the store
 	result  store.ReadResult
 	answer  Result
 	names   []byte // of the group and the topic of a held pull
@@ -157,6 +160,9 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 		return true, nil
 	} else if p.req.Inline && !h.inMemory(p) {
 		return false, ErrWouldBlock
+	} else if h.throttle(p) {
+		h.setNoMessage(p)
+		h.setPulled(p)
 	} else {
 		p.cold = p.cold || heldSlow && !h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 		if p.cfg.InPlace && first && p.req.SendsFiles {
@@ -164,10 +170,22 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 		}
 		p.body, p.result = h.d.Store.Read(p.body[:0], &p.read)
 		p.wasRead = true
+		if p.limited {
+			h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
+		}
 		h.keepOffset(p)
 		h.setPulled(p)
 	}
 	return false, nil
+}
+
+// throttle limits the read to what the rate of the group allows. It reports whether the pull has to wait.
+func (h *Reader) throttle(p *pulling) bool {
+	if p.limited = h.d.Rates.Limits(p.group.GroupName); p.limited {
+		_, end := h.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
+		p.read.MaxCount, p.pause = h.d.Rates.Allow(p.group.GroupName, grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}, end-p.read.Offset, p.read.MaxCount)
+	}
+	return p.pause > 0
 }
 
 // send passes the answer to the reply.
@@ -234,7 +252,7 @@ func (h *Reader) complete(p *pulling) {
 	}
 	if p.cfg.SlaveRead {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
-		if r.SuggestSlave {
+		if r.SuggestSlave && !p.limited { // a slave would deliver the share of the broker group once more
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}
 	}

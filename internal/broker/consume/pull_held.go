@@ -31,6 +31,7 @@ type heldPull struct {
 	proxied  bool
 
 	requested  int64 // offset in the request; Pull.Offset is after the messages that the expression did not match
+	until      int64 // ns since 1970; when the pull is answered at the latest
 	maySuspend bool
 	waiting    bool // a read found no message
 }
@@ -50,6 +51,7 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		Deadline: time.Now().Add(timeout).UnixNano(), DeadlineOnly: !p.cfg.LongPolling, Owner: held,
 		Slow: p.filter.Slow(),
 	}
+	held.until = held.Deadline
 	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() {
 		held.Pull.Filter = &held.filter
 	}
@@ -58,7 +60,7 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 
 // hold holds a pull instead of answering it, if that is due. wait is true if the attempt found no message and the client wants to wait.
 //
-// A pull is held again only if it has an expression and the read found no message that matches. So each message is evaluated
+// A pull is held again only for the rate of its group, or if it has an expression and the read found no message that matches. So each message is evaluated
 // once, and not on the goroutine that reports its arrival.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
@@ -68,6 +70,7 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		if p.result.Min > p.read.Offset { // at a slave, see keepOffset: new messages do not help
 			held.DeadlineOnly = true
 		}
+	case wait && p.pause > 0 && time.Now().UnixNano() < held.until:
 	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || time.Now().UnixNano() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
@@ -77,6 +80,9 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		held.Offset = p.result.Next
 	case !wait:
 		return false, nil
+	}
+	if p.pause > 0 {
+		held.Deadline, held.DeadlineOnly = min(held.until, time.Now().Add(p.pause).UnixNano()), true
 	}
 	wasWaiting := held.waiting
 	held.waiting = true

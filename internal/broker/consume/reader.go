@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
@@ -64,6 +65,7 @@ type Deps struct {
 	PendingPulls *longpoll.PendingPulls
 	Filters      *Filters
 	Stats        *stats.Set
+	Rates        *grouprate.Limiter
 	Broadcast    *offset.Broadcast
 	// KeepStart is called at a slave when a group has pulled at the start of a topic that was created again.
 	KeepStart func(topic, group []byte, queueID int32)

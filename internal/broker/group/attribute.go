@@ -8,11 +8,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// attributeKeys are the allowed attributes of a group (RocketMQ: SubscriptionGroupAttributes, of 5.5).
+// attributeKeys are the allowed attributes of a group (RocketMQ: SubscriptionGroupAttributes, of 5.5, and Goddard's own).
 // Packages lite and pop use them.
-var attributeKeys = []string{"lite.bind.topic", "lite.sub.wildcard", "lite.sub.client.quota", "lite.sub.model", "lite.sub.reset.offset.exclusive", "lite.sub.reset.offset.unsubscribe", "priority.factor"}
+var attributeKeys = []string{"lite.bind.topic", "lite.sub.wildcard", "lite.sub.client.quota", "lite.sub.model", "lite.sub.reset.offset.exclusive", "lite.sub.reset.offset.unsubscribe", "priority.factor", protocol.AttrOrderBy}
 
 // applyAttributes returns the attributes after changes: "+key" sets a value, "-key" removes the attribute. A key without a
 // sign is set, too, as in a file.
@@ -37,6 +39,12 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 			continue
 		}
 		after[key] = changes[change]
+	}
+	switch order, set := after[protocol.AttrOrderBy]; {
+	case set && order != protocol.OrderByQueue && order != protocol.OrderByKey:
+		return nil, fmt.Errorf("%s is %.40q: want queue or key", protocol.AttrOrderBy, order)
+	case order == protocol.OrderByKey && after["lite.bind.topic"] != "":
+		return nil, fmt.Errorf("a lite group cannot have %s=key: each lite topic has its own order already", protocol.AttrOrderBy)
 	}
 	return after, nil
 }

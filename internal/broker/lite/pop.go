@@ -7,8 +7,12 @@ import (
 	"context"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+// throttledPause is how long a pop waits before it asks again whether the rate of its group allows messages.
+const throttledPause = 100 * time.Millisecond
 
 // Pop takes messages from one lite topic of a client, or waits for them until the poll time has passed or ctx ends. A result
 // without messages is no error. A group starts at the first message of a lite topic.
@@ -49,6 +53,14 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 		case err == nil && len(result.Messages) > 0:
 			s.change(func() { c.consumed = time.Now() })
 			return result, nil
+		case err == nil && result.Throttled:
+			s.change(func() { c.markReady(queue) })
+			sleep.For(ctx, throttledPause)
+			select {
+			case <-timeout.C:
+				return result, nil
+			default:
+			}
 		case err != nil || ctx.Err() != nil:
 			s.change(func() { c.markReady(queue) })
 			return result, err

@@ -66,7 +66,7 @@ func (s *Service) ackLocked(q *queue, offset, popTime int64) (state handleState,
 		return state, false
 	}
 	s.publishLocked(q)
-	return state, limited || q.ordered && !q.locked(&demand{ordered: true, retries: math.MaxInt32}, s.d.Now())
+	return state, limited || q.keys != nil || q.ordered && !q.locked(&demand{ordered: true, retries: math.MaxInt32}, s.d.Now())
 }
 
 // StartAck acknowledges a message. If the error is nil, w is notified when that is committed. Otherwise w is never called.

@@ -30,6 +30,9 @@ type Config struct {
 	MaxInFlightPerQueue int  `rmq:"popInflightMessageThreshold,min=1"`
 	MaxInFlightPerTopic int  `rmq:"popInflightLimitPerTopic,min=1"` // Goddard's own key
 	MaxInFlight         int  `rmq:"popInflightLimit,min=1"`         // Goddard's own key
+
+	// LookAhead is the number of messages in a queue that a group which orders by key may pass over.
+	LookAhead int `rmq:"popOrderLookAhead,min=1,max=1000000"` // Goddard's own key
 }
 
 // DefaultConfig returns RocketMQ's defaults, and those of Goddard's own settings.
@@ -37,6 +40,6 @@ func DefaultConfig() Config {
 	return Config{
 		Balance: true, DefaultMode: protocol.ModePull, DefaultShare: -1,
 		RetryFirst: 20, PriorityAscending: true, StartInMemory: true, MaxPollsPerKey: 1024, MaxPolls: 100_000,
-		MaxInFlightPerQueue: 10_000, MaxInFlightPerTopic: 2_000_000, MaxInFlight: 10_000_000,
+		MaxInFlightPerQueue: 10_000, MaxInFlightPerTopic: 2_000_000, MaxInFlight: 10_000_000, LookAhead: 10_000,
 	}
 }

@@ -6,6 +6,7 @@
 // A pop takes the messages at the cursor of a group in a queue, and gives each a lease. The message is in flight, and invisible
 // to the group, until a consumer acknowledges it or the lease ends. Then a copy goes to the retry topic, or after the last
 // attempt to the dead-letter topic. In an ordered queue the leases lock the queue, and the same messages are delivered again.
+// In a group that orders by key, they lock only their keys: see keys.go.
 //
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset

@@ -25,8 +25,9 @@ type lease struct {
 // leases are the leases of a queue, sorted by offset. They are kept in blocks, so that a removal moves little memory, and the search for
 // ended leases skips most of them.
 type leases struct {
-	blocks []block // none is empty
-	count  int
+	blocks       []block // none is empty
+	count        int
+	placeholders int // of count; kept by table.apply
 }
 
 type block struct {

@@ -47,7 +47,7 @@ func (s *Service) publishLocked(q *queue) {
 
 // pulledLocked writes the cursor to the offset table, where it counts as the offset up to which the group has pulled.
 func (s *Service) pulledLocked(q *queue, now int64) {
-	s.d.Offsets.SetPulled(q.of.topicBytes, q.of.groupBytes, q.id, offset.Pull{Next: q.cursor, At: time.UnixMilli(now)})
+	s.d.Offsets.SetPulled(q.of.topicBytes, q.of.groupBytes, q.id, offset.Pull{Next: q.cursor - int64(q.leases.placeholders), At: time.UnixMilli(now)})
 }
 
 // openLocked returns the state of a group in a queue. It starts one at the offset of the group if there is none, or without an
@@ -85,7 +85,7 @@ func (s *Service) initial(k key, mode int32) int64 {
 
 // Progress is the progress of a group in a queue from which it pops.
 type Progress struct {
-	Cursor   int64 // offset of the first message that was never popped
+	Cursor   int64 // offset of the first message that was never popped, less the earlier messages that wait for their keys
 	InFlight int   // messages that are popped and not acknowledged
 }
 
@@ -98,7 +98,7 @@ func (s *Service) Progress(group, topic string, queueID int32) (Progress, bool) 
 	if q == nil {
 		return Progress{}, false
 	}
-	return Progress{Cursor: q.cursor, InFlight: q.leases.count}, true
+	return Progress{Cursor: q.cursor - int64(q.leases.placeholders), InFlight: q.leases.count - q.leases.placeholders}, true
 }
 
 // Pops reports whether a group pops from a topic.

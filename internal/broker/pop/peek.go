@@ -4,6 +4,7 @@
 package pop
 
 import (
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -19,6 +20,10 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 		offset, _ = s.d.Offsets.Query(k.topic, k.group, k.id)
 		return max(offset, first), false, false
 	}
+	if r.ordersByKey(c) {
+		_, incomplete := q.unindexed()
+		return max(q.cursor, first), incomplete || len(s.table.freeKeys(q, r.attempt, c.group.RetryMaxTimes, s.d.Now())) > 0, s.lookAheadLocked(q) <= 0
+	}
 	if r.ordered && q.leases.count > 0 {
 		locked = q.locked(&demand{ordered: true, attempt: r.attempt, retries: c.group.RetryMaxTimes}, s.d.Now())
 		return q.cursor, !locked, locked
@@ -27,14 +32,41 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 }
 
 // hasMessages reports whether a pop would find a message, before filtering.
-func (s *Service) hasMessages(r *request, c settings) bool {
-	for from := range s.sources(r, c) {
-		offset, again, locked := s.position(from.key, r, c)
-		if _, end := s.d.Store.QueueRange(from.topic, from.id); again || !locked && offset < end {
+func (s *Service) hasMessages(p *poll, c settings) bool {
+	if s.d.Rates.Limits(p.group) {
+		return s.allowance(p, c, protocol.MaxPopMessages) > 0
+	}
+	for from := range s.sources(p.request, c) {
+		if s.backlog(from, p.request, c) > 0 {
 			return true
 		}
 	}
 	return false
+}
+
+// backlog returns about how many messages wait in a queue, or 0 if a request could take none of them.
+func (s *Service) backlog(from source, r *request, c settings) int64 {
+	offset, again, locked := s.position(from.key, r, c)
+	_, end := s.d.Store.QueueRange(from.topic, from.id)
+	switch {
+	case again:
+		return max(end-offset, 1)
+	case locked:
+		return 0
+	}
+	return max(end-offset, 0)
+}
+
+// allowance returns how many of the wanted messages the rate of a group allows, or 0 without a backlog. It sets p.pause.
+func (s *Service) allowance(p *poll, c settings, want int) (n int) {
+	var backlog int64
+	for from := range s.sources(p.request, c) {
+		backlog += s.backlog(from, p.request, c)
+	}
+	if backlog > 0 {
+		n, p.pause = s.d.Rates.Allow(p.group, grouprate.Queue{Topic: p.topic, ID: p.queueID}, backlog, want)
+	}
+	return n
 }
 
 // Peek returns the records of messages that were not popped yet, and how many others there are. It may block while it reads the disk.

@@ -32,6 +32,7 @@ type waiting struct {
 	lines   map[line]*list.List // of *poll; none is empty
 	woken   bool                // since the goroutine began its round
 	running bool
+	paused  bool // a timer will wake the requests, see wakeAfterLocked
 }
 
 // line identifies the requests of a subscription that the same message can end.
@@ -44,6 +45,7 @@ type line struct {
 // poll is a request that may wait.
 type poll struct {
 	*request
+	pause    time.Duration                    // if not 0, the rate of the group has held messages back in the last attempt
 	deadline int64                            // ms
 	done     func(*protocol.PopResult, error) // of a pop
 	notified func(found bool, err error)      // of a notification
@@ -66,7 +68,7 @@ func (p *poll) end(err error) {
 	case err != nil:
 		p.done(nil, err)
 	default:
-		p.done(&protocol.PopResult{PopResponse: protocol.PopResponse{InvisibleTime: p.invisible}}, nil)
+		p.done(&protocol.PopResult{PopResponse: protocol.PopResponse{InvisibleTime: p.invisible}, Throttled: p.pause > 0}, nil)
 	}
 }
 
@@ -185,6 +187,21 @@ func (ps *polls) wakeLocked(w *waiting) {
 	}
 }
 
+// wakeAfterLocked has the requests of a subscription tried after a pause, unless the pause is 0.
+func (ps *polls) wakeAfterLocked(w *waiting, pause time.Duration) {
+	if pause == 0 || w.paused {
+		return
+	}
+	w.paused = true
+	time.AfterFunc(pause, func() {
+		ps.mu.Lock()
+		defer ps.mu.Unlock()
+		if w.paused = false; len(w.lines) > 0 {
+			ps.wakeLocked(w)
+		}
+	})
+}
+
 // run tries the requests of a subscription until nothing new has arrived.
 func (ps *polls) run(w *waiting) {
 	ps.mu.Lock()
@@ -210,6 +227,7 @@ func (ps *polls) tryFirstLocked(w *waiting, key line) bool {
 	p.trying = false
 	w.woken = w.woken || result == unfinished
 	if result != answered && !p.over {
+		ps.wakeAfterLocked(w, p.pause)
 		return false
 	}
 	ps.removeLocked(p)

@@ -22,7 +22,8 @@ type queue struct {
 
 	of      *subscription
 	dropped bool
-	checkAt int64 // ms; table.ended has nothing to do here before
+	keys    *keyIndex // nil unless a pop has ordered the leases by key
+	checkAt int64     // ms; table.ended has nothing to do here before
 
 	// Used by Service only.
 	reading   sync.Mutex                // held by the pop that reads from the store
@@ -146,6 +147,8 @@ func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	switch l, ok := q.leases.get(offset); {
 	case !ok:
 		return l, finished
+	case l.isPlaceholder():
+		return l, unknown
 	case l.popTime != popTime:
 		return l, replaced
 	default:

@@ -32,6 +32,7 @@ type request struct {
 	initMode  int32
 	ordered   bool
 	attempt   string
+	oneKey    bool // see protocol.PopHeader
 	filter    store.Filter
 }
 
@@ -110,7 +111,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, done func(*protocol
 	now := s.d.Now()
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
-		invisible: h.InvisibleTime, initMode: h.InitMode, ordered: h.Order,
+		invisible: h.InvisibleTime, initMode: h.InitMode, ordered: h.Order, oneKey: h.OneKey,
 	}}
 	if p.limit == 0 { // no message could end its wait
 		p.deadline = min(p.deadline, now)
@@ -205,6 +206,7 @@ func (s *Service) try(p *poll) outcome {
 		p.end(nil)
 		return answered
 	}
+	p.pause = 0
 	c, err := s.check(p.request, s.d.Groups.Get)
 	switch {
 	case err != nil:
@@ -212,7 +214,7 @@ func (s *Service) try(p *poll) outcome {
 		return answered
 	case p.notified == nil:
 		return s.take(p, c)
-	case s.hasMessages(p.request, c):
+	case s.hasMessages(p, c):
 		p.notified(true, nil)
 		return answered
 	}

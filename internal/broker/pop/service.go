@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -32,6 +33,7 @@ type Deps struct {
 	Offsets *offset.Table
 	Retries *retry.Owners
 	Store   *store.Store
+	Rates   *grouprate.Limiter
 	Log     Log
 	Config  func() *Config
 	Broker  func() Broker

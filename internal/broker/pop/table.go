@@ -80,6 +80,14 @@ func (t *table) create(k key, offset int64) *queue {
 
 func (t *table) apply(q *queue, c change) {
 	before := q.leases.count
+	if q.leases.placeholders > 0 && (c.op == opLease || c.op == opRemove) {
+		if old, _ := q.leases.get(c.offset); old.isPlaceholder() {
+			q.leases.placeholders--
+		}
+	}
+	if q.keys != nil {
+		q.keys.changed(&c)
+	}
 	switch c.op {
 	case opDrop:
 		q.leases, q.dropped = leases{}, true
@@ -95,7 +103,12 @@ func (t *table) apply(q *queue, c change) {
 		q.ordered, q.attempt = c.ordered, c.attempt
 	case opLease:
 		q.leases.put(c.lease)
-		t.checkBy(q, c.visibleAt)
+		if c.isPlaceholder() {
+			q.leases.placeholders++
+		}
+		if !c.isPlaceholder() || !q.ordered {
+			t.checkBy(q, c.visibleAt)
+		}
 	case opRemove:
 		q.leases.remove(c.offset)
 	}
@@ -107,7 +120,7 @@ func (t *table) apply(q *queue, c change) {
 		t.active[q] = struct{}{}
 	} else if before > 0 && after == 0 {
 		delete(t.active, q)
-		q.checkAt = never
+		q.checkAt, q.keys = never, nil
 	}
 }
 

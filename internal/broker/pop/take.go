@@ -32,6 +32,8 @@ type taking struct {
 	broker     Broker
 	result     protocol.PopResult
 	unfinished bool // see outcome
+	allowed    int  // messages in the response: request.limit, or fewer
+	byKey      bool // see request.ordersByKey
 	*buffers
 }
 
@@ -63,11 +65,26 @@ func (s *Service) take(p *poll, c settings) outcome {
 	if p.ordered {
 		t.result.ReviveQueue = protocol.OrderedReviveQueue
 	}
+	t.allowed = p.limit
+	limited := s.d.Rates.Limits(p.group)
+	if limited {
+		t.allowed = s.allowance(p, c, p.limit)
+	}
+	var repeated *queue
+	if t.byKey = p.ordersByKey(c); t.byKey {
+		t.demand.attempt, repeated = "", s.repeatedIn(p.request) // the id stands for one key, not for all leases of the queue
+	}
 	var failed error
 	for from := range s.sources(p.request, c) {
+		if repeated != nil && repeated.key != from.key {
+			continue
+		}
 		if err := t.takeFrom(from); err != nil {
 			failed = err // other queues may be readable
 		}
+	}
+	if limited {
+		s.d.Rates.Delivered(p.group, len(t.result.Messages))
 	}
 	s.saveMoved()
 	switch {
@@ -168,7 +185,7 @@ func (t *taking) room() int {
 	if len(t.body) >= maxResponse {
 		return 0
 	}
-	return t.limit - len(t.result.Messages)
+	return t.allowed - len(t.result.Messages)
 }
 
 // spareLocked returns how many more messages of a queue may be in flight.
@@ -183,6 +200,9 @@ func (s *Service) spareLocked(q *queue) int {
 
 // read reads messages and leases them. It returns the cursor. q.reading is held, so no other pop moves the cursor.
 func (t *taking) read(q *queue, from source) (cursor int64, err error) {
+	if t.byKey {
+		return t.readByKey(q, from)
+	}
 	var again []lease
 	var fresh bool
 	t.mu.Lock()

@@ -38,9 +38,6 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return false, groupMissing(req.Group)
 	}
 	identity := h.d.Settings()
-	if !protocol.CanWrite(identity.Perm) {
-		return false, sendForbidden(identity)
-	}
 	if g.RetryQueueNums <= 0 {
 		return false, nil // the group does not want retries
 	}
@@ -58,6 +55,10 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	to, since, err := h.target(&req.SendBackRequest, original, g, retry, req.Version)
 	if err != nil {
 		return false, err
+	}
+	// A draining broker refuses retries, which the client then sends to another broker. A dead letter has no other way.
+	if !protocol.CanWrite(identity.Perm) && !protocol.IsDeadLetterTopic(to.Topic) {
+		return false, sendForbidden(identity)
 	}
 	m, err := redelivery.Copy(original, to, h.d.Settings().Store.PropertyLimit())
 	if err != nil {

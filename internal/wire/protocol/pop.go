@@ -30,6 +30,8 @@ type PopHeader struct {
 	Exp           string `header:"exp,omitempty"`
 	Order         bool   `header:"order"`
 	AttemptID     string `header:"attemptId,omitempty"` // an ordered pop with the same id gets the same messages again
+	// OneKey limits the response to the messages of one key, if the group orders by key. Goddard only.
+	OneKey bool `header:"oneKey,omitempty"`
 }
 
 // PopResponse is the header of the response to POP_MESSAGE and PEEK_MESSAGE. The body holds the stored messages.
@@ -135,4 +137,5 @@ type PopResult struct {
 	PopResponse                 // without its lists: see SetHandles
 	Body        []byte          // stored messages; one from a retry topic has its original topic and the property POP_CK
 	Messages    []PoppedMessage // one for each message in Body; the handles have physical offsets
+	Throttled   bool            // there are no messages because of the rate of the group
 }

@@ -19,7 +19,7 @@ const maxChange = 4 << 10 // bytes
 // Routes returns the routes that read and change quotas. Any broker serves them. users is whether access control is on.
 func Routes(l *quota.Limiter, users bool) []router.Route {
 	answer := func(listing quota.Listing) (*remoting.Command, error) {
-		listing.Users = users
+		listing.Users, listing.Groups = users, true
 		body, err := json.Marshal(listing)
 		return &remoting.Command{Body: body}, err
 	}
