@@ -92,7 +92,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Broker group {{ $labels.node_id }} cannot read from the tiered store"
-          description: "Consumers of old messages wait. The log of the broker names the object and the cause."
+          description: "Consumers of old messages wait, and log files may stay on the disk. The log of the broker names the object and the cause."
+
+      - alert: GoddardBackupLate
+        # The timestamp is 0 before the first success.
+        expr: time() - max by (cluster) (goddard_backup_last_success_timestamp_seconds) > 2 * max by (cluster) (goddard_backup_interval_seconds > 0)
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has had no complete backup for two intervals"
+          description: "'goddard backup status' shows why the attempts have failed."
 
       - alert: GoddardConsumerStuck
         expr: sum by (cluster, node_id, consumer_group, topic, kind) (goddard_broker_stuck_queues) > 0

@@ -117,3 +117,18 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="GoddardTierUploadLate", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardTierUnreadable", alertstate="firing", severity="warning", cluster="C", node_id="g"}', value: 1}
+
+  - name: one cluster makes backups, one has stopped, and one has no schedule
+    interval: 1m
+    input_series:
+      - {series: 'goddard_backup_last_success_timestamp_seconds{cluster="good"}', values: 0+60x70}
+      - {series: 'goddard_backup_interval_seconds{cluster="good"}', values: 600x70}
+      - {series: 'goddard_backup_last_success_timestamp_seconds{cluster="late"}', values: 60x70}
+      - {series: 'goddard_backup_interval_seconds{cluster="late"}', values: 600x70}
+      - {series: 'goddard_backup_last_success_timestamp_seconds{cluster="none"}', values: 0x70}
+      - {series: 'goddard_backup_interval_seconds{cluster="none"}', values: 0x70}
+    promql_expr_test:
+      - expr: ALERTS{alertname="GoddardBackupLate"}
+        eval_time: 60m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardBackupLate", alertstate="firing", severity="critical", cluster="late"}', value: 1}

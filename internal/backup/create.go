@@ -35,7 +35,6 @@ type CreateOptions struct {
 // Create makes a backup of all broker groups of a cluster. It uploads only what the archive does not have from earlier backups, complete or not.
 func Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
 	o.ChunkBytes, o.Patience = cmp.Or(o.ChunkBytes, 32<<20), cmp.Or(o.Patience, 30*time.Second)
-	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond)}
 	masters, err := clusteradmin.EveryGroup(ctx, o.Admin, o.Cluster)
 	if err != nil {
 		return nil, err
@@ -43,7 +42,24 @@ func Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
 	if err := o.Archive.Create(ctx); err != nil {
 		return nil, err
 	}
-	m.Cluster = masters[0].Cluster
+	lock, err := acquire(ctx, o.Archive, createLock)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.release()
+	prunings, err := liveLocks(ctx, o.Archive, pruneLock)
+	if err != nil {
+		return nil, err
+	}
+	m, err := createLocked(ctx, o, masters, lock)
+	if len(prunings) > 0 && errors.Is(err, archive.ErrMissing) { // upload again what they have deleted
+		return createLocked(ctx, o, masters, lock)
+	}
+	return m, err
+}
+
+func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, lock *lock) (*Manifest, error) {
+	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond), Cluster: masters[0].Cluster}
 	// All snapshots are taken first, so that they are of nearly the same moment.
 	copiers := make([]*copier, len(masters))
 	for i, b := range masters {
@@ -76,8 +92,14 @@ func Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the backup could not be restored: %w", err)
 	}
+	if err := awaitPrunings(ctx, o.Archive, m, o.Notice); err != nil {
+		return nil, err
+	}
 	if err := checkPresent(ctx, o.Archive, m); err != nil {
 		return nil, err
+	}
+	if !lock.held() {
+		return nil, errLockLapsed
 	}
 	_, err = putSingle(ctx, o.Archive, manifestDir+m.ID()+"-", archive.Manifest, content)
 	return m, err
@@ -251,7 +273,7 @@ func (c *copier) copyMessages(ctx context.Context) error {
 // copyArchived copies the objects of tiered topics, so that the backup does not depend on the tiered store.
 func (c *copier) copyArchived(ctx context.Context) error {
 	dir, have := archivedDir(c.group.Name), map[archive.Ref]bool{}
-	if err := c.o.Archive.List(ctx, dir, func(ref archive.Ref) { have[ref] = true }); err != nil {
+	if err := c.o.Archive.ListReadable(ctx, dir, func(ref archive.Ref) { have[ref] = true }); err != nil {
 		return err
 	}
 	for _, o := range c.objects {

@@ -50,7 +50,7 @@ func parseChunk(name string, ref archive.Ref) (s stored, ok bool) {
 // storedChunks returns the chunks of the group by where they begin, the longest first.
 func (c *copier) storedChunks(ctx context.Context) (map[int64][]stored, error) {
 	dir, byStart := logDir(c.group.Name), map[int64][]stored{}
-	err := c.o.Archive.List(ctx, dir, func(ref archive.Ref) {
+	err := c.o.Archive.ListReadable(ctx, dir, func(ref archive.Ref) {
 		if s, ok := parseChunk(strings.TrimPrefix(ref.Name, dir), ref); ok {
 			byStart[s.From] = append(byStart[s.From], s)
 		}

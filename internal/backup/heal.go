@@ -5,6 +5,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -23,7 +24,7 @@ func (c *copier) healEarlier(ctx context.Context) error {
 		return err
 	}
 	for _, l := range list { // a copy, so that only one manifest is in memory
-		if err := l.load(ctx, a); err != nil {
+		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
 			return err
 		}
 		if l.Manifest == nil || l.Manifest.Cluster != c.master.Cluster {

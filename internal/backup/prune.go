@@ -6,6 +6,8 @@ package backup
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
@@ -14,10 +16,12 @@ import (
 type Pruning struct {
 	Backups []Listed      // the oldest first
 	Objects []archive.Ref // that no remaining backup needs
+	// Postponed is set by Apply if the objects stay until the next pruning, because a backup is running.
+	Postponed bool
 }
 
 // PlanPruning returns what can be deleted if the newest backups of each cluster are kept, and the newest one that lacks no messages.
-// That includes the objects of interrupted backups, so no Create may run until the Pruning is applied.
+// That includes the objects of interrupted backups.
 func PlanPruning(ctx context.Context, a *archive.Archive, keep int) (*Pruning, error) {
 	list, err := List(ctx, a)
 	if err != nil {
@@ -54,14 +58,39 @@ func PlanPruning(ctx context.Context, a *archive.Archive, keep int) (*Pruning, e
 	return p, nil
 }
 
-// Apply deletes the manifests first, so that each backup that is listed stays complete.
+// Apply deletes the manifests first, so that each backup that is listed stays complete. Backups may run meanwhile, and may have ended
+// since the plan was made. Afterwards, Objects has what was deleted.
 func (p *Pruning) Apply(ctx context.Context, a *archive.Archive) error {
 	for _, l := range p.Backups {
 		if err := a.Delete(ctx, l.ref.Name); err != nil {
 			return err
 		}
 	}
+	if len(p.Objects) == 0 {
+		return nil
+	}
+	l, err := acquire(ctx, a, pruneLock, p.Objects...)
+	if err != nil {
+		return err
+	}
+	defer l.release()
+	if running, err := liveLocks(ctx, a, createLock); err != nil || len(running) > 0 {
+		p.Objects, p.Postponed = nil, len(running) > 0
+		return err
+	}
+	now, err := PlanPruning(ctx, a, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	unused := map[archive.Ref]bool{}
+	for _, ref := range now.Objects {
+		unused[ref] = true
+	}
+	p.Objects = slices.DeleteFunc(p.Objects, func(ref archive.Ref) bool { return !unused[ref] })
 	for _, ref := range p.Objects {
+		if !l.held() {
+			return errLockLapsed
+		}
 		if err := a.Delete(ctx, ref.Name); err != nil {
 			return err
 		}
@@ -69,17 +98,17 @@ func (p *Pruning) Apply(ctx context.Context, a *archive.Archive) error {
 	return nil
 }
 
-// checkPresent returns an error unless the archive lists all objects of a backup. A Pruning may have deleted them while they were collected.
+// checkPresent returns an error unless the archive lists all objects of a backup. A Pruning that began before the backup may have deleted some.
 func checkPresent(ctx context.Context, a *archive.Archive, m *Manifest) error {
 	have := map[archive.Ref]bool{}
 	for _, dir := range []string{logsDir, stateDir, topicsDir} {
-		if err := a.List(ctx, dir, func(ref archive.Ref) { have[ref] = true }); err != nil {
+		if err := a.ListReadable(ctx, dir, func(ref archive.Ref) { have[ref] = true }); err != nil {
 			return err
 		}
 	}
 	for _, o := range m.objects() {
 		if !have[o.Ref] {
-			return fmt.Errorf("%w: something has deleted or changed it during the backup", a.Damaged(o.Name, archive.ErrMissing))
+			return fmt.Errorf("%w: something has deleted or changed it during the backup, or moved it to a cold storage class", a.Damaged(o.Name, archive.ErrMissing))
 		}
 	}
 	return nil

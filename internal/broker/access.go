@@ -63,7 +63,7 @@ func requestRights() map[int32]router.Rights {
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho, protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)
-	set(router.Rights{Topic: topic, Or: auth.Sub}, protocol.GetTopicStatsInfo, protocol.GetResends)
+	set(router.Rights{Topic: topic, Or: auth.Sub}, protocol.GetTopicStatsInfo, protocol.GetTopicSize, protocol.GetResends)
 	set(router.Rights{Topic: []string{"parentTopic"}}, protocol.GetLiteTopicInfo)
 	set(router.Rights{Find: inBody(needTopicList)}, protocol.UpdateAndCreateTopicList)
 	set(router.Rights{Find: inBody(needDefinitions), Note: "also Get on the cluster, and Update on it for settings"}, protocol.ApplyDefinitions)

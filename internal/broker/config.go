@@ -34,6 +34,7 @@ type Config struct {
 	Metrics      MetricsConfig
 	Store        store.Config
 	Tier         tier.Config
+	Backup       BackupConfig
 }
 
 // IdentityConfig holds the names, addresses and permissions of the broker.

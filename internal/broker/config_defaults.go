@@ -80,6 +80,7 @@ func DefaultConfig() Config {
 		Metrics: MetricsConfig{MaxSeries: 10_000, Exporter: "DISABLE", Interval: time.Minute, Timeout: 3 * time.Second},
 		Store:   store.DefaultConfig(),
 		Tier:    tier.DefaultConfig(),
+		Backup:  BackupConfig{Interval: 24 * time.Hour},
 	}
 }
 
@@ -158,7 +159,7 @@ func (c *Config) Validate() error {
 	if _, err := remoting.ParseAddresses(c.Clients.ProxyProtocol); err != nil {
 		invalid("%s: %w", remoting.ProxyProtocolKey, err)
 	}
-	if err := c.Tier.Validate(); err != nil {
+	if err := errors.Join(c.Tier.Validate(), c.Backup.Validate()); err != nil {
 		errs = append(errs, err)
 	}
 	if err := c.Store.Validate(); err != nil {

@@ -197,6 +197,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{Code: protocol.CleanUnusedTopic, Name: "clean unused topics", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanUnused},
 		{Code: protocol.DeleteExpiredCommitLog, Name: "delete expired log", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanLog},
 
+		{Code: protocol.GetTopicSize, Name: "topic size", Access: router.Get.On(router.Topic), Handle: h.stats.topicSize(b.tier), Lane: b.lanes.stats},
 		{Code: protocol.GetTopicStatsInfo, Name: "topic stats", Access: router.Get.On(router.Topic), Handle: h.stats.topic, Lane: b.lanes.stats},
 		{Code: protocol.GetConsumeStats, Name: "consume stats", Access: router.Get.On(router.Topic | router.Group), Handle: h.stats.consume, Lane: b.lanes.stats},
 		{Code: protocol.QueryConsumeTimeSpan, Name: "consume time span", Access: router.Get.On(router.Topic | router.Group), Handle: h.stats.timeSpan, Lane: b.lanes.stats},

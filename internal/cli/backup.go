@@ -24,7 +24,7 @@ func newBackup() *cobra.Command {
 		Short: "Back up a running cluster to a directory or S3, and restore it",
 		Long:  "Back up a running server or cluster, and restore it.\n\n" + archiveHelp,
 	}
-	cmd.AddCommand(newBackupCreate(), newBackupList(), newBackupVerify(), newBackupRestore(), newBackupPrune())
+	cmd.AddCommand(newBackupCreate(), newBackupList(), newBackupStatus(), newBackupVerify(), newBackupRestore(), newBackupPrune())
 	return cmd
 }
 
@@ -65,12 +65,7 @@ type backupLine struct {
 }
 
 func backupLineOf(m *backup.Manifest) backupLine {
-	line := backupLine{ID: m.ID(), Began: moment(m.Began.UnixMilli()), Cluster: m.Cluster, Bytes: m.Bytes(), Secrets: "left out"}
-	if m.SecretCount == 0 {
-		line.Secrets = "none"
-	} else if m.Secrets != nil {
-		line.Secrets = "encrypted"
-	}
+	line := backupLine{ID: m.ID(), Began: moment(m.Began.UnixMilli()), Cluster: m.Cluster, Bytes: m.Bytes(), Secrets: m.Summary().SecretKeys}
 	for _, g := range m.Groups {
 		line.Groups = append(line.Groups, g.Name)
 		for _, lost := range g.Lost {

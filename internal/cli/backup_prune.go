@@ -21,7 +21,7 @@ func newBackupPrune() *cobra.Command {
 		Short: "Delete all but the newest backups",
 		Long: "Delete the older backups of each cluster in an archive, and all objects that the remaining ones do not need. These include what an\n" +
 			"interrupted backup has uploaded. The newest backup that lacks no messages always stays.\n" +
-			"Do not run it at the same time as 'goddard backup create'.\n\n" + archiveHelp,
+			"While a backup is being created, the objects stay until the next pruning.\n\n" + archiveHelp,
 		Example: "  goddard backup prune file:///mnt/backup/goddard --keep 7",
 		PreRunE: func(*cobra.Command, []string) error {
 			if keep < 1 {
@@ -38,16 +38,12 @@ func newBackupPrune() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			bytes := int64(0)
-			for _, o := range plan.Objects {
-				bytes += o.Size
-			}
-			what, did := fmt.Sprintf("%d backups and %d objects with %s", len(plan.Backups), len(plan.Objects), textvalue.FormatBytes(bytes)), "deleted"
+			did := "deleted"
 			if dryRun {
 				did = "would delete"
 			} else {
 				if confirm.needed(cmd) && len(plan.Backups)+len(plan.Objects) > 0 {
-					if err := confirm.ask(cmd, "Delete "+what+"?"); err != nil {
+					if err := confirm.ask(cmd, "Delete "+describePruning(plan)+"?"); err != nil {
 						return err
 					}
 				}
@@ -55,11 +51,14 @@ func newBackupPrune() *cobra.Command {
 					return err
 				}
 			}
+			if plan.Postponed {
+				cmd.PrintErrln("goddard: a backup is running, or was killed in the last minutes: unused objects stay until the next pruning")
+			}
 			text := ""
 			for _, l := range plan.Backups {
 				text += fmt.Sprintf("%s backup %s\n", did, l.ID)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s%s %s\n", text, did, what)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s%s %s\n", text, did, describePruning(plan))
 			return err
 		},
 	}
@@ -67,4 +66,12 @@ func newBackupPrune() *cobra.Command {
 	confirm.addTo(cmd)
 	dryRunFlag(cmd, &dryRun)
 	return cmd
+}
+
+func describePruning(p *backup.Pruning) string {
+	bytes := int64(0)
+	for _, o := range p.Objects {
+		bytes += o.Size
+	}
+	return fmt.Sprintf("%d backups and %d objects with %s", len(p.Backups), len(p.Objects), textvalue.FormatBytes(bytes))
 }

@@ -23,7 +23,10 @@ type banner struct {
 	lines []line
 }
 
-const loginLine = "console login"
+const (
+	loginLine            = "console login"
+	loginWithoutPassword = "'goddard console password' sets the password of the user admin"
+)
 
 // line is one line of the banner. In log records, the spaces in its name become underscores.
 type line struct{ name, value string }
@@ -44,7 +47,9 @@ func newBanner(s *settings, a node.Addresses, b build, took time.Duration) *bann
 	add("http", a.HTTP)
 	if s.node.Console != nil && a.HTTP != "" {
 		add("console", map[bool]string{false: "http://", true: "https://"}[a.HTTPS]+a.HTTP)
-		if a.ConsolePassword != "" {
+		if c := s.node.Access; a.ConsolePassword != "" && c != nil && c.FirstKeyFile != "" { // the output is a log, and the console manages keys
+			add(loginLine, loginWithoutPassword)
+		} else if a.ConsolePassword != "" {
 			add(loginLine, "user admin, password "+a.ConsolePassword+" (shown only now; 'goddard console password' sets a new one)")
 		}
 	}
@@ -134,7 +139,7 @@ func (b *banner) log(logger *slog.Logger) {
 	attrs := []any{"version", b.build.version, "revision", b.build.revision, "took", b.took}
 	for _, l := range b.lines {
 		if l.name == loginLine {
-			l.value = "'goddard console password' sets the password of the user admin"
+			l.value = loginWithoutPassword
 		}
 		attrs = append(attrs, strings.ReplaceAll(l.name, " ", "_"), l.value)
 	}

@@ -78,7 +78,7 @@ func (c *namedCluster) tlsOptions() (tlsconfig.Client, error) {
 
 // use takes the name servers, the credentials and the TLS of a cluster.
 func (c *connection) use(named namedCluster) error {
-	c.nameServers, c.credentials = named.NameServers, named.credentials()
+	c.nameServers, c.credentials, c.keyFile = named.NameServers, named.credentials(), named.ClusterKeyFile
 	options, err := named.tlsOptions()
 	if err == nil {
 		c.tls, err = options.Config()

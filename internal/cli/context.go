@@ -29,11 +29,12 @@ type contexts struct {
 
 // namedCluster has the defaults of the flags --nameserver and --cluster.
 type namedCluster struct {
-	NameServers []string         `json:"nameServers"`
-	Cluster     string           `json:"cluster,omitempty"`
-	AccessKey   string           `json:"accessKey,omitempty"`
-	SecretKey   string           `json:"secretKey,omitempty"`
-	TLS         tlsconfig.Client `json:"tls,omitzero"`
+	NameServers    []string         `json:"nameServers"`
+	Cluster        string           `json:"cluster,omitempty"`
+	AccessKey      string           `json:"accessKey,omitempty"`
+	SecretKey      string           `json:"secretKey,omitempty"`
+	TLS            tlsconfig.Client `json:"tls,omitzero"`
+	ClusterKeyFile string           `json:"clusterKeyFile,omitempty"`
 }
 
 // credentials returns those in the environment, or those of the context.
@@ -149,54 +150,6 @@ func newContext() *cobra.Command {
 		Example: "  goddard context set prod -n 'ns1:9876;ns2:9876'\n  goddard context use prod\n  " + contextVariable + "=test goddard topic list",
 	}
 	cmd.AddCommand(newContextSet(), newContextUse(), newContextList(), newContextDelete())
-	return cmd
-}
-
-func newContextSet() *cobra.Command {
-	var c namedCluster
-	var secretFile string
-	cmd := &cobra.Command{
-		Use:   "set NAME --nameserver ADDRESSES",
-		Short: "Add or change a context",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if (c.AccessKey == "") != (secretFile == "") {
-				return errors.New("--access-key and --secret-key-file must be used together")
-			}
-			if secretFile != "" {
-				read := func() ([]byte, error) { return textfile.Read(secretFile) }
-				if secretFile == "-" {
-					read = func() ([]byte, error) { return textfile.ReadAll(cmd.InOrStdin()) }
-				}
-				text, err := read()
-				if err != nil {
-					return err
-				}
-				if c.SecretKey = strings.TrimSpace(string(text)); c.SecretKey == "" {
-					return fmt.Errorf("--secret-key-file %s: the file is empty", secretFile)
-				}
-			}
-			if len(c.NameServers) == 0 {
-				return errors.New("no name servers: use --nameserver")
-			}
-			if err := prepareTLS(&c.TLS); err != nil {
-				return err
-			}
-			all, err := readContexts()
-			if err != nil {
-				return err
-			}
-			all.Contexts[args[0]] = c
-			if len(all.Contexts) == 1 {
-				all.Current = args[0]
-			}
-			return all.save()
-		},
-	}
-	cmd.Flags().VarP((*addrList)(&c.NameServers), "nameserver", "n", "name servers, HOST:PORT separated by ; or ,")
-	cmd.Flags().StringVarP(&c.Cluster, "cluster", "c", "", "cluster, if the name servers have several")
-	cmd.Flags().StringVar(&c.AccessKey, "access-key", "", "access key, for brokers with access control")
-	cmd.Flags().StringVar(&secretFile, "secret-key-file", "", "file with the secret key; - for standard input")
-	addTLSFlags(cmd.Flags(), &c.TLS)
 	return cmd
 }
 

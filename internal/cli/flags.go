@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -29,6 +30,7 @@ const defaultNameServer = "127.0.0.1:9876"
 type connection struct {
 	nameServers []string
 	credentials signing.Credentials
+	keyFile     string           // of the cluster, from the context
 	tls         *tls.Config      // nil: plain
 	errOut      func() io.Writer // for notifications; nil: none
 }
@@ -60,7 +62,7 @@ func (c *connection) addTo(cmd *cobra.Command) {
 // admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
 func (c *connection) admin(timeout time.Duration) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
-	key, err := clusterkey.Open(clusterkey.Config{File: os.Getenv(config.EnvName("cluster-key-file")), Optional: c.tls == nil})
+	key, err := clusterkey.Open(clusterkey.Config{File: cmp.Or(os.Getenv(config.EnvName("cluster-key-file")), c.keyFile), Optional: c.tls == nil})
 	if err != nil {
 		return nil, err
 	}

@@ -58,6 +58,9 @@ func (f *serverFlags) addAuth(flags *pflag.FlagSet, r roles) {
 		flags.Var(&f.auth, "auth", help+". --auth=log serves everybody and logs who would be refused")
 		flags.Lookup("auth").NoOptDefVal = string(authOn)
 	}
+	if r.nameServer || r.broker || r.controller {
+		flags.StringVar(&f.firstKeyFile, "first-key-file", "", "with --auth: `file` with the secret key for the first administrator; if it does not exist, a new key is written to it. No key or password is printed")
+	}
 }
 
 // accessSettings are RocketMQ's settings of access control. They belong to no role, so no request reads or changes them.
@@ -112,8 +115,36 @@ func (f *serverFlags) prepared(s *settings, layers []config.Layer) []config.Laye
 			return ignored
 		})
 		layers[i] = layer
+		s.accessFault = cmp.Or(s.accessFault, f.checkMisplacedFlags(layer))
 	}
 	return layers
+}
+
+// checkMisplacedFlags returns an error if a file has a flag for protection as a key, and the server would run without that protection.
+// Other unknown keys in files are only a warning.
+func (f *serverFlags) checkMisplacedFlags(layer config.Layer) error {
+	separators := strings.NewReplacer("-", "", "_", "", ".", "")
+	for _, set := range layer.Settings {
+		flag := ""
+		switch strings.TrimPrefix(separators.Replace(strings.ToLower(set.Key)), "goddard") {
+		case "auth":
+			var mode authMode
+			if mode.Set(cmp.Or(set.Value, "on")) != nil {
+				mode = authOn
+			}
+			if mode != "" && f.auth == "" {
+				flag = "auth"
+			}
+		case "clusterkeyfile":
+			if set.Value != "" && f.keyFile == "" {
+				flag = "cluster-key-file"
+			}
+		}
+		if flag != "" {
+			return fmt.Errorf("%s: %.40s is no setting, so the server would be open: start it with --%s, or set the variable %s", set.Where, set.Key, flag, config.EnvName(flag))
+		}
+	}
+	return nil
 }
 
 // setAccess turns access control on if the flag or a setting asks for it.
@@ -146,6 +177,10 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 	faults := []error{
 		credentialsIn("initAuthenticationUser", a.Initial, "username", "password", &c.Initial),
 		credentialsIn("innerClientAuthenticationCredentials", a.Inner, "accessKey", "secretKey", &c.Guard.Inner),
+	}
+	if s.firstKey && f.firstKeyFile != "" {
+		_, err := node.ReadFirstKey(f.firstKeyFile)
+		c.FirstKeyFile, faults = f.firstKeyFile, append(faults, err)
 	}
 	if c.Plain != nil {
 		_, err := node.ReadPlain(*c.Plain)

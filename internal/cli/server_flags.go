@@ -43,6 +43,7 @@ type serverFlags struct {
 	allowUnsupported bool
 	ignored          []string
 	auth             authMode
+	firstKeyFile     string
 	remotePprof      bool
 	logLevel         string
 	logFormat        string

@@ -20,7 +20,7 @@ import (
 // strictValues are the keys whose invalid values are errors in files, too.
 var strictValues = []string{
 	"flushDiskType", "brokerRole", "inSyncReplicas", "minInSyncReplicas", "allAckInSyncStateSet", "enableControllerMode", "enableControllerInNamesrv",
-	"bindAddress", "configBlackList", "proxyProtocolTrustedAddresses",
+	"bindAddress", "configBlackList", "proxyProtocolTrustedAddresses", "backupURL", "backupInterval", "backupKeep", "backupKeyFile",
 }
 
 // strictNames are further keys whose near misses are errors in files. So are the keys of missing protection in keys.txt.

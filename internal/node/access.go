@@ -33,6 +33,8 @@ type AccessConfig struct {
 	// FirstKey, if set, makes the node create an administrator if the cluster has none. It is called with the secret key, at any time after
 	// Config.Started.
 	FirstKey func(user, secret string)
+	// FirstKeyFile replaces the call of FirstKey: the key is read from this file, or written to it if it does not exist.
+	FirstKeyFile string
 }
 
 // plainInterval is the time between two reads of the files of ACL 1.
@@ -180,15 +182,11 @@ func (n *node) startAccess() {
 	n.background("first administrator", func(ctx context.Context) error {
 		// Each server would create an administrator of its own as long as the metadata is not shared, and all but one would be lost.
 		for n.waitShared(ctx, inCluster) {
-			var secret string
 			err := n.createInitial(ctx)
 			if err == nil && c.FirstKey != nil {
-				secret, err = n.users.CreateFirst(ctx)
+				err = n.createFirst(ctx)
 			}
 			if err == nil {
-				if secret != "" {
-					c.FirstKey(auth.FirstUser, secret)
-				}
 				break
 			}
 			if ctx.Err() == nil {

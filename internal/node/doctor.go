@@ -68,6 +68,8 @@ func Diagnose(ctx context.Context, cfg Config) []Finding {
 		d.checkAddress()
 		d.checkNameServers(ctx)
 		d.checkFormat()
+		d.checkUsers()
+		d.checkBackups()
 		d.checkQueueIndex(manyQueueDirs)
 		d.checkDisk()
 		d.checkSync()

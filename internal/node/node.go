@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/backup/schedule"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -94,9 +95,10 @@ type node struct {
 	console  atomic.Pointer[console.Console] // nil until it has started
 
 	tls        *tlsconfig.Endpoint
-	key        *clusterkey.Key // see Key.Shared
-	audit      *audit.Log      // nil: none
-	process    uint64          // random; identifies the audit log at all ports
+	key        *clusterkey.Key     // see Key.Shared
+	audit      *audit.Log          // nil: none
+	process    uint64              // random; identifies the audit log at all ports
+	backups    *schedule.Scheduler // nil: none
 	quotas     *quota.Limiter
 	memory     *remoting.MemoryLimit // of all ports
 	metadata   *metadata.Store
@@ -165,13 +167,16 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	n.openQuotas()
+	if err := n.openBackups(); err != nil {
+		return err
+	}
 	if err := n.newProxy(); err != nil {
 		return err
 	}
 	n.startHTTP()
 	n.startExporter(ctx)
 	n.startPush()
-	for _, start := range []func(context.Context) error{n.startNameServer, n.startController, n.startBrokers, n.startProxy, n.startConsole} {
+	for _, start := range []func(context.Context) error{n.startNameServer, n.startController, n.startBrokers, n.startProxy, n.startConsole, n.startBackups} {
 		err := start(ctx)
 		if stopped := ctx.Err(); stopped != nil && (err == nil || errors.Is(err, stopped)) {
 			return nil // stopped before it had started

@@ -16,11 +16,10 @@ const FirstUser = "admin"
 
 var errNotNeeded = errors.New("there is an administrator")
 
-// CreateFirst gives FirstUser a key and the role admin, unless the cluster has an administrator with a key. It returns the new secret key, or
+// CreateFirst gives FirstUser a secret key and the role admin, unless the cluster has an administrator with a key. It returns that key, or
 // "". Of servers that call it at the same time, one gets the key.
-func (d *Directory) CreateFirst(ctx context.Context) (secret string, err error) {
-	secret = NewSecret()
-	err = d.Update(ctx, Change{What: "create the first administrator", Name: FirstUser}, func(u *User, _ bool) error {
+func (d *Directory) CreateFirst(ctx context.Context, secret string) (string, error) {
+	err := d.Update(ctx, Change{What: "create the first administrator", Name: FirstUser}, func(u *User, _ bool) error {
 		if d.hasAdministrator("") {
 			return errNotNeeded
 		}
@@ -41,6 +40,9 @@ func (d *Directory) CreateFirst(ctx context.Context) (secret string, err error) 
 	}
 	return secret, nil
 }
+
+// HasAdministrator reports whether this server knows an administrator with a key.
+func (d *Directory) HasAdministrator() bool { return d.hasAdministrator("") }
 
 // CreateInitial creates an administrator, unless a user with the name has a key (RocketMQ: initAuthenticationUser).
 func (d *Directory) CreateInitial(ctx context.Context, name, secret string) error {

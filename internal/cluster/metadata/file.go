@@ -66,20 +66,7 @@ func (f *file) load(apply func(*Update)) (err error) {
 	if err != nil {
 		return err
 	}
-	read := func(b []byte) error {
-		var s stored
-		if err := json.Unmarshal(b, &s); err != nil {
-			return err
-		}
-		if err := s.check(); err != nil {
-			return err
-		}
-		if s.Number > f.number {
-			f.number = s.Number
-			apply(&s.Update)
-		}
-		return nil
-	}
+	read := f.decoder(apply)
 	from, err := statefile.Load(f.fs, f.path(), read)
 	if err == nil && from != f.path() {
 		f.log.Warn("the file of the metadata is damaged or missing: its backup and its journals replace it", "file", f.path())
@@ -97,6 +84,24 @@ func (f *file) load(apply func(*Update)) (err error) {
 		return errors.Join(fmt.Errorf("%w: restore %s from a backup. A server of a cluster copies the metadata again if you remove this directory", err, f.dir), f.lock.Close())
 	}
 	return nil
+}
+
+// decoder returns a function that decodes the file or a record of its journal, and calls apply unless an earlier call had the update.
+func (f *file) decoder(apply func(*Update)) func([]byte) error {
+	return func(b []byte) error {
+		var s stored
+		if err := json.Unmarshal(b, &s); err != nil {
+			return err
+		}
+		if err := s.check(); err != nil {
+			return err
+		}
+		if s.Number > f.number {
+			f.number = s.Number
+			apply(&s.Update)
+		}
+		return nil
+	}
 }
 
 // create opens the files if that has not happened yet.

@@ -48,6 +48,7 @@ const (
 	Manifest Kind = 'M' // what belongs to a backup
 	Log      Kind = 'L' // records of a part of a commit log
 	State    Kind = 'S' // state files of a broker, or metadata of a cluster
+	Lock     Kind = 'K' // names of the objects that a running pruning may delete
 	Topic    Kind = 'T' // records of one topic by queue, and their index
 )
 

@@ -185,6 +185,8 @@ var requestNames = map[int32]string{
 	ActAsMaster:                          "ACT_AS_MASTER",
 	GetDamagedLog:                        "GET_DAMAGED_LOG",
 	GetLog:                               "GET_LOG",
+	GetBackupSchedule:                    "GET_BACKUP_SCHEDULE",
+	GetTopicSize:                         "GET_TOPIC_SIZE",
 	BeginBackup:                          "BEGIN_BACKUP",
 	BackupNameServer:                     "BACKUP_NAMESRV",
 	ReadBackup:                           "READ_BACKUP",

@@ -14,3 +14,12 @@ const (
 
 // TierFetching is part of the remark of a SYSTEM_ERROR if the broker has stopped waiting for the tiered store. The download goes on.
 const TierFetching = "the messages are being fetched from the tiered store: try again"
+
+// GetTopicSize asks a broker for the TopicSize of the topic in a TopicHeader. Goddard only.
+const GetTopicSize int32 = 901101
+
+// TopicSize is the size of the records of a topic in one replica. A message that is uploaded and still in the log counts in both places.
+type TopicSize struct {
+	LocalBytes  int64 `json:"localBytes"` // estimated from samples
+	TieredBytes int64 `json:"tieredBytes"`
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Summary describes the backup.
+func (m *Manifest) Summary() protocol.BackupSummary {
+	s := protocol.BackupSummary{ID: m.ID(), Began: m.Began, Bytes: m.Bytes(), Complete: m.Complete(), SecretKeys: "left out"}
+	if m.SecretCount == 0 {
+		s.SecretKeys = "none"
+	} else if m.Secrets != nil {
+		s.SecretKeys = "encrypted"
+	}
+	return s
+}
+
+// Newest describes at most limit backups of a cluster, the newest first. It skips manifests that are damaged or in a cold storage class.
+func Newest(ctx context.Context, a *archive.Archive, cluster string, limit int) (newest []protocol.BackupSummary, err error) {
+	list, err := names(ctx, a)
+	if err != nil && !errors.Is(err, archive.ErrNoArchive) {
+		return nil, err
+	}
+	for _, l := range slices.Backward(list) {
+		if len(newest) == limit {
+			break
+		}
+		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
+			return nil, err
+		}
+		if l.Manifest != nil && l.Manifest.Cluster == cluster {
+			newest = append(newest, l.Manifest.Summary())
+		}
+	}
+	return newest, nil
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/backup/schedule"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// newScheduler returns nil if the process makes no backups.
+func (c *Config) newScheduler(log *slog.Logger) (*schedule.Scheduler, error) {
+	if c.Broker == nil || c.Broker.Backup.URL == "" {
+		return nil, nil
+	}
+	b := c.Broker.Backup
+	to, err := c.Env.Archive(b.URL)
+	if err != nil {
+		return nil, fmt.Errorf("backupURL: %w", err)
+	}
+	return schedule.New(schedule.Config{Cluster: c.Broker.Identity.Cluster, Archive: to, Interval: b.Interval, Keep: b.Keep, KeyFile: b.KeyFile, Logger: log})
+}
+
+// openBackups checks the settings of scheduled backups, before any port is served.
+func (n *node) openBackups() (err error) {
+	if n.backups, err = n.cfg.newScheduler(n.log); err == nil && n.cfg.Broker != nil {
+		n.registry.MustRegister(schedule.Metrics(n.backups, n.cfg.Broker.Identity.Cluster)...)
+	}
+	return err
+}
+
+func (n *node) startBackups(context.Context) error {
+	if n.backups == nil {
+		return nil
+	}
+	a, err := admin.New(admin.Config{
+		NameServers: n.cfg.Broker.Names.Addrs, Credentials: n.users.Guard().Credentials(),
+		Timeout: time.Minute, // a snapshot waits for the replicas, and the responses are large
+		Dial:    func(ctx context.Context, addr string) (net.Conn, error) { return n.key.Dial(ctx, n.local.reach(addr)) },
+	})
+	if err != nil {
+		return fmt.Errorf("backupURL needs the name servers of the cluster: %w", err)
+	}
+	n.background("scheduled backups", func(ctx context.Context) error {
+		defer func() { _ = a.Close() }()
+		n.backups.Run(ctx, a, n.local.nameServers)
+		return nil
+	})
+	return nil
+}
+
+// backupRoute returns the route of GET_BACKUP_SCHEDULE.
+func (n *node) backupRoute() router.Route {
+	return router.Route{
+		Code: protocol.GetBackupSchedule, Name: "backup schedule", Access: router.Get.On(router.Cluster),
+		Handle: func(*remoting.Exchange) (*remoting.Command, error) {
+			status := new(protocol.BackupSchedule)
+			if n.backups != nil {
+				status = n.backups.Status()
+			}
+			body, err := json.Marshal(status)
+			return &remoting.Command{Body: body}, err
+		},
+	}
+}
+
+// checkBackups adds a finding only if the server would refuse the settings of scheduled backups.
+func (d *diagnosis) checkBackups() {
+	if _, err := d.cfg.newScheduler(nil); err != nil {
+		d.add("backups", Failure, "see docs/operate/backup.md", "%v", err)
+	}
+}
