@@ -1,10 +1,11 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz e2e upgrade soak simulation model crash faults disk console screenshots databases interop conformance s3 bench
+.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz e2e upgrade soak simulation model crash faults disk console screenshots databases interop conformance s3 chart bench
 
 GO ?= go
 PROMTOOL ?= promtool
 WEED ?= $(CURDIR)/bin/seaweedfs/bin/weed
+HELM ?= $(CURDIR)/bin/helm/bin/helm
 FUZZTIME ?= 10s
 SOAKTIME ?= 150s
 SIMULATIONTIME ?= 5m
@@ -113,6 +114,14 @@ s3: build $(WEED) ## test backups and tiered storage with SeaweedFS on loopback;
 $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/seaweedfs --channel conda-forge seaweedfs=4.18
+
+chart: build $(HELM) ## start servers from what the Helm chart renders; needs micromamba, or HELM=absolute path of the program
+	$(HELM) lint --quiet deploy/helm/goddard
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(HELM) $(GO) test -count=1 -run '^TestChart' ./test/e2e
+
+$(CURDIR)/bin/helm/bin/helm:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install Helm and set HELM=absolute path of the program" >&2; exit 1; }
+	micromamba create --yes --quiet --prefix $(CURDIR)/bin/helm --channel conda-forge kubernetes-helm
 
 bench: ## run the benchmarks and report allocations
 	$(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)

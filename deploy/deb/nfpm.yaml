@@ -28,7 +28,7 @@ contents:
   - src: deploy/systemd/goddard.default
     dst: /etc/default/goddard
     type: config|noreplace
-    file_info: {mode: 0644}
+    file_info: {mode: 0600} # it may have credentials
   - src: LICENSE
     dst: /usr/share/doc/goddard/copyright
     file_info: {mode: 0644}

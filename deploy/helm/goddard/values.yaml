@@ -29,6 +29,31 @@ clusterKey:
   secretKey: key # its entry in the Secret
   optional: false # true while a running cluster gets a key
 
+# Access control: true, false, or log to serve everybody and log who would be refused. It needs firstKey, and clusterKey with several servers.
+auth: false
+# The secret key that the user admin gets at the first start, from a Secret that you create. A later change of the Secret has no effect.
+firstKey:
+  secretName: ""
+  secretKey: key
+
+# Scheduled backups, see docs/operate/backup.md.
+backup:
+  url: "" # s3://BUCKET/PREFIX?endpoint=https://HOST, or file:///DIRECTORY on one of extraVolumes that all pods share. Default: no backups
+  interval: 86400000 # milliseconds
+  keep: 7 # 0: all
+  key: # encrypts the secret keys of users. Without it they are left out
+    secretName: ""
+    secretKey: key
+
+# Credentials for backups and tiered storage.
+s3:
+  secretName: "" # its entries become variables: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+
+serviceAccount:
+  create: false
+  name: "" # default: that of the release with create, otherwise the default account of the namespace
+  annotations: {} # such as eks.amazonaws.com/role-arn, instead of s3.secretName
+
 # TLS with a Secret of the type kubernetes.io/tls, as cert-manager makes it. Servers use a renewed certificate without a restart.
 tls:
   secretName: "" # default: TLS is optional, with a generated certificate
@@ -42,3 +67,9 @@ prometheusAnnotations: true
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+
+extraArgs: [] # of goddard server
+# As in the specification of a pod.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -52,3 +52,63 @@ GODDARD_TLS_CA_FILE: /etc/goddard-tls/ca.crt
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* The value of --auth, or "". YAML reads on and off as booleans, and --set reads them as texts. */}}
+{{- define "goddard.auth" -}}
+{{- $modes := dict "true" "on" "on" "on" "log" "log" "false" "" "off" "" }}
+{{- $given := toString (.Values.auth | default false) }}
+{{- if not (hasKey $modes $given) }}
+{{- fail "auth: want true, false or log" }}
+{{- end }}
+{{- if hasKey .Values.config "auth" }}
+{{- fail "config.auth is no setting: use the value auth" }}
+{{- end }}
+{{- get $modes $given }}
+{{- end }}
+
+{{/* The environment for access control and backups, as a map. After helm upgrade --reuse-values, these values may be missing. */}}
+{{- define "goddard.operations" -}}
+{{- with include "goddard.auth" . }}
+{{- if not ($.Values.firstKey).secretName }}
+{{- fail "auth needs firstKey.secretName, a Secret with the key for the user admin" }}
+{{- end }}
+{{- if and (gt (int $.Values.replicas) 1) (not $.Values.clusterKey.secretName) }}
+{{- fail "auth needs clusterKey.secretName, so that the servers can authenticate each other" }}
+{{- end }}
+GODDARD_AUTH: {{ quote . }}
+GODDARD_FIRST_KEY_FILE: /etc/goddard-first-key/{{ $.Values.firstKey.secretKey | default "key" }}
+{{- end }}
+{{- with .Values.backup }}
+{{- if .url }}
+GODDARD_BACKUP_URL: {{ quote .url }}
+GODDARD_BACKUP_INTERVAL: {{ include "goddard.number" (list "backup.interval, in milliseconds" (.interval | default 86400000)) }}
+GODDARD_BACKUP_KEEP: {{ include "goddard.number" (list "backup.keep" (.keep | default 0)) }}
+{{- if (.key).secretName }}
+GODDARD_BACKUP_KEY_FILE: /etc/goddard-backup-key/{{ .key.secretKey | default "key" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A whole number in quotes, without an exponent. The argument is a list of name and value. */}}
+{{- define "goddard.number" -}}
+{{- $text := last . | toJson | trimAll "\"" }}
+{{- if not (regexMatch "^[0-9]+$" $text) }}
+{{- fail (printf "%s: want a whole number" (first .)) }}
+{{- end }}
+{{- quote $text }}
+{{- end }}
+
+{{/* The Secrets that are mounted at /etc/goddard-NAME, by NAME. */}}
+{{- define "goddard.keySecrets" -}}
+{{- with (.Values.firstKey).secretName }}
+first-key: {{ quote . }}
+{{- end }}
+{{- with ((.Values.backup).key).secretName }}
+backup-key: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "goddard.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ $.Release.Name }}{{ end }}{{ end }}
+{{- end }}

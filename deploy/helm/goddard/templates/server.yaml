@@ -65,6 +65,9 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with include "goddard.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
@@ -93,6 +96,13 @@ spec:
         - name: goddard
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- with .Values.extraArgs }}
+          args: {{ prepend (toStrings .) "server" | toJson }}
+          {{- end }}
+          {{- with (.Values.s3).secretName }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -112,9 +122,12 @@ spec:
             {{- end }}
             - name: GODDARD_CONFIG
               value: /etc/goddard/goddard.conf
-            {{- range $name, $value := include "goddard.security" . | fromYaml }}
+            {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) | fromYaml }}
             - name: {{ $name }}
               value: {{ $value | quote }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: nameserver, containerPort: 9876}
@@ -143,6 +156,12 @@ spec:
             {{- if .Values.tls.secretName }}
             - {name: tls, mountPath: /etc/goddard-tls, readOnly: true}
             {{- end }}
+            {{- range $name, $_ := include "goddard.keySecrets" . | fromYaml }}
+            - {name: {{ $name }}, mountPath: /etc/goddard-{{ $name }}, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ .Release.Name }}}
@@ -153,6 +172,13 @@ spec:
         {{- with .Values.tls.secretName }}
         - name: tls
           secret: {secretName: {{ quote . }}, defaultMode: 288}
+        {{- end }}
+        {{- range $name, $secret := include "goddard.keySecrets" . | fromYaml }}
+        - name: {{ $name }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 288}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package e2e
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
+)
+
+// manifest has the fields of Kubernetes objects that decide how a server starts.
+type manifest struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		Replicas int
+		Template struct{ Spec podSpec }
+	}
+}
+
+type podSpec struct {
+	ServiceAccountName string `yaml:"serviceAccountName"`
+	Containers         []struct {
+		Args []string
+		Env  []struct {
+			Name, Value string
+			From        any `yaml:"valueFrom"`
+		}
+		EnvFrom []struct {
+			Secret struct{ Name string } `yaml:"secretRef"`
+		} `yaml:"envFrom"`
+		Mounts []struct {
+			Name string
+			Path string `yaml:"mountPath"`
+		} `yaml:"volumeMounts"`
+	}
+	Volumes []struct {
+		Name      string
+		ConfigMap struct{ Name string } `yaml:"configMap"`
+		Secret    struct {
+			Name string `yaml:"secretName"`
+		}
+		HostPath struct{ Path string } `yaml:"hostPath"`
+	}
+}
+
+// renderChart returns the objects of the release mq by kind.
+func renderChart(t *testing.T, values string, flags ...string) (map[string]manifest, error) {
+	helm := os.Getenv("E2E_HELM")
+	if helm == "" {
+		t.Skip("needs helm: run make chart")
+	}
+	cmd := exec.CommandContext(t.Context(), helm, append([]string{"template", "mq", "../../deploy/helm/goddard", "-n", "test", "-f", "-"}, flags...)...)
+	var stderr strings.Builder
+	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(values), &stderr, []string{"HOME=" + t.TempDir()}
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, &stderr)
+	}
+	objects := map[string]manifest{}
+	for d := yaml.NewDecoder(bytes.NewReader(out)); ; {
+		var m manifest
+		if err := d.Decode(&m); errors.Is(err, io.EOF) {
+			return objects, nil
+		} else if err != nil {
+			return nil, err
+		}
+		objects[m.Kind] = m
+	}
+}
+
+// chartSecrets returns the entries of the Secrets that the page about a production cluster names.
+func chartSecrets(t *testing.T) map[string]map[string]string {
+	read := func(path string) string {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(content)
+	}
+	ca := testcert.Authority(t)
+	cert := ca.Sign(t, &x509.Certificate{DNSNames: []string{"mq.test.svc"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
+	return map[string]map[string]string{
+		"mq-tls":  {"ca.crt": read(ca.CertFile), "tls.crt": read(cert.CertFile), "tls.key": read(cert.KeyFile)},
+		"mq-keys": {"cluster.key": read(keyFile(t, "c")), "backup.key": read(keyFile(t, "b")), "admin.key": "the-key-of-admin\n"},
+		"mq-s3":   {"AWS_ACCESS_KEY_ID": "id-in-secret", "AWS_SECRET_ACCESS_KEY": "test"},
+	}
+}
+
+// installChart starts a process for each pod. Mounts become temporary directories, and the names of pods become ports on loopback. inPod
+// waits until a script, run with the environment of a pod, prints a text.
+func installChart(t *testing.T, values string, flags ...string) (pods []*process, inPod func(script, text string)) {
+	objects, err := renderChart(t, values, flags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, entries := objects["StatefulSet"].Spec, chartSecrets(t)
+	pod, container := set.Template.Spec, set.Template.Spec.Containers[0]
+	if got := objects["ServiceAccount"].Metadata.Name; got != pod.ServiceAccountName {
+		t.Errorf("account %q is created, and %q used", got, pod.ServiceAccountName)
+	}
+	entries[objects["ConfigMap"].Metadata.Name] = objects["ConfigMap"].Data
+	volumes := map[string]string{}
+	for _, v := range pod.Volumes {
+		volumes[v.Name] = cmp.Or(v.HostPath.Path, t.TempDir())
+		for name, content := range entries[v.Secret.Name+v.ConfigMap.Name] {
+			if err := os.WriteFile(filepath.Join(volumes[v.Name], name), []byte(content), 0o440); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	places := []string{"$(POD).mq.test.svc", "127.0.0.1"}
+	for _, m := range container.Mounts {
+		places = append(places, m.Path+"/", cmp.Or(volumes[m.Name], t.TempDir())+"/")
+	}
+	var addrs, env []string
+	for i := range set.Replicas {
+		addrs = append(addrs, address(freePort(t)))
+		places = append(places, fmt.Sprintf("mq-%d.mq.test.svc:9876", i), addrs[i])
+	}
+	if container.Args == nil {
+		container.Args = []string{"server"}
+	} // of the image
+	for i, addr := range addrs {
+		env = []string{"GODDARD_DATA=" + t.TempDir(), "NAMESRV_ADDR=" + addr}
+		for _, from := range container.EnvFrom {
+			for name, value := range entries[from.Secret.Name] {
+				env = append(env, name+"="+value)
+			}
+		}
+		for _, v := range container.Env {
+			if v.From != nil {
+				v.Value = fmt.Sprint("mq-", i)
+			}
+			env = append(env, v.Name+"="+strings.NewReplacer(places...).Replace(v.Value))
+		}
+		pods = append(pods, startMachine(t, addr, env, container.Args))
+	}
+	awaitOutput(t, "started in", len(pods), pods)
+	home := t.TempDir()
+	return pods, func(script, text string) {
+		t.Helper()
+		var out string
+		defer func() { t.Logf("%s: %s", script, out) }()
+		eventually(t, script+" prints "+text, func() bool {
+			out, _ = shell(t, home, env, script)
+			return strings.Contains(out, text)
+		})
+	}
+}
+
+func TestChartWithDefaults(t *testing.T) {
+	t.Parallel()
+	// Values that are missing after helm upgrade --reuse-values.
+	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, s3: null, serviceAccount: null}")
+	inPod("goddard backup status", "no backups are scheduled")
+}
+
+func TestChartForProduction(t *testing.T) {
+	t.Parallel()
+	pods, inPod := installChart(t, productionBlocks(t, "yaml")[0]+`
+serviceAccount: {create: true}
+extraArgs: [--groups, 2]
+extraEnv: [{name: GODDARD_BROKER_CLUSTER_NAME, value: from-env}]
+extraVolumeMounts: [{name: shared, mountPath: /shared}]
+extraVolumes: [{name: shared, hostPath: {path: "`+t.TempDir()+`"}}]`, "--set", "backup.url=file:///shared/mq")
+	inPod("goddard acl grant shop --produce orders; echo granted", "granted")
+	inPod("export GODDARD_CLUSTER_KEY_FILE=; goddard user list", "not signed")
+	inPod("export GODDARD_CLUSTER_KEY_FILE= GODDARD_ACCESS_KEY=admin GODDARD_SECRET_KEY=the-key-of-admin; goddard user list", "shop")
+	inPod("goddard backup status -o json", "encrypted")
+	inPod("goddard backup verify $GODDARD_BACKUP_URL", "from-env (broker-0, broker-1)")
+	for _, p := range pods {
+		if log := p.log.String(); strings.Contains(log, "the-key-of-admin") || strings.Contains(log, "admin, password") {
+			t.Error("a secret is in the log")
+		}
+	}
+}
+
+func TestChartPassesCredentialsToS3(t *testing.T) {
+	t.Parallel()
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, "<Error><Code>AccessDenied</Code><Message>"+r.Header.Get("Authorization")+"</Message></Error>", http.StatusForbidden)
+	}))
+	t.Cleanup(service.Close)
+	_, inPod := installChart(t, `{replicas: 1, s3: {secretName: mq-s3}, backup: {url: "s3://bucket?region=test&endpoint=`+service.URL+`"}}`)
+	inPod("goddard backup status", "Credential=id-in-secret/")
+}
+
+func TestChartRefusesMistakes(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"auth: on":                               "needs firstKey",
+		"{auth: log, firstKey: {secretName: k}}": "needs clusterKey",
+		"auth: {enabled: true}":                  "want true, false or log",
+		"config: {auth: on}":                     "use the value auth",
+		"backup: {url: u, interval: 24h}":        "milliseconds",
+	} {
+		if _, err := renderChart(t, values); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", values, err, want)
+		}
+	}
+}

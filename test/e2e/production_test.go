@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// productionBlocks returns the code blocks in a language of the page about a production cluster.
+func productionBlocks(t *testing.T, language string) (blocks []string) {
+	page, err := os.ReadFile("../../docs/start/production.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+		blocks = append(blocks, m[1])
+	}
+	return blocks
+}
+
+// startMachine starts a server with only the given variables, and with all ports on loopback, so that several machines fit on this one.
+func startMachine(t *testing.T, nameServer string, env, args []string) *process {
+	p := newProcess(t, slices.Concat(args, []string{"--listen", "127.0.0.1", "--nameserver-listen", nameServer, "--broker-listen", address(freePort(t)),
+		"--ha-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--grpc-listen", "127.0.0.1:0"})...)
+	p.args = slices.Concat([]string{"env", "-i"}, env, p.args)
+	if err := p.start(); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func awaitOutput(t *testing.T, text string, times int, servers []*process) {
+	t.Helper()
+	eventually(t, "the servers print "+text, func() bool {
+		n := 0
+		for _, p := range servers {
+			n += strings.Count(p.log.String(), text)
+		}
+		return n >= times
+	})
+}
+
+// shell runs a script in a directory, which is also the home directory. The machines share their files, so scp does nothing.
+func shell(t *testing.T, dir string, env []string, script string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-ec", `goddard() { "$0" "$@"; }; scp() { :; }; `+script, goddard(t))
+	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append([]string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, env...), time.Second
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func TestProductionPage(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip("the page needs openssl")
+	}
+	blocks, etc, data, backups := productionBlocks(t, "sh"), t.TempDir(), t.TempDir(), t.TempDir()
+	addrs := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
+	all := strings.Join(addrs, ",")
+	on := func(machine int, script string) string {
+		return strings.NewReplacer("/etc/goddard", etc, "/var/lib/goddard", fmt.Sprint(data, "/", machine), "/mnt/backup", backups, "\\\n", "",
+			"DNS:mq1", "IP:127.0.0.1", "mq1,mq2,mq3", all, "mq1:9876,mq2:9876,mq3:9876", all, "mq1", "127.0.0.1").Replace(script)
+	}
+	want := func(succeeds bool, text, script string) string {
+		t.Helper()
+		out, err := shell(t, etc, nil, on(0, script))
+		if (err == nil) != succeeds || !strings.Contains(out, text) {
+			t.Fatalf("%s: %v, want %q in:\n%s", script, err, text, out)
+		}
+		return out
+	}
+	want(true, "", blocks[0])
+	var servers []*process
+	for i, addr := range addrs {
+		servers = append(servers, startMachine(t, addr, nil, strings.Fields(on(i, blocks[1]))[1:]))
+	}
+	awaitOutput(t, "started in", 3, servers)
+	awaitOutput(t, "first administrator was created", 1, servers)
+	awaitOutput(t, "scheduled backup created", 1, servers)
+	secret := regexp.MustCompile(`\b[A-Z2-7]{26}\b`).FindString(want(true, "shop", blocks[2]))
+
+	plain := "NAMESRV_ADDR=" + all + " "
+	anonymous := plain + "GODDARD_TLS_CA_FILE=tls.pem "
+	shop := "GODDARD_ACCESS_KEY=shop GODDARD_SECRET_KEY=" + secret
+	want(true, "", "export "+anonymous+shop+"; goddard produce orders paid")
+	want(false, "no permission", "export "+anonymous+shop+"; goddard backup status")
+	want(false, "not signed", "export "+anonymous+"; goddard produce orders paid")
+	want(false, "TLS", "export "+plain+shop+"; goddard produce orders paid")
+	want(true, "broker-0,broker-1,broker-2", "goddard backup list file:///mnt/backup/goddard")
+
+	// A context keeps its keys and its TLS when it gets other addresses.
+	want(true, "created backup", "cd /; goddard context set prod -n "+addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")
+	want(false, "used together", "goddard context set prod --access-key other")
+	want(false, "not signed", "goddard context set prod --access-key ''; goddard produce orders sent")
+}
+
+func TestProtectionFlagInFileStopsTheStart(t *testing.T) {
+	t.Parallel()
+	for line, flag := range map[string]string{"auth=on": "--auth", "--auth": "--auth", "GODDARD_AUTH=yes": "--auth", "clusterKeyFile=k": "--cluster-key-file"} {
+		file := filepath.Join(t.TempDir(), "goddard.conf")
+		if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p := startMachine(t, "127.0.0.1:0", nil, []string{"server", "-c", file, "--data", t.TempDir()})
+		awaitOutput(t, "would be open: start it with "+flag, 1, []*process{p})
+		_, exited := p.running()
+		select {
+		case <-exited:
+		case <-time.After(maxWait):
+			t.Fatalf("the server runs with %s", line)
+		}
+	}
+}
