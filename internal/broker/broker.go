@@ -39,6 +39,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/snapshot"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
@@ -92,8 +93,9 @@ type Deps struct {
 	Version string       // of the binary, for the runtime info
 	Timings role.Timings // zero: role.DefaultTimings
 
-	reopened *role.ReopenError // why the broker is opened again; nil: it is not
-	started  time.Time         // when its Server was opened; zero: it has none
+	inventory *inventory.Inventory // wraps FS while the broker is opened
+	reopened  *role.ReopenError    // why the broker is opened again; nil: it is not
+	started   time.Time            // when its Server was opened; zero: it has none
 }
 
 func (d *Deps) timings() role.Timings { return cmp.Or(d.Timings, role.DefaultTimings) }
@@ -205,6 +207,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openFormat,
 		b.followSettings,
 		b.createClientTables,
+		b.openInventory,
 		b.openTables, // before the store: recovery needs to know which topics exist
 		b.createRegistrar,
 		b.addLocalTables,
@@ -334,7 +337,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{fs: d.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
+	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes()
 	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}

@@ -281,6 +281,7 @@ func TestMasterThatLacksMessages(t *testing.T) {
 	g.accepts(next, "c")
 	g.has(old, "a", "b", "c")
 	old.stop()
+	next.server.Broker().state.Barrier(func(error) {}) // a state record, as the master writes some at intervals
 	next.stop()
 	sameLogs(t, &next.running, &old.running)
 }

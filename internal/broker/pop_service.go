@@ -53,7 +53,8 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	b.pop = s
 	b.state.Add(state.Table{
 		Name: "leases of POP consumers", Files: []string{"popState.bin"}, Arrived: func(a store.Arrival) { s.Arrived(a.Topic) },
-		Kind: pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
+		Rebuild: func() error { return s.Restore(nil) }, // each group continues at its first unacknowledged message
+		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})
 	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -57,7 +58,8 @@ func (r *running) copied(master *running) {
 	})
 }
 
-// sameLogs compares the log files of two stopped brokers byte by byte.
+// sameLogs compares the log files of a stopped master and its stopped slave byte by byte. The master writes state records at any time, so
+// the slave may lack those that follow the last message.
 func sameLogs(t testing.TB, a, b *running) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(a.cfg.Store.Root, "commitlog", "*"))
@@ -73,6 +75,7 @@ func sameLogs(t testing.TB, a, b *running) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		want = withoutLaterState(want, len(bytes.TrimRight(got, "\x00")))
 		if got, want = bytes.TrimRight(got, "\x00"), bytes.TrimRight(want, "\x00"); !bytes.Equal(got, want) {
 			at := 0
 			for at < min(len(got), len(want)) && got[at] == want[at] {
@@ -81,6 +84,23 @@ func sameLogs(t testing.TB, a, b *running) {
 			t.Errorf("%s differs from byte %d on:\n%.400q, want\n%.400q", filepath.Base(file), at, got[at:], want[at:])
 		}
 	}
+}
+
+// withoutLaterState returns a log file without the records that begin at a position or later, if all of them are state records.
+func withoutLaterState(file []byte, from int) []byte {
+	end, used := len(file), len(bytes.TrimRight(file, "\x00"))
+	for at := 0; at < used; {
+		var r message.Record
+		size, err := message.DecodeRecord(file[at:], &r, false)
+		if err != nil || at >= from && !store.IsState(&r) {
+			return file
+		}
+		if at >= from {
+			end = min(end, at)
+		}
+		at += size
+	}
+	return file[:end]
 }
 
 func TestSlaveCopiesMaster(t *testing.T) {

@@ -34,6 +34,13 @@ func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 	return err
 }
 
+// openInventory checks the state files. From now on they are written through the inventory.
+func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
+	d.inventory, err = state.OpenInventory(d.FS, b.cfg.Load().Store.Root, b.log)
+	d.FS = d.inventory
+	return err
+}
+
 // openTables opens the files in the config directory: settings of topics and groups, and the progress of consumers and of delayed
 // messages.
 func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
@@ -113,7 +120,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	b.state = state.New(state.Deps{
 		Logger: b.log, FS: d.FS, Dir: dir, Host: b.storeHost(), Replica: cfg.Identity.Role == Slave, CopyPause: d.timings().Copy,
 		Topics: b.topics, Groups: b.groups, Modes: b.modes, Members: b.members, Locks: b.locks, Offsets: b.offsets,
-		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes, Format: b.format,
+		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes, Format: b.format, Inventory: d.inventory,
 	})
 	b.offsets.CheckDeleted(func(name string) (logEnd int64, queues int32, ok bool) {
 		c := b.topics.Get(name)
@@ -181,7 +188,7 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	b.state.Add(state.Table{
 		Name: "held pulls", Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
 	}, state.Table{
-		Name: "filters of groups", Files: []string{"consumerFilter.json"}, Close: b.filters.Flush,
+		Name: "filters of groups", Files: []string{"consumerFilter.json"}, Derived: true, Close: b.filters.Flush,
 	}, b.retryTable(), state.Table{
 		Name: "offsets of broadcasting consumers", RemoveTopic: b.broadcast.RemoveTopic,
 		RemoveGroup: func(name string, progress bool) {

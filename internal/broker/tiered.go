@@ -5,6 +5,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -38,7 +39,10 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	b.tier = t
 	file := path.Base(protocol.BackupCatalogFile)
 	b.state.Add(state.Table{
-		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close,
+		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true,
+		Rebuild: func() error {
+			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
+		},
 		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
 		Backup: func(to *state.Backup) {
 			if catalog, objects := t.Snapshot(); catalog != nil {

@@ -11,10 +11,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -78,10 +80,13 @@ func (s *State) WasComplete() bool { return s.copier.completed.Load() }
 // Complete reports whether a slave has all tables of its master, with all changes that it has applied since.
 func (s *State) Complete() bool { return s.WasComplete() && s.Unapplied() == nil }
 
-// Unapplied returns why the tables of a slave lack a change that is in its log, or nil. The next copy of the tables ends that.
+// Unapplied returns why the tables of a slave lack a change that is in its log or was in a lost file, or nil. The next copy of the tables ends that.
 func (s *State) Unapplied() error {
 	if f := s.applier.Failure(); f != nil {
 		return f
+	}
+	if lost := s.lostFiles(); lost != nil {
+		return inventory.Fault{Path: filepath.Base(lost[0].Path), Missing: lost[0].Missing} // controllers keep only a short text
 	}
 	return nil
 }
@@ -151,6 +156,9 @@ func (s *State) updateTables(ctx context.Context, m Master) error {
 		if stale {
 			c.stale.Store(true)
 		}
+		return err
+	}
+	if err := s.replaceLostFiles(); err != nil {
 		return err
 	}
 	c.copied.Store(true)

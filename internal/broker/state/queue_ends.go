@@ -61,7 +61,7 @@ func (s *State) queueEndsTable() Table {
 	e := &queueEnds{s: s, ends: endsByTopic{}}
 	return Table{
 		Name: "queue ends", Kind: "ends", Page: e.page, Restore: e.restore, CaughtUp: e.caughtUp,
-		Files: []string{queueEndsFile}, Open: e.load, Flush: e.flush, Cleaned: e.update, RemoveTopic: e.removeTopic,
+		Files: []string{queueEndsFile}, Derived: true, Open: e.load, Flush: e.flush, Cleaned: e.update, RemoveTopic: e.removeTopic,
 		Lead: e.continueQueues,
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
+	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -39,6 +40,7 @@ type Deps struct {
 	// LogFileBytes is the size of a file of the commit log.
 	LogFileBytes int64
 	Format       *dataformat.Gate
+	Inventory    *inventory.Inventory
 
 	Topics       *topic.Table
 	Groups       *group.Table
@@ -69,6 +71,7 @@ type State struct {
 	replayed atomic.Bool // the next start applies the records that are written now: see StartRecording
 	known    atomic.Bool // all undelivered messages in the store are known
 
+	lost     atomic.Pointer[[]inventory.Fault] // see lostFiles
 	newTypes newTypes
 	progress progress
 	copier   copier
@@ -99,6 +102,7 @@ func New(d Deps) *State {
 // Open applies the changes that are in the log, but not in the files.
 func (s *State) Open(st *store.Store) error {
 	s.store, s.source.Store = st, st
+	s.trackFiles()
 	for _, t := range s.tables() {
 		if err := inOrder(t.Open); err != nil {
 			return err
@@ -144,6 +148,9 @@ func (s *State) CatchUp() error { return s.applier.Finish() }
 // missing: see Unapplied.
 func (s *State) Lead() error {
 	followed := s.d.Replica
+	if err := s.leadWithoutFiles(); err != nil {
+		return err
+	}
 	if f := s.applier.Failure(); f != nil {
 		s.log.Error("this broker becomes the master without a change of topics, groups or offsets: check them", "err", f)
 		s.applier.ClearFailure()
@@ -161,7 +168,7 @@ func (s *State) Lead() error {
 	for _, t := range s.tables() {
 		steps = append(steps, t.Lead)
 	}
-	if err := inOrder(append(steps, s.saveMode)...); err != nil {
+	if err := inOrder(append(steps, s.saveMode, s.replaceLostFiles)...); err != nil {
 		return err
 	}
 	s.known.Store(true)

@@ -43,6 +43,14 @@ type Table struct {
 
 	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.
 	Files []string
+	// Derived is set if the table does not need its Files, because it builds them again from the log. Otherwise a broker with a lost or stale
+	// file copies all tables before it is elected.
+	Derived bool
+	// Rebuild is called before Lead if the broker has to lead with a lost or stale file. It makes the table safe to use, or returns why that is
+	// impossible. nil: the table is used as it is.
+	Rebuild func() error
+	// SavedAtOnce is set if a master has each change on disk before it reports success.
+	SavedAtOnce bool
 	// Open is called when the store is open, before records are applied.
 	Open func() error
 	// Flush blocks until the table is on disk. It is called before each write of the consumer offsets. nil: each change is saved at once.
@@ -164,7 +172,10 @@ func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	if !s.applies(kind) {
 		return errors.New("this version of Goddard does not know that kind of change: upgrade this server")
 	}
-	return s.table(kind).Apply(change, physicalOffset)
+	if t := s.table(kind); !s.skips(t) {
+		return t.Apply(change, physicalOffset)
+	}
+	return nil
 }
 
 // applies reports whether a table has records of a kind.

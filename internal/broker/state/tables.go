@@ -31,7 +31,8 @@ func (s *State) builtIn() []Table {
 	d := &s.d
 	const topicsFile, groupsFile = "topics.json", "subscriptionGroup.json"
 	return []Table{{
-		Name: "topics", Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
+		Name: "topics", SavedAtOnce: true,
+		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
 		Arrived: func(a store.Arrival) {
 			if s.follows() && d.Topics.Get(a.Topic) == nil {
@@ -39,10 +40,12 @@ func (s *State) builtIn() []Table {
 			}
 		},
 	}, {
-		Name: "consumer groups", Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
+		Name: "consumer groups", SavedAtOnce: true,
+		Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
 		Backup: func(b *Backup) { b.Files[groupsFile] = d.Groups.File() },
 	}, {
-		Name: "request modes", Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
+		Name: "request modes", SavedAtOnce: true,
+		Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
 	}, s.deletionTable(), s.queueEndsTable(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
 		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,

@@ -71,7 +71,7 @@ func (s *State) flushDelay() error {
 func (s *State) transactionTable() Table {
 	m := s.d.Transactions
 	return Table{
-		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
+		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Derived: true, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
 		Lead: func() error {
 			if s.d.Replica {
 				return m.Lead()
