@@ -6,6 +6,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -55,7 +56,7 @@ func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool,
 		names = append(names, b.Name)
 	}
 	slices.Sort(names)
-	scoped := withScope(req, &protocol.Scope{Groups: strings.Join(slices.Compact(names), ","), All: all, Required: required})
+	scoped := withScope(req, &protocol.Scope{Groups: strings.Join(slices.Compact(names), ","), All: all, Required: required, Request: rand.Int64()})
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" }) {
 		// Another master has it decided. It does not make the change itself.
 		masters, _ := a.Masters(ctx, AllClusters) // without any, the change fails below
@@ -79,7 +80,10 @@ func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool,
 			d.Position, d.Groups = answer.Decided, strings.Split(answer.Groups, ",")
 			return d, nil
 		}
-		if d.Executed[b.Addr] = resp; answer.Unavailable {
+		if !answer.Skipped {
+			d.Executed[b.Addr] = resp
+		}
+		if answer.Unavailable {
 			a.Notice("the controllers do not answer, so the brokers are changed one by one")
 			break
 		}

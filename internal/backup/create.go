@@ -59,7 +59,11 @@ func Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
 }
 
 func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, lock *lock) (*Manifest, error) {
-	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond), Cluster: masters[0].Cluster}
+	nameServer, err := clusteradmin.BackupNameServer(ctx, o.Admin)
+	if err != nil {
+		return nil, err
+	}
+	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond), Cluster: masters[0].Cluster, NameServer: nameServer}
 	// All snapshots are taken first, so that they are of nearly the same moment.
 	copiers := make([]*copier, len(masters))
 	for i, b := range masters {

@@ -54,7 +54,7 @@ func (s *Server) routes() []router.Route {
 
 		{Code: protocol.UpdateNameServerConfig, Name: "UPDATE_NAMESRV_CONFIG", Access: router.Update.On(router.Cluster), Handle: settings.update, Lane: disk},
 		{Code: protocol.GetNameServerConfig, Name: "GET_NAMESRV_CONFIG", Access: router.Get.On(router.Cluster), Handle: settings.get},
-		{Code: protocol.BackupNameServer, Name: "BACKUP_NAMESRV", Access: router.Internal.On(router.Cluster), Handle: s.backup, Lane: disk},
+		{Code: protocol.BackupNameServer, Name: "BACKUP_NAMESRV", Access: router.Get.On(router.Cluster), Handle: s.backup, Lane: disk},
 	}
 }
 

@@ -39,6 +39,18 @@ func ReadBackup(ctx context.Context, a *admin.Conn, addr string, req *protocol.R
 	return resp.Body, h.Next, err
 }
 
+// BackupNameServer returns what requests have changed at a name server, or nil if that is a Java server or an older Goddard.
+func BackupNameServer(ctx context.Context, a *admin.Conn) (*protocol.NameServerState, error) {
+	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.BackupNameServer})
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("back up the settings of the name server: %w", err)
+	}
+	return admin.Read[protocol.NameServerState](resp, "the settings of the name server")
+}
+
 // EveryGroup is Masters for a whole cluster. It also returns the groups that the controllers know and the name servers do not, because all
 // their brokers are down. These have no address.
 func EveryGroup(ctx context.Context, a *admin.Conn, cluster string) ([]admin.Broker, error) {
