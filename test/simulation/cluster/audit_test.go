@@ -39,6 +39,12 @@ func (w *world) verify(name string) {
 	})
 }
 
+// awaitConsumers waits until all groups have handled the messages that are due now.
+func (w *world) awaitConsumers() {
+	now := time.Now()
+	w.eventually("consumers catch up", func() error { return w.model.unconsumed(now) })
+}
+
 // audit compares all that the healed cluster stores with the model.
 func (w *world) audit() {
 	for _, name := range slices.Sorted(maps.Keys(w.model.facts)) {

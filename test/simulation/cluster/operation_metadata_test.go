@@ -21,7 +21,10 @@ import (
 
 var _ = register(
 	feature{name: "settings", share: 0.3, start: changeSettings, operation: changeSettings},
-	feature{name: "definitions", share: 0.2, start: changeDefinitions, operation: changeDefinitions},
+	feature{name: "definitions", share: 0.2, operation: changeDefinitions, start: func(w *world, rng *rand.Rand) {
+		w.createTopic(topic{name: "defined"})
+		changeDefinitions(w, rng)
+	}},
 	feature{name: "users", share: 0.2, start: changeUsers, operation: changeUsers, configure: func(_ *server, c *node.Config) {
 		c.Access = &node.AccessConfig{Guard: auth.Config{LogOnly: true, Inner: operatorKey}, Stored: true, Initial: signing.Credentials{AccessKey: "first", SecretKey: operatorKey.SecretKey}}
 	}},
@@ -61,8 +64,16 @@ func changeSettings(w *world, rng *rand.Rand) {
 func changeDefinitions(w *world, rng *rand.Rand) {
 	hours := strconv.Itoa(1 + rng.IntN(1000))
 	t := topic{name: "defined", attributes: map[string]string{"reserve.time": hours}}
-	w.set("the retention time of topic defined", hours, func() error { return errOf(topicadmin.SetTopic(w.ctx, w.admin(), everywhere, t.config())) },
-		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
+	w.set("the retention time of topic defined", hours, func() error {
+		configs, err := topicadmin.TopicConfigsToChange(w.ctx, w.admin(), everywhere, t.name)
+		if err != nil {
+			return err
+		}
+		for group := range configs {
+			configs[group] = t.config()
+		}
+		return errOf(topicadmin.UpdateTopic(w.ctx, w.admin(), everywhere, configs))
+	}, w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
 	w.toggle("group temporary", func() error {
 		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
 	}, func() error {

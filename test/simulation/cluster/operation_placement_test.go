@@ -118,10 +118,9 @@ func drain(w *world, rng *rand.Rand) {
 			return use(clusteradmin.MasterOf(p.Group(name)))
 		})
 	}
-	began := time.Now()
-	w.eventually("brokers know all consumer groups", func() error { return w.model.unconsumed(began) })
+	w.awaitConsumers()       // a drain waits only for groups that have offsets
 	w.sleep(6 * time.Second) // they commit every 5 s
-	began = time.Now()
+	began := time.Now()
 	w.do("drain "+name, atMaster(func(master admin.Broker) error {
 		if err := clusteradmin.SetBrokerWritable(w.ctx, w.admin(), master, false); err != nil {
 			return err

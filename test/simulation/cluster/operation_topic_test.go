@@ -92,7 +92,23 @@ func (w *world) topicValues(name string, value func(*protocol.TopicConfig) strin
 
 // reset moves a running group back to the first messages, which it then has to get again.
 func reset(w *world, rng *rand.Rand) {
-	g, began := pick(rng, w.model.topics["replayed"].groups), time.Now()
+	groups := w.model.topics["replayed"].groups
+	if rng.IntN(2) == 0 {
+		w.replay(groups[1])
+		return
+	}
+	// As in RocketMQ, a member that pulls is told of a reset once. If that response is lost, the member continues where it was.
+	w.inject(func() {
+		w.awaitHealth()
+		w.sleep(2 * time.Second)
+		w.awaitConsumers()
+		w.replay(groups[0])
+		w.awaitConsumers()
+	})
+}
+
+func (w *world) replay(g *group) {
+	began := time.Now()
 	w.resetOffsets(g)
 	w.model.locked(func() { maps.DeleteFunc(g.handled, func(_ *message, at time.Time) bool { return at.Before(began) }) })
 }
