@@ -77,7 +77,8 @@ upgrade: build ## upgrade a cluster server by server; needs OLD=absolute path of
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -count=1 -run '^TestSoak$$' -v ./test/e2e
 
-simulation: ## run random histories of replication and failover for SIMULATIONTIME, with new seeds, then as long with moves of replicas
+simulation: ## simulate whole clusters, the rules of failover, and moves of replicas, each with new seeds for SIMULATIONTIME
+	$(GO) test -count=1 -timeout 0 -cpu 1 -run '^TestSeeds$$' -v ./test/simulation/cluster -duration $(SIMULATIONTIME)
 	$(GO) test -count=1 -timeout 0 -parallel 1 -run '^TestHistories(WithMoves)?$$' -v ./test/simulation -duration $(SIMULATIONTIME)
 
 model: ## check the safety rules of replication with SPIN; needs spin and a C compiler

@@ -345,19 +345,29 @@ type part struct {
 	role
 	name   string
 	cancel context.CancelFunc // ends Run
+	// dropped is set when the role stops while the node continues. Its errors are then only logged.
+	dropped atomic.Bool
 }
 
 // run serves a role on its listeners.
 func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	n.roles[name] = r
 	ctx, cancel := context.WithCancel(context.Background())
-	n.serve(name, func() error { return r.Run(ctx) })
+	p := &part{role: r, name: name, cancel: cancel}
+	n.serve(name, func() error {
+		err := r.Run(ctx)
+		if err != nil && p.dropped.Load() {
+			n.log.Warn("a part of the server failed while it was being removed", "part", name, "err", err)
+			return nil
+		}
+		return err
+	})
 	for _, l := range listeners {
 		if l != nil {
 			n.serve(name, func() error { return r.Serve(l) })
 		}
 	}
-	return &part{r, name, cancel}
+	return p
 }
 
 // stopParts stops roles at the same time, within the remaining drainTime.

@@ -167,6 +167,7 @@ func (n *node) stopBroker(b *brokerPart) {
 	n.local.remove(b.Server)
 	n.health.remove(b.part.name)
 	delete(n.roles, b.part.name)
+	b.part.dropped.Store(true) // with a full disk, it cannot save its state
 	b.Leave()
 	drain, cancel := context.WithTimeout(context.Background(), drainTime)
 	defer cancel()

@@ -5,7 +5,8 @@
 //
 // It runs the code that decides in production: controller.State, controller.Liveness, their moves of replicas, replication.Replica and
 // replication.TruncateAt. Everything else is simulated: logs are lists, the network delays, repeats and loses requests, and
-// processes and machines fail at any moment. A history is determined by its seed.
+// processes and machines fail at any moment. A history is determined by its seed. Package cluster runs whole servers instead, and so tries
+// far fewer histories in the same time.
 //
 //	go test ./test/simulation                        some seconds of histories
 //	make simulation                                  some minutes, with new seeds

@@ -69,7 +69,7 @@ func (w *world) readTopic(ctx context.Context, name string) (all []*messageadmin
 	return all, err
 }
 
-// auditTopic checks that each message is at the place that its producer was told, and with a deduplication window nowhere else.
+// auditTopic checks that each message is at the place that its producer was told, and in some topics nowhere else.
 func (w *world) auditTopic(t *topic) error {
 	began := time.Now()
 	all, err := w.readTopic(w.ctx, t.name)
@@ -89,7 +89,7 @@ func (w *world) auditTopic(t *topic) error {
 		found := slices.ContainsFunc(places[m], func(p topicadmin.Place) bool {
 			return m.queue == client.Queue{} || p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
 		})
-		if !found || len(places[m]) > 1 && t.attributes["dedup.window"] != "" {
+		if !found || len(places[m]) > 1 && t.once {
 			problems = append(problems, fmt.Sprintf("%s is stored at %v", m, places[m]))
 		}
 	})

@@ -35,6 +35,7 @@ type topic struct {
 	name       string
 	queues     int32 // in each broker group, at the start; 0: 1
 	attributes map[string]string
+	once       bool // no message may be stored twice
 	recreated  bool // the operator deletes it and creates it again, so its offsets start again
 	paused     bool // producers send nothing
 	groups     []*group

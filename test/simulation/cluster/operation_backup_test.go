@@ -81,7 +81,7 @@ func restore(w *world, rng *rand.Rand) {
 	w.model.rollBack(taken, "newer than the backup")
 	m, err := backup.Find(w.ctx, w.archive(backupURL), "")
 	w.must(err)
-	w.shape.groups, w.shape.replicas = len(m.Groups), 0
+	w.shape.groups, w.shape.replicas, w.restored = len(m.Groups), 0, true
 	switch way := rng.IntN(3); {
 	case way == 0 && len(m.Groups) > 1:
 		for _, g := range m.Groups {

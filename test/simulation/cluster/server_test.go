@@ -135,7 +135,10 @@ func (s *server) start() {
 	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
 	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.sockets)
 	if len(s.join) > 0 {
-		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Groups: w.shape.groups, Replicas: w.shape.replicas}
+		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Replicas: w.shape.replicas}
+		if !w.restored {
+			c.Cluster.Groups = w.shape.groups
+		}
 	}
 	w.logf("%s starts", s)
 	go func() {

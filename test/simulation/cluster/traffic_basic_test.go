@@ -62,7 +62,7 @@ func idleTraffic(w *world, _ *rand.Rand) {
 
 // repeatedTraffic sends messages again, at once and much later, to a topic with a deduplication window.
 func repeatedTraffic(w *world, _ *rand.Rand) {
-	t := w.createTopic(topic{name: "dedup", queues: 2, attributes: map[string]string{"dedup.window": "1h", "dedup.by": "key"}})
+	t := w.createTopic(topic{name: "dedup", queues: 2, once: true, attributes: map[string]string{"dedup.window": "1h", "dedup.by": "key"}})
 	var sent []*message
 	w.produce(t.name, 2*pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		m := w.model.newMessage(t, "", 0)

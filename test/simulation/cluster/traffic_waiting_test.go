@@ -20,12 +20,12 @@ var transactionSettings = map[string]string{"transactionTimeOut": "2000", "trans
 
 var _ = register(
 	feature{name: "timed", share: 0.4, settings: map[string]string{"recallMessageEnable": "true"}, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "timed"})
+		t := w.createTopic(topic{name: "timed", once: replicated(w.shape) && !w.has("lost-file") && !w.has("stale-file")})
 		w.produceTimed(t, 2*pace)
 		w.pull(w.createGroup("punctual", t), succeed)
 	}},
 	feature{name: "transactions", share: 0.4, settings: transactionSettings, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "transactions"})
+		t := w.createTopic(topic{name: "transactions", once: true})
 		w.produceTransactions(t, 2*pace, 8*time.Second)
 		w.pull(w.createGroup("committed", t), succeed)
 	}},
@@ -100,7 +100,7 @@ func (w *world) produceTransactions(t *topic, interval, longest time.Duration) {
 			return nil
 		}
 		return err
-	}, client.ProducerGroup("of-"+t.name), client.HeartbeatInterval(5*time.Second), client.CheckTransaction(func(_ context.Context, r *client.Received) (bool, error) {
+	}, client.SendRetries(0), client.ProducerGroup("of-"+t.name), client.HeartbeatInterval(5*time.Second), client.CheckTransaction(func(_ context.Context, r *client.Received) (bool, error) {
 		if m, ok := byBody.Load(string(r.Body)); ok {
 			return outcome(m.(*message))
 		}

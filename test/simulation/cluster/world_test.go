@@ -54,6 +54,7 @@ type world struct {
 	settings  map[string]string
 	diskBytes int64         // of each disk; negative: unlimited
 	headStart time.Duration // of the traffic, before operations and faults begin
+	restored  bool          // the cluster is from a backup, which determines its groups
 	applications
 	operator *sockets
 	session  atomic.Pointer[admin.Conn]
