@@ -4,11 +4,11 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"sync"
+
+	"github.com/goddard-mq/goddard/internal/observe/logfile"
 )
 
 // logFile is a log file that is replaced by a new one when it is full: PATH becomes PATH.1, PATH.1 becomes PATH.2, and so on. It is an
@@ -59,21 +59,8 @@ func (l *logFile) Write(record []byte) (int, error) {
 
 // rotateLocked renames the files and opens a new one. If that fails, the log continues in the old file.
 func (l *logFile) rotateLocked() error {
-	name := func(i int) string {
-		if i == 0 {
-			return l.path
-		}
-		return fmt.Sprintf("%s.%d", l.path, i)
-	}
-	if l.keep == 0 {
-		if err := os.Remove(l.path); err != nil {
-			return err
-		}
-	}
-	for i := l.keep; i > 0; i-- {
-		if err := os.Rename(name(i-1), name(i)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if err := logfile.Rotate(l.path, l.keep); err != nil {
+		return err
 	}
 	old := l.file
 	if err := l.open(); err != nil {

@@ -10,6 +10,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/goddard-mq/goddard/internal/observe/logfile"
 )
 
 // series is a file of lines, and its predecessors. A full file NAME is renamed to NAME.1, and so on.
@@ -65,21 +67,11 @@ func (s *series) rotate() error {
 	if err := s.close(); err != nil {
 		return err
 	}
-	for i := s.kept - 1; i >= 0; i-- {
-		if err := os.Rename(s.name(i), s.name(i+1)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
+	if err := logfile.Rotate(s.path, s.kept); err != nil {
+		return err
 	}
 	s.size = 0
 	return nil
-}
-
-// name returns the path of a file: 0 is the current one, 1 the newest full one.
-func (s *series) name(i int) string {
-	if i == 0 {
-		return s.path
-	}
-	return fmt.Sprintf("%s.%d", s.path, i)
 }
 
 func (s *series) close() error {
@@ -104,7 +96,7 @@ func (b *backward) line(read func(path string) ([]byte, error)) ([]byte, error) 
 			return nil, nil
 		}
 		var err error
-		if b.data, err = read(b.series.name(b.next)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if b.data, err = read(logfile.Name(b.series.path, b.next)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
 		b.next++

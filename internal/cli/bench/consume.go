@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -138,7 +139,7 @@ func (c *consumer) run(ctx context.Context) error {
 			if first && ctx.Err() == nil {
 				return fmt.Errorf("connect to broker: %w", err)
 			}
-			wait(ctx, time.Now().Add(redialEvery))
+			sleep.For(ctx, time.Until(time.Now().Add(redialEvery)))
 			continue
 		}
 		c.session(ctx, s)

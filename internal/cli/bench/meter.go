@@ -9,6 +9,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // tally holds the counters of an interval.
@@ -128,7 +130,7 @@ func (m *meter) run(ctx context.Context, stop func()) {
 	last := start
 	for {
 		next, warm := m.nextMark(last, begin, end)
-		wait(ctx, next)
+		sleep.For(ctx, time.Until(next))
 		now := time.Now()
 		sum := m.collect()
 		m.print(now.Sub(start), now.Sub(last), sum, warm)
@@ -160,15 +162,6 @@ func (m *meter) nextMark(last, begin, end time.Time) (next time.Time, warm bool)
 		next = end
 	}
 	return next, warm
-}
-
-func wait(ctx context.Context, until time.Time) {
-	t := time.NewTimer(time.Until(until))
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }
 
 // finish adds the responses after the end of the measurement. Their latencies count,

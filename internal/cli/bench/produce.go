@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -126,7 +127,7 @@ func (p *producer) run(ctx context.Context) error {
 			if first && ctx.Err() == nil {
 				return fmt.Errorf("connect to broker: %w", err)
 			}
-			wait(ctx, time.Now().Add(redialEvery))
+			sleep.For(ctx, time.Until(time.Now().Add(redialEvery)))
 			continue
 		}
 		newSession(p, s).run(ctx)
