@@ -12,6 +12,7 @@ import (
 	"io"
 	"os/exec"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,70 +27,55 @@ type rule struct {
 	from   string // these packages
 	to     string // may not import these
 	except string // packages of from that may
+	direct bool   // only direct imports are forbidden
 	why    string
 }
 
-const roles = "nameserver/...,broker/...,controller/...,proxy/...,console/..."
+const roles = "console/...,proxy/...,broker/...,controller/...,nameserver/..."
 
+// layers is the order of the folders. A folder imports only folders that follow it, and folders of one layer do not import each other.
+var layers = []string{
+	"cmd/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
+	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...", "observe/...", "sleep",
+}
+
+// rules forbid imports that the order of the layers allows.
 var rules = []rule{
-	// Processes and roles.
-	{from: "...", to: "cli/...", except: "cmd/goddard,cli", why: "cli is the top layer: only main starts it"},
-	{from: "...", to: "node/...", except: "cli,node", why: "node builds a process from its roles, and only cli starts processes"},
-	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", why: "only node builds roles; all other packages send them requests"},
-
-	{from: "nameserver/...", to: "broker/...,controller/...,proxy/...,console/...", why: "roles communicate over the network"},
-	{from: "broker/...", to: "nameserver/...,controller/...,proxy/...,console/...", why: "roles communicate over the network"},
-	{from: "controller/...", to: "nameserver/...,broker/...,proxy/...,console/...", why: "roles communicate over the network"},
-	{from: "proxy/...", to: "nameserver/...,broker/...,controller/...,console/...", why: "roles communicate over the network"},
-	{from: "console/...", to: "nameserver/...,broker/...,controller/...,proxy/...", why: "roles communicate over the network"},
-
+	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", direct: true, why: "only node builds roles; all other packages send them requests"},
 	{from: "broker/...", to: "broker", why: "package broker connects the packages below it, which get what they need as interfaces or functions"},
-	{from: "broker/produce/...,broker/consume/...,broker/group/...,broker/transaction/...,broker/redelivery/...", to: "transport/remoting/...,access/router/...", why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
+	{from: "broker/produce/...,broker/consume/...,broker/group/...,broker/transaction/...,broker/redelivery/...", to: "transport/remoting/...,access/router/...", direct: true, why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
 	{from: "broker/produce/...,broker/consume/...", to: "broker/role/...,broker/state/...", why: "sending and reading declare the little that they need to know about the role"},
-
-	// Files.
-	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,cli/inspect/...,backup/...,testcluster/...", why: "only brokers store messages, and a restore builds a store for them"},
-	{from: "disk/archive/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...", why: "archive stores blocks of bytes, and does not interpret them"},
-	{from: "...", to: "github.com/minio/...", except: "disk/archive", why: "only archive knows S3"},
-	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,cli/inspect/...", why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
+	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,cli/inspect/...,backup/...,testcluster/...", direct: true, why: "only brokers store messages, and a restore builds a store for them"},
+	{from: "...", to: "github.com/minio/...", except: "disk/archive", direct: true, why: "only archive knows S3"},
+	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,cli/inspect/...", direct: true, why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
 	{from: "cli/inspect/...", to: "transport/remoting/...,access/router/...,routing/route/...,nameserver/...,broker/...,client/...,admin/...,node/...", why: "inspect reads files and needs no running server"},
-	{from: "...", to: "cli/inspect/...", except: "cli/...", why: "inspect is for commands that read the files of a stopped broker"},
 	{from: "store/commitlog/...", to: "store,store/consumequeue/...,store/keyindex/...", why: "queues and index are built from the log, which does not depend on them"},
 	{from: "store/consumequeue/...", to: "store,store/commitlog/...,store/keyindex/...", why: "package store connects log, queues and index"},
 	{from: "store/keyindex/...", to: "store,store/commitlog/...,store/consumequeue/...", why: "package store connects log, queues and index"},
 	{from: "store/retention/...", to: "store,store/commitlog/...,store/consumequeue/...,store/keyindex/...", why: "package store connects retention with log and queues"},
 	{from: "store/...", to: "transport/remoting/...,wire/protocol/...,access/router/...,routing/route/...", why: "the message store does not depend on the network protocol"},
-
-	// Network protocol and messages.
 	{from: "transport/remoting/...", to: "wire/protocol/...,access/router/...,wire/message/...,wire/javajson/...", why: "remoting transfers commands and does not interpret them"},
-	{from: "wire/protocol/...", to: "transport/remoting/...,access/router/...", why: "protocol defines requests and opens no connections"},
-	{from: "wire/header/...,wire/javajson/...,disk/statefile/...,disk/segment/...,disk/vfs/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,broker/...", why: "the lowest layer does not depend on the layers that use it"},
+	{from: "wire/header/...,wire/javajson/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,broker/...", why: "the lowest layer does not depend on the layers that use it"},
 	{from: "wire/message/...,wire/filter/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,store/...", why: "the message format does not depend on how messages are sent or stored"},
 	{from: "wire/trace/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...,client/...", why: "trace only converts between trace events and the text in message bodies"},
 	{from: "routing/assign/...", to: "transport/remoting/...,access/router/...,store/...,routing/route/...", why: "queue assignment is a pure function, which clients and brokers share"},
-
-	// Configuration and metrics.
 	{from: "config/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...", why: "config fills any struct; the packages define their own settings"},
 	{from: "node/metrics/...", to: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,routing/route/...", why: "metrics serves any metric; the packages define their own"},
-	{from: "transport/remoting/...,access/router/...,wire/protocol/...,wire/message/...,store/...,nameserver/...,routing/route/...,admin/...,client/...", to: "node/metrics/...", why: "packages register their metrics with the prometheus.Registerer that they get"},
-
-	// Clients.
-	{from: "client/...", to: "store/...,config/...,node/metrics/...,access/router/...,disk/statefile/...,cli/bench/...", except: "client/clienttest", why: "applications that import the client need no server code"},
 	{from: "...", to: "testcluster/...,client/clienttest", except: "testcluster/...,client/clienttest", why: "only tests start servers this way; clienttest does it for the tests of applications"},
-	{from: "client/...", to: "github.com/spf13/...,github.com/prometheus/...,go.opentelemetry.io/...", except: "client/clientprom,client/clientotel", why: "applications that import the client get few dependencies"},
 	{from: "routing/route/...,admin/...", to: "store/...", why: "route and admin use a cluster through requests only"},
-
-	// Libraries.
-	{from: "wire/protocol/...,broker/...,nameserver/...,routing/route/...,transport/remoting/...,access/router/...,client/...", to: "encoding/json", why: "JSON of the protocol must be compatible with Java's fastjson: use javajson"},
+	{from: "wire/protocol/...,broker/...,nameserver/...,routing/route/...,transport/remoting/...,access/router/...,client/...", to: "encoding/json", direct: true, why: "JSON of the protocol must be compatible with Java's fastjson: use javajson"},
 	{from: "...", to: "disk/faultfs/...", why: "the simulated disk is for tests; production code uses vfs"},
-	{from: "...", to: "testing", except: "testcluster/...,client/clienttest", why: "the binary contains no test code"},
-	{from: "...", to: "log", why: "packages log to the slog.Logger that they get"},
+	{from: "...", to: "testing", except: "testcluster/...,client/clienttest", direct: true, why: "the binary contains no test code"},
+	{from: "...", to: "log", direct: true, why: "packages log to the slog.Logger that they get"},
+	{from: "client/...", to: "access/...,cluster/...,store/...,config/...,disk/...", except: "client/clienttest", why: "applications that import the client need no server code"},
+	{from: "client/...", to: "github.com/spf13/...,github.com/prometheus/...,go.opentelemetry.io/...", except: "client/clientprom,client/clientotel,client/clienttest", why: "applications that import the client get few dependencies"},
 }
 
 // pkg is a package in the output of go list.
 type pkg struct {
 	ImportPath string
 	Imports    []string
+	Deps       []string // also the indirect imports
 }
 
 func TestNoForbiddenImports(t *testing.T) {
@@ -99,10 +85,41 @@ func TestNoForbiddenImports(t *testing.T) {
 	}
 }
 
+func TestNoImportPointsUpward(t *testing.T) {
+	t.Parallel()
+	place := func(importPath string) (layer int, folder string) {
+		name := shortPath(importPath)
+		if layer = slices.IndexFunc(layers, func(l string) bool { return matches(l, name) }); layer < 0 {
+			t.Fatalf("%s is in no layer", name)
+		}
+		folder, _, _ = strings.Cut(name, "/")
+		return layer, folder
+	}
+	for _, p := range listPackages(t) {
+		for _, imported := range p.Imports {
+			if !strings.HasPrefix(imported, module) {
+				continue
+			}
+			from, fromFolder := place(p.ImportPath)
+			if to, toFolder := place(imported); to < from || to == from && toFolder != fromFolder {
+				t.Errorf("%s may not import %s, which is not below it", shortPath(p.ImportPath), shortPath(imported))
+			}
+		}
+	}
+}
+
+func TestClientNeedsFewModules(t *testing.T) {
+	t.Parallel()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "../client").Output()
+	if modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out)))); err != nil || len(modules) > 4 {
+		t.Errorf("the client needs %q, want at most 4 modules (%v)", modules, err)
+	}
+}
+
 // listPackages returns the packages of this module. Imports of test files are not included.
 func listPackages(t *testing.T) []pkg {
 	t.Helper()
-	list := exec.Command("go", "list", "-e", "-json=ImportPath,Imports", "./...")
+	list := exec.Command("go", "list", "-e", "-json=ImportPath,Imports,Deps", "./...")
 	list.Dir = ".."
 	out, err := list.Output()
 	if err != nil {
@@ -136,7 +153,11 @@ func check(pkgs []pkg, rules []rule) []string {
 			if !matches(r.from, from) || r.except != "" && matches(r.except, from) {
 				continue
 			}
-			for _, imported := range p.Imports {
+			imports := p.Imports
+			if !r.direct {
+				imports = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Imports, p.Deps))))
+			}
+			for _, imported := range imports {
 				if to := shortPath(imported); to != from && matches(r.to, to) {
 					faults = append(faults, fmt.Sprintf("%s may not import %s: %s", from, to, r.why))
 				}
@@ -187,7 +208,7 @@ func TestCheckReportsOnlyForbiddenImports(t *testing.T) {
 		{ImportPath: module + "internal/store/commitlog/sync", Imports: []string{module + "internal/store"}},
 		{ImportPath: module + "internal/storekeeper", Imports: []string{module + "internal/climate"}},
 		{ImportPath: module + "internal/node", Imports: []string{module + "internal/cli/sub"}},
-		{ImportPath: module + "client", Imports: []string{"github.com/spf13/cobra"}},
+		{ImportPath: module + "client", Deps: []string{"github.com/spf13/cobra"}},
 	}
 	want := []string{
 		"store/commitlog/sync may not import store: W2",
