@@ -185,7 +185,7 @@ extraVolumes: [{name: shared, hostPath: {path: "`+t.TempDir()+`"}}]`, "--set", "
 	inPod("export GODDARD_CLUSTER_KEY_FILE=; goddard user list", "not signed")
 	inPod("export GODDARD_CLUSTER_KEY_FILE= GODDARD_ACCESS_KEY=admin GODDARD_SECRET_KEY=the-key-of-admin; goddard user list", "shop")
 	inPod("goddard backup status -o json", "encrypted")
-	inPod("goddard backup verify $GODDARD_BACKUP_URL", "from-env (broker-0, broker-1)")
+	inPod("goddard backup create $GODDARD_BACKUP_URL", "from-env (broker-a, broker-b)")
 	for _, p := range pods {
 		if log := p.log.String(); strings.Contains(log, "the-key-of-admin") || strings.Contains(log, "admin, password") {
 			t.Error("a secret is in the log")

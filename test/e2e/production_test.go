@@ -97,7 +97,7 @@ func TestProductionPage(t *testing.T) {
 	want(false, "no permission", "export "+anonymous+shop+"; goddard backup status")
 	want(false, "not signed", "export "+anonymous+"; goddard produce orders paid")
 	want(false, "TLS", "export "+plain+shop+"; goddard produce orders paid")
-	want(true, "broker-0,broker-1,broker-2", "goddard backup list file:///mnt/backup/goddard")
+	want(true, "encrypted", "goddard backup list file:///mnt/backup/goddard")
 
 	// A context keeps its keys and its TLS when it gets other addresses.
 	want(true, "created backup", "cd /; goddard context set prod -n "+addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")
