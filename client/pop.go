@@ -76,10 +76,10 @@ func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n in
 	visibleAt := time.Now().Add(invisible)
 	resp, err := c.call(ctx, op, from.broker, protocol.PopMessage, header.Of(&h), 0, protocol.PollingTimeout, protocol.PollingFull, protocol.PullNotFound)
 	if err != nil {
-		c.sources.popped(from.broker, false, h.AttemptID)
+		c.sources.popped(from.broker, false, err, h.AttemptID)
 		return nil, err
 	}
-	c.sources.popped(from.broker, len(resp.Body) > 0, "")
+	c.sources.popped(from.broker, len(resp.Body) > 0, nil, "")
 	if len(resp.Body) == 0 {
 		return nil, nil
 	}

@@ -20,6 +20,7 @@ import (
 type popSources struct {
 	// await blocks until a broker may have messages, and then returns true. attempt is that of popTurn.
 	await    func(ctx context.Context, broker, attempt string) bool
+	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
 
 	mu      sync.Mutex
@@ -44,8 +45,8 @@ type popTurn struct {
 	attempt string
 }
 
-func newPopSources(await func(ctx context.Context, broker, attempt string) bool) *popSources {
-	return &popSources{await: await, brokers: map[string]*popSource{}, changed: make(chan struct{})}
+func newPopSources(await func(ctx context.Context, broker, attempt string) bool, filtered bool) *popSources {
+	return &popSources{await: await, filtered: filtered, brokers: map[string]*popSource{}, changed: make(chan struct{})}
 }
 
 // next returns a broker that may have messages, each of them in turn. If there is none it returns nil, and a channel that is closed
@@ -98,17 +99,23 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
+// maxFilteredMisses limits the pause in watch to 8 ms.
+const maxFilteredMisses = 6
+
 // popped records the result of a turn. unheard is the attempt id if the pop was ordered and got no response.
-func (s *popSources) popped(broker string, found bool, unheard string) {
+func (s *popSources) popped(broker string, found bool, err error, unheard string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.brokers[broker]
 	if unheard != "" {
 		b.unheard = unheard
 	}
-	if found {
+	switch {
+	case found:
 		b.misses = 0
-	} else {
+	case s.filtered && err == nil: // notifications also report messages that do not match. They must not delay one that does
+		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
+	default:
 		b.idle, b.misses = true, b.misses+1
 	}
 }

@@ -50,7 +50,7 @@ func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*S
 	if c.subscription, err = cfg.filter.subscription(c.topic, c.startedAt.UnixMilli()); err != nil {
 		return nil, invalid(op, err)
 	}
-	c.sources = newPopSources(c.awaitMessages)
+	c.sources = newPopSources(c.awaitMessages, len(c.subscription.TagsSet) > 0 || c.subscription.ExpressionType == protocol.ExpressionSQL92)
 	c.s, err = newSession(cfg.cluster, roles{group: c.group, consumers: c.heartbeat, handler: simpleRequests{c}, changed: c.sources.routeChanged})
 	if err != nil {
 		return nil, invalid(op, err)
