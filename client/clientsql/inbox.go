@@ -38,7 +38,7 @@ type Config struct {
 // ByKeys returns the keys of a message, all together and sorted, or its id if it has none. Two messages of a topic with the same keys are then handled
 // once, whatever their bodies are.
 func ByKeys(m *client.Received) string {
-	if keys := message.KeySet([]byte(m.Property(message.PropKeys))); keys != nil {
+	if keys := message.ExactKeySet([]byte(m.Property(message.PropKeys)), []byte(m.Property(message.PropKeyLengths))); keys != nil {
 		return string(keys)
 	}
 	return " " + m.ID // no key begins with a space

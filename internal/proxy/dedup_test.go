@@ -87,3 +87,39 @@ func TestSendWaitsForTheGroupOfItsWindow(t *testing.T) {
 		t.Errorf("first %v, then %v", first, again)
 	}
 }
+
+func TestWhichKeysAreDuplicates(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{brokers: 1, broker: withLMQs})
+	r.askAll(protocol.UpdateAndCreateTopic, protocol.CreateTopicHeader{
+		Topic: "T", ReadQueueNums: 1, WriteQueueNums: 1, Perm: protocol.PermReadWrite, TopicFilterType: "SINGLE_TAG", Attributes: "+dedup.window=1h,+dedup.by=key",
+	}, nil)
+	r.topic("T", 1, "LITE")
+	c := r.connect()
+	rows := []struct {
+		lite, keys string
+		stored     bool
+	}{
+		{"a", "order 1|item 2", true}, {"a", "order 2|item 1", true}, {"a", "item 2|order 1", false},
+		{"a", "order|1|item|2", true}, {"a", "1 2 item order", true}, {"a", "k", true}, {"b", "k", true}, {"b", "k", false},
+	}
+	for _, restarted := range []bool{false, true} {
+		if restarted {
+			r.cluster.Brokers[0].Stop()
+			r.cluster.Brokers[0].Start()
+			eventually(t, "the route", func() bool { return len(c.route("T").MessageQueues) == 1 })
+		}
+		for _, row := range rows {
+			m := inLite(row.lite, row.keys)
+			m.SystemProperties.Keys = strings.Split(row.keys, "|")
+			if stored := c.send(m).MessageId == m.SystemProperties.MessageId; stored != (row.stored && !restarted) {
+				t.Errorf("%+v, restarted %t: stored %t", row, restarted, stored)
+			}
+		}
+	}
+	for _, m := range c.stored("T", 6) {
+		if got := strings.Join(m.SystemProperties.Keys, "|"); got != string(m.Body) || len(m.UserProperties) > 0 {
+			t.Errorf("the keys %s are received as %s, with %v", m.Body, got, m.UserProperties)
+		}
+	}
+}

@@ -63,7 +63,7 @@ func (m *incoming) setHandle(handle string) {
 func (m *incoming) readProperties(r *message.Record) {
 	p := &m.system
 	var half, delayed bool
-	var deadTopic, deadID string
+	var keys, keyLengths, deadTopic, deadID string
 	for property := range strings.SplitSeq(validText(string(r.Properties)), "\x02") {
 		name, value, _ := strings.Cut(property, "\x01")
 		if name == "" || value == "" {
@@ -73,7 +73,9 @@ func (m *incoming) readProperties(r *message.Record) {
 		case message.PropTags:
 			m.tag, p.Tag = value, &m.tag
 		case message.PropKeys:
-			p.Keys = strings.FieldsFunc(value, func(r rune) bool { return r == ' ' })
+			keys = value
+		case message.PropKeyLengths:
+			keyLengths = value
 		case message.PropUniqueKey:
 			p.MessageId = value
 		case message.PropBornHost:
@@ -110,6 +112,9 @@ func (m *incoming) readProperties(r *message.Record) {
 			}
 			m.UserProperties[name] = value
 		}
+	}
+	if keys != "" {
+		p.Keys = message.SplitKeys(keys, keyLengths)
 	}
 	if deadTopic != "" && deadID != "" {
 		p.DeadLetterQueue = &pb.DeadLetterQueue{Topic: deadTopic, MessageId: deadID}

@@ -69,6 +69,7 @@ func (o *outgoing) read(m *pb.Message, from caller, limits MessageLimits, now ti
 	o.put(message.PropTags, p.GetTag())
 	o.keys = strings.Join(p.Keys, message.KeySeparator)
 	o.put(message.PropKeys, o.keys)
+	o.put(message.PropKeyLengths, message.KeyLengths(p.Keys))
 	o.put(message.PropUniqueKey, o.id)
 	o.put(propTraceContext, p.GetTraceContext())
 	o.put(message.PropProducerGroup, o.topic)

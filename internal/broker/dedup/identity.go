@@ -16,7 +16,8 @@ import (
 // the send and its record have the same. The slices may alias the message.
 type identity struct {
 	half bool   // a half message is never a duplicate of an ordinary message, nor the other way round
-	keys []byte // in a window by key, see message.KeySet; nil: id and content count
+	keys []byte // in a window by key, see message.ExactKeySet; nil: id and content count
+	lite []byte // the lite topic; each has its own keys
 	id   []byte
 
 	flag       int32
@@ -35,22 +36,28 @@ func (i *identity) readRecord(byKey bool, r *message.Record) (hash uint64, ok bo
 // read sets the identity of a message, and returns its hash. ok is false if the message has neither an id nor keys that count.
 func (i *identity) read(byKey, half bool, flag int32, body, properties []byte) (hash uint64, ok bool) {
 	*i = identity{half: half, flag: flag, body: body, properties: properties}
+	var keys, keyLengths []byte
 	message.EachProperty(properties, func(name, value []byte) bool {
 		switch string(name) {
 		case message.PropUniqueKey:
 			i.id = value
 		case message.PropKeys:
-			if byKey {
-				i.keys = message.KeySet(value)
-			}
+			keys = value
+		case message.PropKeyLengths:
+			keyLengths = value
+		case message.PropLiteTopic:
+			i.lite = value
 		}
 		if isContent(name) { // a sum, because clients write properties in any order
 			hash += maphash.Bytes(seed, name) * (maphash.Bytes(seed, value) | 1)
 		}
 		return true
 	})
+	if byKey {
+		i.keys = message.ExactKeySet(keys, keyLengths)
+	}
 	if i.keys != nil {
-		hash = maphash.Bytes(seed, i.keys)
+		hash = maphash.Bytes(seed, i.keys) + 3*maphash.Bytes(seed, i.lite)
 	} else {
 		hash += maphash.Bytes(seed, body) + uint64(flag)<<1
 	}
@@ -65,7 +72,7 @@ func isContent(name []byte) bool {
 	switch string(name) {
 	case message.PropCluster, message.PropRegion, message.PropTraceOn, message.PropCRC32, message.PropRealTopic, message.PropRealQueueID,
 		message.PropTimerOutMs, message.PropTransactionID, message.PropInnerNum, message.PropInnerBase, message.PropMultiQueueOffset,
-		message.PropWait, message.PropBornHost, message.PropBornTimestamp:
+		message.PropWait, message.PropBornHost, message.PropBornTimestamp, message.PropKeyLengths:
 		return false
 	}
 	return true
@@ -73,7 +80,7 @@ func isContent(name []byte) bool {
 
 // equal reports whether two messages of a topic are duplicates.
 func (i *identity) equal(o *identity) bool {
-	if i.half != o.half || !bytes.Equal(i.keys, o.keys) {
+	if i.half != o.half || !bytes.Equal(i.keys, o.keys) || !bytes.Equal(i.lite, o.lite) {
 		return false
 	}
 	return i.keys != nil || i.sameContent(o)
