@@ -5,11 +5,14 @@ package broker
 
 import (
 	"errors"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -133,4 +136,26 @@ func TestDeletedLiteTopicsDoNotReturnAtReplicas(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The master fails after the settings of a group are gone, and before its offsets and its retry topic are.
+func TestNextMasterFinishesADeletion(t *testing.T) {
+	t.Parallel()
+	g := startReplicas(t, 2)
+	old, next := g.replicas[0], g.replicas[1]
+	old.Broker = old.server.Broker()
+	group := old.group()
+	g.accepts(old, "a")
+	old.commit(g.topic, group, 0, 1).is(protocol.Success, "")
+	old.state.Add(state.Table{Name: "crash", RemoveGroup: func(string, bool) { runtime.Goexit() }})
+	var request sync.WaitGroup
+	request.Go(func() { t.Errorf("the deletion has returned: %v", old.state.RemoveGroup(group, true)) })
+	request.Wait()
+	old.stop()
+	g.elect(next.id)
+	next.until("the deletion is finished", func() bool {
+		b := next.server.Broker()
+		_, hasOffset := b.offsets.Query(g.topic, group, 0)
+		return b.role.Leads() && !hasOffset && b.topics.Get(protocol.RetryTopic(group)) == nil
+	})
 }

@@ -118,5 +118,8 @@ func remainingText(r *clusteradmin.Remaining) string {
 			parts = append(parts, counted(p.n, p.what))
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.Other)) {
+		parts = append(parts, fmt.Sprintf("%d %s", r.Other[name], name))
+	}
 	return strings.Join(parts, ", ")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -34,6 +35,7 @@ type Remaining struct {
 	Delayed      int64             // delayed messages, retries included
 	Timers       int64             // timed messages
 	Transactions int64             // pending transactions
+	Other        map[string]int64  // messages of further parts of the broker, by the words that it has for them
 }
 
 // Unread is what a group has to consume.
@@ -44,13 +46,13 @@ type Unread struct {
 
 // Empty reports whether nothing remains. Producers may still send.
 func (r *Remaining) Empty() bool {
-	return len(r.Unread) == 0 && r.Delayed == 0 && r.Timers == 0 && r.Transactions == 0
+	return len(r.Unread) == 0 && r.Delayed == 0 && r.Timers == 0 && r.Transactions == 0 && len(r.Other) == 0
 }
 
 // ReadRemaining returns what a broker still has to deliver.
 func ReadRemaining(ctx context.Context, a *admin.Conn, b admin.Broker) (*Remaining, error) {
 	r := &Remaining{Unread: map[string]Unread{}}
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{Pending: true})})
 	if err != nil {
 		return nil, err
 	}
@@ -59,14 +61,6 @@ func ReadRemaining(ctx context.Context, a *admin.Conn, b admin.Broker) (*Remaini
 		return nil, err
 	}
 	r.Stored, _ = strconv.ParseInt(info.Table["msgPutTotalTodayNow"], 10, 64)
-	for key, value := range info.Table {
-		if strings.HasPrefix(key, "scheduleMessageOffset_") {
-			delivered, end, _ := strings.Cut(value, ",")
-			from, _ := strconv.ParseInt(delivered, 10, 64)
-			to, _ := strconv.ParseInt(end, 10, 64)
-			r.Delayed += max(to-from, 0)
-		}
-	}
 	stats, err := groupadmin.ConsumeStatsAt(ctx, a, b.Addr, false)
 	if err != nil {
 		return nil, err
@@ -95,17 +89,52 @@ func ReadRemaining(ctx context.Context, a *admin.Conn, b admin.Broker) (*Remaini
 			r.Unread[group] = u
 		}
 	}
+	if !r.addPending(info) {
+		err = r.countPending(ctx, a, b, info)
+	}
+	return r, err
+}
+
+// addPending adds what the parts of a broker say that they still have to deliver. It reports whether the broker has said so.
+func (r *Remaining) addPending(info *protocol.KVTable) (found bool) {
+	known := map[string]*int64{protocol.PendingDelayed: &r.Delayed, protocol.PendingTimers: &r.Timers, protocol.PendingTransactions: &r.Transactions}
+	r.Other = map[string]int64{}
+	for key, value := range info.Table {
+		name, ok := strings.CutPrefix(key, protocol.PendingPrefix)
+		if !ok {
+			continue
+		}
+		found = true
+		if n, _ := strconv.ParseInt(value, 10, 64); known[name] != nil {
+			*known[name] = n
+		} else if n > 0 {
+			r.Other[name] = n
+		}
+	}
+	return found
+}
+
+// countPending replaces addPending for a Java broker or an earlier release.
+func (r *Remaining) countPending(ctx context.Context, a *admin.Conn, b admin.Broker, info *protocol.KVTable) error {
+	for key, value := range info.Table {
+		if strings.HasPrefix(key, "scheduleMessageOffset_") {
+			delivered, end, _ := strings.Cut(value, ",")
+			from, _ := strconv.ParseInt(delivered, 10, 64)
+			to, _ := strconv.ParseInt(end, 10, 64)
+			r.Delayed += max(to-from, 0)
+		}
+	}
 	t := admin.Target{Cluster: b.Cluster, Broker: b.Name}
 	counts, err := messageadmin.TimerCounts(ctx, a, t)
 	if err != nil && !errors.Is(err, messageadmin.ErrNoTimerList) {
-		return nil, err
+		return err
 	}
 	for _, n := range counts {
 		r.Timers += n
 	}
 	transactions, err := messageadmin.Transactions(ctx, a, t, messageadmin.TransactionQuery{})
 	r.Transactions = int64(len(transactions))
-	return r, err
+	return err
 }
 
 // Drained reports whether the masters of a target can be stopped for good, by broker name: they are not writable and have nothing left to deliver.
