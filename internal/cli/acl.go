@@ -73,19 +73,6 @@ func (f *entryFlags) entries() (entries []auth.Entry, err error) {
 	return entries, asUsage(err)
 }
 
-// checkResourceName returns an error if no topic or group can have the name of a resource, so that an entry would have no effect. The
-// topics that begin with % have further characters.
-func checkResourceName(r auth.Resource) error {
-	check := map[auth.Kind]func(string) error{auth.Topic: protocol.CheckTopic, auth.Group: protocol.CheckGroup}[r.Kind]
-	if check == nil || r.Name == "" || r.Kind == auth.Topic && r.Name[0] == '%' || check(r.Name) == nil {
-		return nil
-	}
-	if inner, err := auth.ParseResource(r.Name); err == nil {
-		return usagef("invalid name %.80q: write only %s; the kind belongs only into a RESOURCE, and only once", r.Name, inner.Name)
-	}
-	return usagef("no %s can have the name %.80q: it is too long, or has other characters than letters, digits and _ - %% |", strings.ToLower(r.Kind.String()), r.Name)
-}
-
 // implied returns what an application needs in addition: clients write traces, and read without a group as TOOLS_CONSUMER.
 func (f *entryFlags) implied() (entries []auth.Entry) {
 	if f.deny || len(f.produce)+len(f.consume) == 0 {
@@ -123,7 +110,7 @@ func newACLGrant() *cobra.Command {
 				return err
 			}
 			for _, e := range entries {
-				if err := checkResourceName(e.Resource); err != nil {
+				if err := asUsage(e.Resource.CheckName()); err != nil {
 					return err
 				}
 			}
@@ -243,7 +230,7 @@ func newACLCheck() *cobra.Command {
 			if q.Resource, err = auth.ParseResource(args[2]); err != nil || q.Resource.Kind == auth.AnyKind || q.Resource.Prefix && q.Resource.Name != "" {
 				return asUsage(cmp.Or(err, errors.New("name one resource, such as Topic:orders, or all of a kind, such as Topic:*")))
 			}
-			if err := checkResourceName(q.Resource); err != nil {
+			if err := asUsage(q.Resource.CheckName()); err != nil {
 				return err
 			}
 			if q.From, err = netip.ParseAddr(from); err != nil && from != "" {

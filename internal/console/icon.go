@@ -18,6 +18,8 @@ var icons = map[string]string{
 	"servers":      `<circle cx="12" cy="5.5" r="2.5"/><circle cx="5" cy="18" r="2.5"/><circle cx="19" cy="18" r="2.5"/><path d="m10.8 7.7-4.6 8.1M13.2 7.7l4.6 8.1M7.5 18h9"/>`,
 	"producers":    `<path d="M5 19 19 5M9 5h10v10"/>`,
 	"users":        `<circle cx="12" cy="8" r="4"/><path d="M4 21c.6-4.5 3.5-7 8-7s7.4 2.5 8 7"/>`,
+	"key":          `<circle cx="8" cy="16" r="4"/><path d="M11 13l9-9M17 7l3 3"/>`,
+	"quotas":       `<path d="M5 19a9 9 0 1 1 14 0M12 14l4-5"/>`,
 	"audit":        `<path d="M6 3h9l4 4v14H6zM9 12h7M9 16h7M9 8h3"/>`,
 	"reference":    `<path d="m8 7-5 5 5 5M16 7l5 5-5 5M14 4l-4 16"/>`,
 	"search":       `<circle cx="11" cy="11" r="7"/><path d="m16.5 16.5 4.5 4.5"/>`,

@@ -113,6 +113,7 @@ type call struct {
 	clusters []string       // all clusters
 	zone     *time.Location
 	lang     string
+	forPage  bool     // the result is shown as a page, and is no response of the API
 	partly   bool     // see operation
 	absent   []string // brokers whose data the result lacks
 	warnings []string

@@ -166,6 +166,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, o *operation, u us
 // newCall selects the cluster and the time zone of a request.
 func (c *Console) newCall(r *http.Request, u user) (*call, error) {
 	x := &call{Console: c, user: u, session: sessionOf(r), addr: clientOf(r), remote: remoteOf(r), zone: time.UTC, lang: langOf(r), snap: &snapshot{}}
+	x.forPage = !strings.HasPrefix(r.URL.Path, apiPath)
 	cookie := func(name string) string {
 		if k, err := r.Cookie(name); err == nil {
 			text, _ := url.QueryUnescape(k.Value)

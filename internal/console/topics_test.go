@@ -71,7 +71,7 @@ func TestSentMessagesAreInTheAuditLog(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
-	entries := func() []auditEntry {
+	entries := func() []auditRow {
 		var log auditPage
 		r.must("GET", "/audit?q=send+a+message", nil, &log)
 		return log.Entries

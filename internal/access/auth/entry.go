@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Actions is a set of RocketMQ's actions.
@@ -187,4 +189,17 @@ func (e Entry) Decision() string {
 // Overlaps reports whether two entries have the same resource and decision, and an action in common.
 func (e Entry) Overlaps(other Entry) bool {
 	return e.Resource == other.Resource && e.Deny == other.Deny && e.Actions&other.Actions != 0
+}
+
+// CheckName returns an error if no topic or group can have the name of a resource, so that an entry would have no effect. The
+// topics that begin with % have further characters.
+func (r Resource) CheckName() error {
+	check := map[Kind]func(string) error{Topic: protocol.CheckTopic, Group: protocol.CheckGroup}[r.Kind]
+	if check == nil || r.Name == "" || r.Kind == Topic && r.Name[0] == '%' || check(r.Name) == nil {
+		return nil
+	}
+	if inner, err := ParseResource(r.Name); err == nil {
+		return fmt.Errorf("invalid name %.80q: write only %s; the kind belongs only into a RESOURCE, and only once", r.Name, inner.Name)
+	}
+	return fmt.Errorf("no %s can have the name %.80q: it is too long, or has other characters than letters, digits and _ - %% |", strings.ToLower(r.Kind.String()), r.Name)
 }

@@ -40,10 +40,13 @@ func allBrokers(ctx context.Context, a *admin.Conn, t admin.Target) ([]admin.Bro
 	return brokers, nil
 }
 
+// ErrNoQuotas is wrapped by the error of a broker that does not know quotas.
+var ErrNoQuotas = errors.New("the broker has no quotas: it is RocketMQ, or an earlier release")
+
 // explainQuotas replaces the error of a broker that does not know the requests about quotas.
 func explainQuotas(err error) error {
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return errors.New("the broker has no quotas: it is RocketMQ, or an earlier release")
+		return ErrNoQuotas
 	}
 	return err
 }

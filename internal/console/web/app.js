@@ -136,6 +136,8 @@ document.addEventListener("submit", async event => {
   if (form.dataset.ask && !await ask(form)) return;
   const fault = form.querySelector(".error");
   const fail = text => { if (fault) { fault.textContent = text; fault.hidden = false; } else toast(text); };
+  const decision = form.querySelector("[data-decision]");
+  decision?.replaceChildren();
   const buttons = all("button", form);
   buttons.forEach(b => { b.disabled = true; });
   try {
@@ -147,6 +149,13 @@ document.addEventListener("submit", async event => {
     const response = await fetch(here(form.getAttribute("action") + query), { method: form.dataset.api, body: plain ? undefined : fields });
     const result = await response.json();
     if (!response.ok) { fail(result.error); return; }
+    if (decision) {
+      fault.hidden = true;
+      decision.textContent = `${result.message} (${result.reason})`;
+      decision.classList.toggle("warn", !result.allowed);
+      return;
+    }
+    if (result.secretKey) { form.closest("dialog").close(); await showKey(result); }
     if (form.dataset.api === "GET") { location.href = here(form.getAttribute("action").replace("/api/v1/", "/") + query); return; } // the page of the result
     if (form.dataset.stay) {
       if (fault) fault.hidden = true;
@@ -167,6 +176,17 @@ document.addEventListener("submit", async event => {
 for (const form of all("form[data-auto]")) {
   form.querySelector("button[type=submit]").hidden = !form.querySelector("input");
   form.addEventListener("change", event => { if (event.target.tagName === "SELECT") form.requestSubmit(); });
+}
+
+// showKey shows a new secret key until its dialog is closed. The key is stored nowhere, also not in the history of the browser.
+async function showKey({ accessKey, secretKey }) {
+  const dialog = document.getElementById("new-key"), form = dialog.querySelector("form");
+  form.elements.namedItem("accessKey").value = accessKey;
+  form.elements.secretKey.value = secretKey;
+  dialog.showModal();
+  form.elements.secretKey.select();
+  await new Promise(resolve => { dialog.addEventListener("close", resolve, { once: true }); });
+  form.reset();
 }
 
 // Names while typing.

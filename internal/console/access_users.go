@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package console
+
+// The users of access control and their secret keys. The console asks the brokers, as 'goddard user' does, so that a change also reaches masters
+// that do not share their users.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type accessUser struct {
+	Name     string      `json:"name" doc:"also the access key of clients"`
+	Role     string      `json:"role" enum:"none|viewer|operator|admin"`
+	Disabled bool        `json:"disabled"`
+	File     string      `json:"file,omitempty" doc:"the ACL file that defines the user, who can only be changed there"`
+	Keys     []accessKey `json:"keys" doc:"valid secret keys, the newest first"`
+	Rights   []rightRow  `json:"rights"`
+}
+
+type accessKey struct {
+	Created time.Time `json:"created,omitzero"`
+	Expires time.Time `json:"expires,omitzero"`
+}
+
+func accessUserOf(u *auth.User) accessUser {
+	row := accessUser{Name: u.Name, Role: cmp.Or(string(u.Role), "none"), Disabled: u.Disabled, File: u.File, Keys: []accessKey{}, Rights: []rightRow{}}
+	for _, k := range u.Keys {
+		if k.Expires.IsZero() || k.Expires.After(time.Now()) {
+			row.Keys = append(row.Keys, accessKey{k.Created, k.Expires})
+		}
+	}
+	for _, e := range u.Entries {
+		row.Rights = append(row.Rights, rightRow{e.Resource.String(), e.Actions.Names(), e.Sources, e.Deny, e.Default})
+	}
+	return row
+}
+
+// explainAccess replaces the errors of brokers that have no users.
+func explainAccess(err error) error {
+	e, ok := errors.AsType[*protocol.Error](err)
+	switch {
+	case !ok:
+	case strings.HasPrefix(e.Remark, "access control is off"):
+		return errAccessOff
+	case e.Code == protocol.RequestCodeNotSupported:
+		return refused(http.StatusConflict, "These brokers are RocketMQ or an earlier release: manage their users with mqadmin.")
+	case e.Code == protocol.InvalidParameter:
+		return invalid("%v", e.Remark)
+	}
+	return err
+}
+
+var errAccessOff = refused(http.StatusConflict, "Access control is off: whoever reaches a broker can read and delete everything. Start the servers with --auth to manage keys and rights.")
+
+type accessQuery struct {
+	Text string `json:"q" doc:"names must contain this text"`
+}
+
+type accessList struct {
+	Query accessQuery  `json:"-"`
+	Mode  string       `json:"mode" enum:"on|log|off" doc:"of access control; log serves everybody"`
+	Users []accessUser `json:"users"`
+}
+
+func listAccess(ctx context.Context, c *call, in *accessQuery) (*accessList, error) {
+	listing, err := accessadmin.Users(ctx, c.admin, c.target)
+	list := &accessList{Query: *in, Mode: "on", Users: []accessUser{}}
+	if err = explainAccess(err); errors.Is(err, errAccessOff) {
+		list.Mode, err = "off", nil
+	} else if listing.LogOnly {
+		list.Mode = "log"
+	}
+	for _, u := range listing.Users {
+		if strings.Contains(strings.ToLower(u.Name), strings.ToLower(in.Text)) {
+			list.Users = append(list.Users, accessUserOf(&u))
+		}
+	}
+	return list, err
+}
+
+// findAccessUser returns a user of the brokers, without its secrets.
+func (c *call) findAccessUser(ctx context.Context, name string) (*auth.User, error) {
+	listing, err := accessadmin.Users(ctx, c.admin, c.target)
+	if err != nil {
+		return nil, explainAccess(err)
+	}
+	i := slices.IndexFunc(listing.Users, func(u auth.User) bool { return u.Name == name })
+	if i < 0 {
+		return nil, missing("there is no user %s", name)
+	}
+	return &listing.Users[i], nil
+}
+
+type accessUserPage struct {
+	accessUser
+	// MayLogIn is set if a password would let the user log in to this console.
+	MayLogIn bool `json:"-"`
+}
+
+func showAccessUser(ctx context.Context, c *call, in *userQuery) (*accessUserPage, error) {
+	u, err := c.findAccessUser(ctx, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &accessUserPage{accessUserOf(u), c.sharesUsers() && u.Role != auth.NoRole}, nil
+}
+
+// sharesUsers reports whether the users of the console are those of access control.
+func (c *call) sharesUsers() bool { return c.users.directory.Guard() != nil }
+
+// changeAccess sends a command, and returns a result that leads to the page of its user.
+func (c *call) changeAccess(ctx context.Context, command auth.Command) (*done, error) {
+	locksOut := command.Op == auth.OpDelete || command.Role != nil && *command.Role != auth.Admin || command.Disabled != nil && *command.Disabled
+	if locksOut && command.Name == c.user.Name && c.sharesUsers() {
+		return nil, invalid("you would lock yourself out: log in as another administrator for this change")
+	}
+	if _, err := accessadmin.ChangeUser(ctx, c.admin, c.target, command); err != nil {
+		return nil, explainAccess(err)
+	}
+	return &done{c.say("User %s was changed.", command.Name), pathTo("access", command.Name)}, nil
+}
+
+// roleNamed returns the role of a parameter with a valid value, or nil for "".
+func roleNamed(name string) *auth.Role {
+	if r, err := auth.ParseRole(name); name != "" && err == nil {
+		return &r
+	}
+	return nil
+}
+
+type newKey struct {
+	done
+	AccessKey string `json:"accessKey"`
+	SecretKey string `json:"secretKey" doc:"it is returned only this once"`
+}
+
+// withNewKey is changeAccess for a command that needs a secret key.
+func (c *call) withNewKey(ctx context.Context, command auth.Command) (*newKey, error) {
+	command.Secret = auth.NewSecret()
+	result, err := c.changeAccess(ctx, command)
+	if err != nil {
+		return nil, err
+	}
+	result.Message = c.say("User %s has a new key.", command.Name)
+	return &newKey{*result, command.Name, command.Secret}, nil
+}
+
+type accessUserInput struct {
+	Name string `json:"name" need:"true"`
+	Role string `json:"role" enum:"none|viewer|operator|admin" doc:"default: none"`
+}
+
+func createAccessUser(ctx context.Context, c *call, in *accessUserInput) (*newKey, error) {
+	// Brokers would add the key to a user that has only a password.
+	if _, err := c.findAccessUser(ctx, in.Name); err == nil {
+		return nil, invalid("user %s exists already", in.Name)
+	} else if statusOf(err) != http.StatusNotFound {
+		return nil, err
+	}
+	return c.withNewKey(ctx, auth.Command{Op: auth.OpCreate, Name: in.Name, Role: roleNamed(in.Role)})
+}
+
+type accessUserChange struct {
+	Name     string `json:"name"`
+	Role     string `json:"role" enum:"none|viewer|operator|admin" doc:"default: unchanged"`
+	Disabled *bool  `json:"disabled" doc:"default: unchanged"`
+}
+
+func changeAccessUser(ctx context.Context, c *call, in *accessUserChange) (*done, error) {
+	return c.changeAccess(ctx, auth.Command{Op: auth.OpUpdate, Name: in.Name, Role: roleNamed(in.Role), Disabled: in.Disabled})
+}
+
+func deleteAccessUser(ctx context.Context, c *call, in *userQuery) (*done, error) {
+	_, err := c.changeAccess(ctx, auth.Command{Op: auth.OpDelete, Name: in.Name})
+	return &done{c.say("User %s was deleted.", in.Name), "/access"}, err
+}
+
+type keyRotation struct {
+	Name  string `json:"name"`
+	Grace string `json:"grace" doc:"how long the old keys stay valid, such as 0s, 30m or 7d; default: 24h"`
+}
+
+func rotateKey(ctx context.Context, c *call, in *keyRotation) (*newKey, error) {
+	grace, err := textvalue.Duration(cmp.Or(in.Grace, "24h"))
+	if err != nil {
+		return nil, invalid("%s: %v", "grace", err)
+	}
+	return c.withNewKey(ctx, auth.Command{Op: auth.OpRotate, Name: in.Name, Grace: grace})
+}
+
+func retireKeys(ctx context.Context, c *call, in *userQuery) (*done, error) {
+	return c.changeAccess(ctx, auth.Command{Op: auth.OpRetire, Name: in.Name})
+}
+
+type loginInput struct {
+	Name     string `json:"name"`
+	Password string `json:"password" need:"true" secret:"true" doc:"at least 10 characters"`
+}
+
+// setLogin gives a user a password for the console. Its role, and so the rights of its keys, do not change.
+func setLogin(ctx context.Context, c *call, in *loginInput) (*done, error) {
+	if u, found := c.users.directory.Find(in.Name); !found {
+		return nil, missing("there is no user %s", in.Name)
+	} else if u.Role == auth.NoRole {
+		return nil, invalid("user %s needs a role to log in to the console", in.Name)
+	}
+	return &done{Message: c.say("User %s was changed.", in.Name)}, c.users.set(ctx, in.Name, "", in.Password)
+}

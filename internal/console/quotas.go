@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+)
+
+type quotaList struct {
+	Quotas []quota.Quota `json:"quotas" doc:"limits for each server; rates are per second"`
+	Users  bool          `json:"users" doc:"access control is on, so that quotas of users apply"`
+}
+
+func listQuotas(ctx context.Context, c *call, _ *none) (*quotaList, error) {
+	listing, err := accessadmin.Quotas(ctx, c.admin, c.target)
+	if errors.Is(err, accessadmin.ErrNoQuotas) {
+		c.warnings, err = append(c.warnings, c.say("These brokers have no quotas: they are RocketMQ, or an earlier release.")), nil
+	}
+	return &quotaList{append([]quota.Quota{}, listing.Quotas...), listing.Users}, err
+}
+
+type quotaSubject struct {
+	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic"`
+	Name string     `json:"name" need:"true" doc:"* stands for each one without its own quota"`
+}
+
+type quotaInput struct {
+	quotaSubject
+	Messages    *int64 `json:"messages" doc:"per second; 0: no limit; default: unchanged"`
+	Bytes       *int64 `json:"bytes" doc:"sent per second; likewise"`
+	ReadBytes   *int64 `json:"readBytes" doc:"delivered per second; likewise"`
+	Connections *int64 `json:"connections" doc:"of a user; likewise"`
+}
+
+func setQuota(ctx context.Context, c *call, in *quotaInput) (*done, error) {
+	if cmp.Or(in.Messages, in.Bytes, in.ReadBytes, in.Connections) == nil {
+		return nil, invalid("set at least one limit; 0 means no limit")
+	}
+	change := quota.Change{Subject: quota.Subject(in.quotaSubject), Messages: in.Messages, Bytes: in.Bytes, ReadBytes: in.ReadBytes, Connections: in.Connections}
+	_, err := accessadmin.ChangeQuota(ctx, c.admin, c.target, change)
+	return &done{c.say("The quota of %s was set.", in.Name), "/quotas"}, err
+}
+
+func deleteQuota(ctx context.Context, c *call, in *quotaSubject) (*done, error) {
+	deleted, err := accessadmin.ChangeQuota(ctx, c.admin, c.target, quota.Change{Subject: quota.Subject(*in), Delete: true})
+	if err == nil && len(deleted.Quotas) == 0 {
+		err = missing("%s has no quota", in.Name)
+	}
+	return &done{c.say("The quota of %s was deleted.", in.Name), "/quotas"}, err
+}
