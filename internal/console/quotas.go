@@ -13,7 +13,7 @@ import (
 )
 
 type quotaList struct {
-	Quotas []quota.Quota `json:"quotas" doc:"limits for each server; rates are per second"`
+	Quotas []quota.Quota `json:"quotas" doc:"limits for each server, of groups for the cluster; rates are per second"`
 	Users  bool          `json:"users" doc:"access control is on, so that quotas of users apply"`
 }
 
@@ -26,7 +26,7 @@ func listQuotas(ctx context.Context, c *call, _ *none) (*quotaList, error) {
 }
 
 type quotaSubject struct {
-	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic"`
+	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic|group"`
 	Name string     `json:"name" need:"true" doc:"* stands for each one without its own quota"`
 }
 

@@ -46,7 +46,7 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range append(files, "../admin/outage.go") {
+	for _, name := range append(files, "../admin/clusteradmin/outage.go") {
 		if !strings.HasSuffix(name, "_test.go") {
 			data, err := os.ReadFile(name)
 			if err != nil {
