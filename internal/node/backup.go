@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -53,6 +54,10 @@ func (n *node) startBackups(context.Context) error {
 	}
 	n.background("scheduled backups", func(ctx context.Context) error {
 		defer func() { _ = a.Close() }()
+		// A new cluster may still be creating its groups. A server that stays unready must try, and report why it fails.
+		for end := time.Now().Add(time.Minute); len(n.health.reasons()) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
+			sleep.For(ctx, 100*time.Millisecond)
+		}
 		n.backups.Run(ctx, a, n.local.nameServers)
 		return nil
 	})

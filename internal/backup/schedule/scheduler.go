@@ -4,12 +4,14 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +38,7 @@ const (
 	maxRetry    = time.Minute      // after a failed attempt
 	peerTimeout = 5 * time.Second
 	listTimeout = 2 * time.Minute
+	stallTime   = 30 * time.Minute
 	maxListed   = 50          // backups in the status
 	maxSkew     = time.Minute // a time that is further in the future is from a wrong clock, and must not delay backups
 )
@@ -164,12 +167,14 @@ func (s *Scheduler) backUp(ctx context.Context, a *admin.Conn) error {
 		return err
 	}
 	var progress backup.Progress
+	ctx, stop := whileProgressing(ctx, &progress)
+	defer stop()
 	m, err := backup.Create(ctx, backup.CreateOptions{
 		Admin: a, Cluster: s.cfg.Cluster, Archive: s.cfg.Archive, Key: key, Progress: &progress,
 		Notice: func(text string) { s.cfg.Logger.Warn("scheduled backup: " + text) },
 	})
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	s.cfg.Logger.Info("scheduled backup created", "id", m.ID(), "bytes", m.Bytes(), "uploaded", progress.Copied.Load(), "secret_keys", m.Summary().SecretKeys)
 	if err = s.prune(ctx); err != nil {
@@ -192,4 +197,22 @@ func (s *Scheduler) prune(ctx context.Context) error {
 	// Other clusters in the archive have their own backupKeep. Apply spares the objects of backups that stay.
 	plan.Backups = slices.DeleteFunc(plan.Backups, func(l backup.Listed) bool { return l.Manifest.Cluster != s.cfg.Cluster })
 	return plan.Apply(ctx, s.cfg.Archive)
+}
+
+// whileProgressing returns a context that ends if a backup stalls, as on a network file system that hangs. Another server then takes over.
+func whileProgressing(parent context.Context, p *backup.Progress) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(parent)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			before := p.Done.Load()
+			if sleep.For(ctx, stallTime); p.Done.Load() == before {
+				cancel(fmt.Errorf("the backup has made no progress for %s", stallTime))
+			}
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
+	}
 }

@@ -7,7 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"testing/synctest"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -30,5 +35,31 @@ func TestWhoMakesTheBackup(t *testing.T) {
 		if got := nextWorker([]clusteradmin.ServerSchedule{{BackupSchedule: states[0]}, {BackupSchedule: states[1]}}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestStalledBackupIsCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p backup.Progress
+		ctx, stop := whileProgressing(t.Context(), &p)
+		defer stop()
+		for range 10 {
+			time.Sleep(stallTime / 3)
+			p.Done.Add(1)
+		}
+		if ctx.Err() != nil {
+			t.Error("a slow backup was cancelled")
+		}
+		if time.Sleep(2 * stallTime); ctx.Err() == nil {
+			t.Error("a stalled backup goes on")
+		}
+	})
+}
+
+func TestIncompleteBackupIsNoSuccess(t *testing.T) {
+	s := new(Scheduler)
+	s.status.Store(&protocol.BackupSchedule{Backups: []protocol.BackupSummary{{Began: time.Unix(9, 0)}, {Began: time.Unix(7, 0), Complete: true}}})
+	if got := testutil.ToFloat64(Metrics(s, "c")[0]); got != 7 {
+		t.Errorf("the last success is at %v", got)
 	}
 }
