@@ -67,7 +67,7 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 		if _, unchecked := b.gate.Guard.ExemptCode(r.Code); unchecked {
 			continue
 		}
-		c := &storedCheck{storedAccess: access, gate: b.gate, store: b.store, request: protocol.CodeName(r.Code)}
+		c := &storedCheck{storedAccess: access, gate: b.gate, store: b.store, locate: b.transactions.Locate, request: protocol.CodeName(r.Code)}
 		if r.Handle = c.before(r.Handle, false); r.Inline != nil {
 			r.Inline = c.before(r.Inline, true)
 		}
@@ -80,6 +80,7 @@ type storedCheck struct {
 	storedAccess
 	gate    router.Gate
 	store   *store.Store
+	locate  func(physicalOffset int64) int64 // finds a half message that was moved
 	request string
 }
 
@@ -104,6 +105,7 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if err != nil {
 		return err
 	}
+	offset = c.locate(offset)
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}

@@ -28,6 +28,7 @@ import (
 
 // queryHandler serves these requests on the query lane.
 type queryHandler struct {
+	locate func(physicalOffset int64) int64 // finds a half message that was moved
 	cfg    *config.Live[Config]
 	gate   router.Gate
 	topics *topic.Table
@@ -141,7 +142,7 @@ func (h *queryHandler) view(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	record, err := h.store.View(req.Offset)
+	record, err := h.store.View(h.locate(req.Offset))
 	var broken *message.RecordError
 	switch {
 	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken), err == nil && len(h.withoutReplaced(record)) == 0:

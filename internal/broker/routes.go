@@ -53,7 +53,7 @@ func (b *Broker) newHandlers() *handlers {
 		reply:        &replyHandler{cfg: b.cfg, sender: b.sender, producers: b.members},
 		pull:         b.newPullHandler(),
 		rates:        b.rates,
-		query:        &queryHandler{cfg: b.cfg, gate: b.gate, topics: b.topics, store: b.store, tier: b.tier},
+		query:        &queryHandler{locate: b.transactions.Locate, cfg: b.cfg, gate: b.gate, topics: b.topics, store: b.store, tier: b.tier},
 		timers:       b.timerHandler(),
 		transactions: &transactionHandler{sender: b.sender, transactions: b.transactions},
 		replicas:     &replicaHandler{b.role, b.state},

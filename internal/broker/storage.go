@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/retry"
@@ -118,6 +119,11 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		Commits: b.offsets.TakeAdvances,
 	})
 	b.state = state.New(state.Deps{
+		MoveSettings: func() move.Settings {
+			c := b.cfg.Load()
+			return move.Settings{PropertyLimit: c.Store.PropertyLimit(), TimersEnabled: c.Timer.Enable, TimerPrecision: c.Timer.Precision}
+		},
+		Moved:  func(first int64, count int) { b.windows.Moved(first, count) },
 		Logger: b.log, FS: d.FS, Dir: dir, Host: b.storeHost(), Replica: cfg.Identity.Role == Slave, CopyPause: d.timings().Copy,
 		Topics: b.topics, Groups: b.groups, Modes: b.modes, Members: b.members, Locks: b.locks, Offsets: b.offsets,
 		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes, Format: b.format, Inventory: d.inventory,

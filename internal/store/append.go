@@ -60,7 +60,7 @@ func (s *Store) AppendTogether(messages []Message, w Waiter) {
 }
 
 func (s *Store) appendTogether(messages []Message, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil {
+	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.exempts(&messages[0]) {
 		return ServiceNotAvailable, *reason
 	}
 	for i := range messages {
@@ -114,7 +114,7 @@ func (s *Store) queueOf(m *Message) (*queue, Status, error) {
 }
 
 func (s *Store) append(m *Message, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil {
+	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.exempts(m) {
 		return ServiceNotAvailable, *reason
 	}
 	if err := s.checkMessage(m); err != nil {

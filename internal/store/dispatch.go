@@ -84,7 +84,7 @@ func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
 		q := e.Counter.Owner.(*queue)
 		s.deps.State.Arrived(Arrival{
 			Topic: q.name.Topic, QueueID: q.name.QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
-			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
+			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp, Record: e.Record,
 		})
 		if e.LMQs != nil && lmqs {
 			s.reportLMQArrivals(e)

@@ -43,6 +43,9 @@ type State interface {
 	// Needs returns the physical offset of the first record that the broker itself still needs, such as a delayed message, or
 	// math.MaxInt64. Log files from there on are not removed for their age. It is called in cleaning rounds and may block.
 	Needs() int64
+	// Free is called before the first log file, which ends at a physical offset, is kept or removed although the broker needs it. It reports
+	// whether the broker is still moving records out of the file. It may block for a moment.
+	Free(end int64) (moving bool)
 	// Expired is called after messages were removed because of their age or for lack of disk space, and Cleaned at the end of a cleaning
 	// round in which that happened. Both may block.
 	Expired(r []Removal, why Cause)
@@ -102,6 +105,7 @@ func (NoState) Found([]byte, int64)      {}
 func (NoState) Released([]byte, int64)   {}
 func (NoState) Saved() int64             { return math.MaxInt64 }
 func (NoState) FreesSpace([]byte) bool   { return false }
+func (NoState) Free(int64) bool          { return false }
 func (NoState) Needs() int64             { return math.MaxInt64 }
 func (NoState) Expired([]Removal, Cause) {}
 func (NoState) Cleaned()                 {}

@@ -11,6 +11,7 @@ import (
 // refusal holds the reasons to refuse messages although the log could accept them.
 type refusal struct {
 	current atomic.Pointer[error] // the reason to return to senders; nil: messages are accepted
+	copies  atomic.Bool           // see AcceptCopies
 
 	mu            sync.Mutex
 	diskFull      error
@@ -30,6 +31,16 @@ func (s *Store) Writable() error {
 	}
 	return nil
 }
+
+// AcceptCopies makes the store accept state records and messages with Copy although it refuses others, until end is called. The caller is
+// moving messages out of a log file, which frees more space than it takes.
+func (s *Store) AcceptCopies() (end func()) {
+	s.refusal.copies.Store(true)
+	return func() { s.refusal.copies.Store(false) }
+}
+
+// exempts reports whether a message is accepted in spite of a refusal.
+func (r *refusal) exempts(m *Message) bool { return m.Copy && r.copies.Load() }
 
 func (r *refusal) setDiskFull(err error) {
 	r.mu.Lock()

@@ -23,7 +23,7 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		LogDirs: func() []string { return s.config().logDirs() }, StatePath: s.config().retentionPath(),
 		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier,
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
-		Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
+		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
 	}, retentionLog{s.log}, retentionQueues{s})
 }
 

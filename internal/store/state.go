@@ -32,7 +32,7 @@ func (s *Store) AppendState(content []byte, host netip.AddrPort, w Waiter) {
 }
 
 func (s *Store) appendState(content []byte, host netip.AddrPort, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil && !s.deps.State.FreesSpace(content) {
+	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.copies.Load() && !s.deps.State.FreesSpace(content) {
 		return ServiceNotAvailable, *reason
 	}
 	if len(content) > maxState {

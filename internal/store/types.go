@@ -75,7 +75,8 @@ type Arrival struct {
 	Next           int64 // the new end of the queue: the offset of the (last) message + 1
 	PhysicalOffset int64
 	TagsCode       int64
-	StoreTimestamp int64 // ms
+	StoreTimestamp int64  // ms
+	Record         []byte // valid during the call; nil for an LMQ
 }
 
 // Status is the outcome of an append (RocketMQ: PutMessageStatus).

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -134,12 +135,41 @@ func (w *Windows) add(win *window, r *message.Record) {
 	hash, offset, ok := commitHash(r.PreparedOffset), r.PreparedOffset, true
 	if message.Transaction(r.SysFlag) != message.TransactionCommit || waits(r) {
 		var id identity
-		hash, ok = id.readRecord(win.ByKey, r)
-		offset, ok = r.PhysicalOffset, ok && !byBroker(r)
+		sent := move.FirstRecord(r)
+		hash, ok = id.readRecord(win.ByKey, sent)
+		current := sent.PhysicalOffset >= win.since && r.StoreTimestamp-sent.StoreTimestamp <= win.Window.Milliseconds()
+		offset, ok = r.PhysicalOffset, ok && current && !byBroker(sent)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if ok && w.byTopic[win.topic] == win {
 		w.putLocked(win, hash, offset, r.StoreTimestamp)
+	}
+}
+
+// movedWait is how long Moved waits for windows that are being loaded.
+const movedWait = 10 * time.Second
+
+// Moved makes the windows of a master refer to the copies of waiting messages: a number of records from a physical offset on. It blocks.
+func (w *Windows) Moved(first int64, count int) {
+	if len(w.Topics()) == 0 {
+		return
+	}
+	deadline := time.Now().Add(movedWait)
+	var r message.Record
+	var buffer []byte
+	for at := first; count > 0; at, count = at+int64(r.Size), count-1 {
+		var win *window
+		var err error
+		if buffer, err = w.d.Store.ReadRecord(buffer[:0], at, &r); err == nil {
+			win, err = w.awaitLoaded(string(sentTo(&r)), deadline)
+		}
+		if err != nil {
+			w.d.Logger.Warn("duplicates of some waiting messages are not detected until the next start", "physical_offset", at, "err", err)
+			return
+		}
+		if win != nil {
+			w.add(win, &r)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -94,19 +95,20 @@ func (w *Windows) verify(win *window, s *Send, it *item, deadline time.Time) err
 		return err
 	}
 	var stored identity
-	stored.readRecord(s.byKey, &r)
-	if string(sentTo(&r)) != s.topic || w.d.Now().UnixMilli()-r.StoreTimestamp > win.Window.Milliseconds() || !it.repeats(&stored) {
+	sent := move.FirstRecord(&r)
+	stored.readRecord(s.byKey, sent)
+	if string(sentTo(&r)) != s.topic || w.d.Now().UnixMilli()-sent.StoreTimestamp > win.Window.Milliseconds() || !it.repeats(&stored) {
 		return nil
 	}
 	if it.half {
-		switch pending := w.d.Pending(r.QueueOffset); {
+		switch pending, newest := w.d.Pending(&r); {
 		case pending && !bytes.Equal(it.id, stored.id): // each producer would end the transaction of the other
 			return errUndecided
-		case !pending && !w.committed(win, r.PhysicalOffset):
+		case !pending && !w.committed(win, newest):
 			return nil
 		}
 	}
-	if it.first, err = firstOf(&r, stored.id); err != nil {
+	if it.first, err = firstOf(sent, stored.id); err != nil {
 		return err
 	}
 	s.fresh--

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,8 +27,8 @@ type Deps struct {
 	Limit  func() int       // of the entries in all windows together
 	// IsMaster reports whether the log gets no more records from another broker.
 	IsMaster func() bool
-	// Pending reports whether the transaction of the half message at a queue offset has not ended.
-	Pending func(queueOffset int64) bool
+	// Pending is transaction.Manager.IsPending.
+	Pending func(half *message.Record) (pending bool, newest int64)
 }
 
 // Windows holds the deduplication windows of the topics of a broker. Its methods may be called concurrently. Sends are accepted only while

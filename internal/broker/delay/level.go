@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,6 +21,7 @@ type level struct {
 	n         int // 1 is the lowest
 	scheduler *Scheduler
 	follower  *redelivery.Follower
+	busy      sleep.Mutex // held while messages are delivered or moved
 
 	// A message is due at the time in its queue entry. An entry due later than one delay from now was written under another
 	// clock or another table of levels. It and all entries that were in the queue by then are due one delay after it was seen.
@@ -34,12 +36,20 @@ func queueOf(n int) store.QueueName {
 
 // deliver delivers the messages of a batch that are due (redelivery.FollowerConfig.Handle).
 func (l *level) deliver(ctx context.Context, b redelivery.Batch) (done int, wait time.Duration) {
+	l.busy.Lock()
+	defer l.busy.Unlock()
+	if b.Offset != l.scheduler.Offset(l.n) { // the messages were moved meanwhile
+		return 0, 0
+	}
 	ready, wait := l.due(b, time.Now().UnixMilli())
 	if ready == 0 {
 		return 0, wait
 	}
 	l.scheduler.progress.begin(l.n, b.Offset+int64(ready), l.scheduler.store.Released())
-	return l.scheduler.deliverer.Deliver(ctx, queueOf(l.n), b.Entries[:ready])
+	if done, wait = l.scheduler.deliverer.Deliver(ctx, queueOf(l.n), b.Entries[:ready]); done > 0 {
+		l.scheduler.progress.set(l.n, b.Offset+int64(done)) // here, because the follower does not hold the lock
+	}
+	return 0, wait
 }
 
 // due returns how many messages of a batch are due at now (ms). If it is none, wait is the time until the first one is.
@@ -54,7 +64,7 @@ func (l *level) due(b redelivery.Batch, now int64) (ready int, wait time.Duratio
 		if offset < l.seenEnd {
 			at = min(at, l.seenAt+delay)
 		}
-		if at > now {
+		if at > now && !l.scheduler.settledBefore(e) {
 			return i, min(time.Duration(at-now)*time.Millisecond, maxWait)
 		}
 	}

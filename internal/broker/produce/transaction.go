@@ -28,21 +28,43 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	if !h.d.Role.IsMaster() {
 		return false, &protocol.Error{Code: protocol.SlaveNotAvailable, Remark: "Transaction message is not supported by a slave"}
 	}
-	if from.Inline && !h.d.Store.RecordInMemory(req.CommitLogOffset) {
+	for waited := time.Duration(0); ; waited += movePoll {
+		at := h.d.Transactions.Locate(req.CommitLogOffset)
+		taken, err = h.endAt(at, req, from, reply)
+		moved := err != nil && (errors.Is(err, transaction.ErrMoving) || at != h.d.Transactions.Locate(req.CommitLogOffset))
+		switch {
+		case !moved || waited >= moveWait:
+			return taken, err
+		case from.Inline:
+			return false, ErrWouldBlock
+		}
+		time.Sleep(movePoll)
+	}
+}
+
+// A request waits for the move of its half message, because most producers do not read the response, and so would not repeat it.
+const (
+	movePoll = 2 * time.Millisecond
+	moveWait = 2 * time.Second
+)
+
+// endAt is End for the half message at a physical offset.
+func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
+	if from.Inline && !h.d.Store.RecordInMemory(at) {
 		return false, ErrWouldBlock
 	}
 	e := endings.Get().(*ending)
 	defer e.done()
 	e.users.Store(1)
 	e.handler, e.reply, e.inline = h, reply, from.Inline
-	half, err := e.read(req)
+	half, err := e.read(at, req)
 	if err != nil {
 		return false, err
 	}
 	decision := transaction.Decision(req.CommitOrRollback)
 	switch decision {
 	case 0: // the producer does not know the outcome
-		h.d.Transactions.Unknown(req.TranStateTableOffset)
+		h.d.Transactions.Unknown(half.Record.QueueOffset)
 		return false, nil
 	case transaction.Commit, transaction.Rollback:
 	default:
@@ -128,8 +150,8 @@ func (e *ending) done() {
 }
 
 // read reads the half message of a request, and checks that the request may end its transaction.
-func (e *ending) read(req *protocol.EndTransactionRequest) (half transaction.Half, err error) {
-	memory, err := e.handler.d.Store.ViewRecord(e.memory[:0], req.CommitLogOffset, &e.record)
+func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half transaction.Half, err error) {
+	memory, err := e.handler.d.Store.ViewRecord(e.memory[:0], at, &e.record)
 	if errors.Is(err, store.ErrNoMessage) {
 		return half, errNoHalf
 	}
@@ -143,7 +165,7 @@ func (e *ending) read(req *protocol.EndTransactionRequest) (half transaction.Hal
 		return half, protocol.Errorf(protocol.SystemError, "%s: %v", errNoHalf.Remark, err)
 	case string(half.Group) != string(req.ProducerGroup):
 		return half, &protocol.Error{Code: protocol.SystemError, Remark: "The producer group wrong"}
-	case e.record.QueueOffset != req.TranStateTableOffset:
+	case e.record.QueueOffset != req.TranStateTableOffset && half.First.QueueOffset != req.TranStateTableOffset:
 		return half, &protocol.Error{Code: protocol.SystemError, Remark: "The transaction state table offset wrong"}
 	}
 	return half, nil
@@ -153,12 +175,12 @@ func (e *ending) read(req *protocol.EndTransactionRequest) (half transaction.Hal
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
 	h, r := e.handler, half.Record
 	t := h.d.Topics.GetBytes(half.Topic)
-	if t != nil && t.Since <= r.PhysicalOffset {
+	if t != nil && t.Since <= half.First.PhysicalOffset {
 		e.topic = t.TopicName
 	} else if d == transaction.Commit {
 		return false, topicMissing(string(half.Topic))
 	}
-	e.committed, e.halfStored = d == transaction.Commit, r.StoreTimestamp
+	e.committed, e.halfStored = d == transaction.Commit, half.First.StoreTimestamp
 	started, joined, err := h.d.Transactions.Begin(r.QueueOffset, r.PhysicalOffset, d, e.reply)
 	if !started {
 		return joined, err

@@ -6,6 +6,7 @@ package redelivery
 import (
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -16,7 +17,7 @@ import (
 // becomes the master of its replica group finds out what the last master has delivered after it saved its progress.
 type Delivered map[int64]struct{}
 
-// FindDelivered returns the messages whose delivery is in the log between two physical offsets.
+// FindDelivered returns the messages whose delivery, or whose moved copy, is in the log between two physical offsets.
 func FindDelivered(log interface {
 	EachRecord(from int64, use func(r *message.Record) bool) error
 }, from, to int64) (Delivered, error) {
@@ -27,6 +28,9 @@ func FindDelivered(log interface {
 		}
 		if r.PreparedOffset > 0 && string(r.Topic) != protocol.TopicWheelTimer { // there it is the time at which the message is due
 			found[r.PreparedOffset] = struct{}{}
+		}
+		if origin, moved := move.OriginOf(r); moved {
+			found[origin.Previous] = struct{}{}
 		}
 		return true
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -29,7 +30,7 @@ func RestoreDelayed(record []byte) (store.Message, error) {
 	case string(topic) == protocol.TopicTransHalf || string(topic) == protocol.TopicSchedule:
 		return store.Message{}, fmt.Errorf("the target %s is a system topic", topic)
 	}
-	body, properties := splitAttached(r.Body, r.Properties)
+	body, properties := splitAttached(r.Body, move.FirstRecord(&r).Properties)
 	if n := len(properties); n > 0 && properties[n-1] != propertyEnd {
 		properties = append(properties[:n:n], propertyEnd) // RocketMQ 4.9 omits the last one
 	}

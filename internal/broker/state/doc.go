@@ -18,6 +18,7 @@
 //	what if its file is lost?         Derived, Rebuild, SavedAtOnce            start: State.Unapplied, State.Lead
 //	what does it do in each role?     Follow, Lead, Run, Arrived               failover: State.Lead
 //	which log positions does it need? Needs, FreesSpace, Expired, Cleaned      retention: ForStore
+//	can it do without an old file?    Waiting, Move                            retention: ForStore.Free
 //	what does it have to deliver?     Pending                                  drain and removal: State.Pending
 //	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
 //

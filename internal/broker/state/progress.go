@@ -160,7 +160,9 @@ func (s *State) recordProgress(ctx context.Context) error {
 			s.recorder.Append(statelog.Delay, s.DelayProgress())
 			deliveries, last = n, released
 		}
-		if p := s.timedProgress(); p.ReadTime != timers.ReadTime || p.Due != timers.Due || old {
+		p := s.timedProgress()
+		moved := p.First < released && p.First/s.d.LogFileBytes != timers.First/s.d.LogFileBytes
+		if p.ReadTime != timers.ReadTime || p.Due != timers.Due || moved || old {
 			s.recorder.Append(statelog.Timer, javajson.Marshal(&p, javajson.Bare))
 			timers, last = p, released
 		}

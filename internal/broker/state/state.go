@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
@@ -41,6 +42,9 @@ type Deps struct {
 	LogFileBytes int64
 	Format       *dataformat.Gate
 	Inventory    *inventory.Inventory
+	// MoveSettings and Moved are Settings and Appended of move.Deps.
+	MoveSettings func() move.Settings
+	Moved        func(first int64, count int)
 
 	Topics       *topic.Table
 	Groups       *group.Table
@@ -73,6 +77,7 @@ type State struct {
 
 	lost     atomic.Pointer[[]inventory.Fault] // see lostFiles
 	newTypes newTypes
+	mover    *move.Mover
 	progress progress
 	copier   copier
 	kept     *keptOffsets

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -78,6 +79,10 @@ type Table struct {
 	// Needs returns the physical offset of the first record that the table needs, now or when this broker leads, or math.MaxInt64.
 	// Retention does not remove log files from there on for their age. It may block.
 	Needs func() int64
+	// Waiting returns the size of the records before a physical offset that a master needs, and Move writes them again at the end of the
+	// log, so that Needs passes them. Both may block.
+	Waiting func(end int64) (bytes int64, err error)
+	Move    func(ctx context.Context, j *move.Job) error
 	// FreesSpace reports whether a kind of state record must be written although the disk is full, because the table keeps log files until then.
 	FreesSpace func(kind string) bool
 	// Expired is called after retention has removed messages, and Cleaned at the end of such a round. They may block.

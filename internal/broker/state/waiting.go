@@ -15,7 +15,7 @@ import (
 
 // waiting returns the tables of messages that wait in the log until the broker itself delivers them.
 func (s *State) waiting() []Table {
-	return []Table{s.delayTable(), s.transactionTable(), s.timerTable()}
+	return []Table{s.delayTable(), s.transactionTable(), s.timerTable(), s.moveTable()}
 }
 
 func (s *State) delayTable() Table {
@@ -40,7 +40,9 @@ func (s *State) delayTable() Table {
 				delay.Arrived(a.QueueID)
 			}
 		},
-		Needs: func() int64 { return delay.FirstUndelivered(s.store) },
+		Needs:   func() int64 { return delay.FirstUndelivered(s.store) },
+		Waiting: func(end int64) (int64, error) { return delay.Waiting(s.store, end) },
+		Move:    delay.Move,
 		Pending: func() (n int64) {
 			for _, id := range s.store.QueueIDs(protocol.TopicSchedule) {
 				first, end := s.store.QueueRange(protocol.TopicSchedule, id)
@@ -72,6 +74,7 @@ func (s *State) transactionTable() Table {
 	m := s.d.Transactions
 	return Table{
 		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Derived: true, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
+		Waiting: m.Waiting, Move: m.Move,
 		Lead: func() error {
 			if s.d.Replica {
 				return m.Lead()
@@ -88,6 +91,7 @@ func (s *State) timerTable() Table {
 	timers := s.d.Timers
 	return Table{
 		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: timers.Close,
+		Waiting: timers.Waiting, Move: timers.Move,
 		Arrived: func(a store.Arrival) {
 			if a.Topic == protocol.TopicWheelTimer && !s.follows() {
 				timers.Arrived()

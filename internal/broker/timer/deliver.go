@@ -60,6 +60,8 @@ func (s *Scheduler) deliver(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-s.wake:
+		case run := <-s.turns:
+			run(ctx)
 		case <-t.C:
 		}
 		t.Stop()
@@ -231,8 +233,10 @@ func (s *Scheduler) passLocked() {
 // deliverBatch delivers messages and saves the progress. If ctx ends meanwhile, it delivers only a part, and the next start delivers the
 // others. It returns false if the progress is not saved. Then the next start delivers all of them again.
 func (s *Scheduler) deliverBatch(ctx context.Context, batch []Entry) (settled bool) {
-	entries := make([]store.QueueEntry, len(batch))
-	for i, e := range batch {
+	movedEnd := s.index.MovedEnd()
+	live := slices.DeleteFunc(slices.Clone(batch), func(e Entry) bool { return e.Physical < movedEnd })
+	entries := make([]store.QueueEntry, len(live))
+	for i, e := range live {
 		entries[i] = store.QueueEntry{PhysicalOffset: e.Physical, Size: e.Size, TagsCode: e.Slot}
 		if e.Roll {
 			entries[i].TagsCode = rolled
@@ -244,7 +248,7 @@ func (s *Scheduler) deliverBatch(ctx context.Context, batch []Entry) (settled bo
 		wait = 0
 	}
 	for _, i := range later {
-		for err := s.postpone(batch[i], wait); err != nil; err = s.postpone(batch[i], wait) {
+		for err := s.postpone(live[i], wait); err != nil; err = s.postpone(live[i], wait) {
 			s.failed(err)
 			if !sleep.For(ctx, writeRetry) {
 				return false
@@ -330,23 +334,20 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	}
 	// If the broker was down for long, or the clock was changed, or the message was postponed or added again after a crash, its cancellation
 	// may be in another slot. A message from before the start may have been rolled already: hasCopy knows only what was added since.
-	old := e.PhysicalOffset < s.recovered
-	moved := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || old)
-	if far := t.due-r.StoreTimestamp >= (s.cfg.RollWindow()-1)*s.cfg.Precision; moved || old && far && !t.delete {
-		copies, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
-		switch {
-		case errors.Is(err, ErrCancelled) && !due:
-		case errors.Is(err, ErrCancelled), slices.ContainsFunc(copies, func(c storedCopy) bool { return c.rolled > t.rolled }):
-			return store.Message{}, redelivery.ErrNothing
-		case err != nil && !errors.Is(err, ErrNotFound):
-			return store.Message{}, fmt.Errorf("%w: %w", redelivery.ErrLater, err)
+	elsewhere := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered || t.moved)
+	if elsewhere || s.mayBeRolled(&t, &r) {
+		if err := s.checkCopies(ctx, &t, due); err != nil {
+			return store.Message{}, err
 		}
 	}
 	m, err := redelivery.RestoreDelayed(record)
-	if err != nil {
+	if err != nil || due && t.origin.Level > 0 { // a delayed message arrives as if it had not been moved
 		return m, err
 	}
-	m.Properties = message.AppendProperty(m.Properties[:len(m.Properties):len(m.Properties)], message.PropTimerEnqueueMs, strconv.FormatInt(r.StoreTimestamp, 10))
+	if t.origin.Level > 0 { // it is rolled, and is a timed message from now on
+		m.Properties = message.NormalizeProperties(nil, r.Properties)
+	}
+	m.Properties = message.AppendProperty(m.Properties[:len(m.Properties):len(m.Properties)], message.PropTimerEnqueueMs, strconv.FormatInt(t.origin.StoreTimestamp, 10))
 	m.Properties = message.AppendProperty(m.Properties, message.PropTimerDequeueMs, strconv.FormatInt(now, 10))
 	if !due {
 		if !s.cfg.TopicExists(m.Topic, e.PhysicalOffset) { // later it may exist again
@@ -358,4 +359,22 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	}
 	m.Properties = message.AppendInMapOrder(nil, m.Properties, nil)
 	return m, nil
+}
+
+// mayBeRolled reports whether a record may have been rolled before the start.
+func (s *Scheduler) mayBeRolled(t *timed, r *message.Record) bool {
+	return r.PhysicalOffset < s.recovered && !t.delete && t.due-r.StoreTimestamp >= (s.cfg.RollWindow()-1)*s.cfg.Precision
+}
+
+// checkCopies searches the other records of a message. It returns redelivery.ErrNothing if the message was rolled, or is due and cancelled.
+func (s *Scheduler) checkCopies(ctx context.Context, t *timed, due bool) error {
+	copies, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
+	switch {
+	case errors.Is(err, ErrCancelled) && !due:
+	case errors.Is(err, ErrCancelled), slices.ContainsFunc(copies, func(c storedCopy) bool { return c.rolled > t.rolled }):
+		return redelivery.ErrNothing
+	case err != nil && !errors.Is(err, ErrNotFound):
+		return fmt.Errorf("%w: %w", redelivery.ErrLater, err)
+	}
+	return nil
 }

@@ -22,6 +22,13 @@ const (
 // add adds the messages of a batch to the index (redelivery.FollowerConfig.Handle).
 func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait time.Duration) {
 	defer notify(s.wake)
+	movedEnd := int64(0)
+	defer func() {
+		if err := s.index.Retire(movedEnd); err != nil {
+			s.failed(err)
+			done, wait = 0, writeRetry
+		}
+	}()
 	for i, q := range b.Entries {
 		if q.Filler() {
 			continue
@@ -52,7 +59,8 @@ func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait t
 			s.failed(err)
 			return i, writeRetry
 		}
-		if e.Position >= 0 && len(t.topic) > 0 && !t.delete && t.rolled == 0 {
+		movedEnd = max(movedEnd, t.movedEnd())
+		if e.Position >= 0 && len(t.topic) > 0 && !t.delete && t.rolled == 0 && !t.moved {
 			s.cfg.Enqueued(t.topic, time.Duration(t.due-t.born)*time.Millisecond)
 		}
 	}

@@ -66,6 +66,8 @@ type Index struct {
 	unsynced   bool  // the checkpoint of the last Sync may not be durable
 	syncFailed error // the timer log may have lost units; what is durable stays as it is until the next start
 
+	links sync.RWMutex // held while units are read without mu, and by pruneSlot, which changes one; locked before mu
+
 	mu     sync.Mutex // guards the rest
 	log    timerLog
 	wheel  wheel
@@ -192,7 +194,10 @@ func (x *Index) count(e *Entry, by int64) {
 // Entries returns the entries of a slot in the order of Add. After an error some are missing.
 func (x *Index) Entries(slot int64) ([]Entry, error) {
 	slot -= slot % x.cfg.Precision
+	x.links.RLock()
+	defer x.links.RUnlock()
 	x.mu.Lock()
+	movedEnd := x.check.Mark.MovedEnd
 	s, ok := x.wheel.get(slot)
 	if !ok {
 		x.mu.Unlock()
@@ -203,17 +208,23 @@ func (x *Index) Entries(slot int64) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The rest needs no lock: what is written does not change, and files are removed only when their slots are delivered.
+	// The rest does not need mu: what is written does not change, and files are removed only when their slots are delivered.
 	entries := make([]Entry, 0, min(max(s.Count, 1), 1<<20))
 	err = x.log.chain(s.Last, func(u *timerfile.Unit) { entries = append(entries, u.Entry) })
+	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Physical < movedEnd })
 	slices.Reverse(entries)
+	x.reportDamage(err)
+	return entries, err
+}
+
+// reportDamage makes the scheduler build the index again if an error is errDamaged.
+func (x *Index) reportDamage(err error) {
 	if errors.Is(err, errDamaged) {
 		select {
 		case x.damaged <- err:
 		default:
 		}
 	}
-	return entries, err
 }
 
 // Next returns the first slot with entries at or after from. ok is false if there is none.
@@ -367,7 +378,7 @@ func (x *Index) FirstPhysical() int64 {
 	if x.log.flush() == nil {
 		_, _ = x.log.scan(at, at+timerfile.UnitSize, func(u *timerfile.Unit) { first = u.Physical })
 	}
-	return min(first, x.firstLateLocked()) // a postponed message is behind newer ones in the timer log
+	return max(min(first, x.firstLateLocked()), x.check.Mark.MovedEnd) // a postponed message is behind newer ones in the timer log
 }
 
 // Counts returns the number of pending messages by TopicHash, without topics that have none. The first call reads the timer log.

@@ -103,7 +103,7 @@ func (l *listing) take(until int64) {
 		keys, _ := message.FindProperty(r.Properties, message.PropKeys)
 		l.found = append(l.found, Pending{
 			Topic: string(t.topic), UniqueID: string(unique), Keys: string(keys), Due: t.due, Slot: t.slot,
-			StoreTimestamp: r.StoreTimestamp, PhysicalOffset: e.Physical,
+			StoreTimestamp: t.origin.StoreTimestamp, PhysicalOffset: e.Physical,
 		})
 		if l.text += len(t.topic) + len(unique) + len(keys); l.text > protocol.MaxListText {
 			l.most = len(l.found)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -27,6 +28,8 @@ type timed struct {
 	delete bool   // it cancels the message with the key
 	key    []byte // TIMER_DEL_UNIQKEY
 	rolled int    // how often it was stored again
+	moved  bool   // the record is a copy by package move
+	origin move.Origin
 }
 
 // id identifies a timed message. All copies of the message have the same, and the record that cancels it.
@@ -74,6 +77,7 @@ func decodeTimed(r *message.Record, precision int64) (t timed, err error) {
 	if t.due == 0 { // a Java broker does not store the exact time
 		t.due = slot + precision
 	}
+	t.origin, t.moved = move.OriginOf(r)
 	t.delete = t.key != nil
 	t.rolled, _ = strconv.Atoi(string(values[4]))
 	return t, nil

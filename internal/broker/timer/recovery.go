@@ -114,6 +114,7 @@ func (r *recovery) run() error {
 		b = nil
 	}
 	c, own, ok := timerfile.DecodeCheckpoint(b)
+	c.Mark.MovedEnd = min(c.Mark.MovedEnd, r.cfg.Store.LogEnd()) // a damaged log may have been cut
 	r.check = c
 	var lost string
 	var err error

@@ -72,8 +72,9 @@ type Scheduler struct {
 	before    func() redelivery.Delivered // by the last master, if this broker was a slave
 	deliverer *redelivery.Deliverer       // set by Run
 
-	wake    chan struct{} // holds one element after the queue changed
-	changed chan struct{} // holds one element after progress was made
+	wake    chan struct{}              // holds one element after the queue changed
+	turns   chan func(context.Context) // are run between two deliveries
+	changed chan struct{}              // holds one element after progress was made
 
 	mu         sync.Mutex // guards the rest
 	progressed sync.Cond  // after state or loading changed
@@ -113,6 +114,7 @@ func New(cfg Config) *Scheduler {
 	}
 	cfg.Precision = cmp.Or(cfg.Precision, 1000)
 	s := &Scheduler{cfg: cfg, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), cancelled: map[id]*cancellation{}, copies: map[copyID]int64{}}
+	s.turns = make(chan func(context.Context))
 	s.progressed.L = &s.mu
 	s.follower = redelivery.NewFollower(redelivery.FollowerConfig{
 		Queue: wheelQueue, Position: (*position)(s), Logger: cfg.Logger, Handle: s.add,
@@ -215,6 +217,13 @@ func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
 		if s.waitAdded(ctx, end) && (!s.isOverdue() || sleep.For(ctx, redelivery.FirstDelivery)) {
 			s.startSlot = max(s.cfg.Now().UnixMilli(), s.index.State().ReadTime)
 			s.deliver(ctx)
+		}
+	})
+	running.Go(func() {
+		if s.waitAdded(ctx, end) { // a move may have been interrupted, or the index was built again
+			if err := s.index.Prune(); err != nil {
+				s.failed(err)
+			}
 		}
 	})
 	running.Go(func() { s.syncUntil(ctx) })

@@ -92,7 +92,7 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 			if d.about = m.describe(d.queueOffset, &half); d.about == nil {
 				continue // ended meanwhile
 			}
-			d.storeTime = half.Record.StoreTimestamp
+			d.storeTime = half.First.StoreTimestamp
 		}
 		if age := now - d.storeTime; age >= 0 && age < d.about.immunity.Milliseconds() {
 			continue
@@ -208,7 +208,7 @@ func (r *round) request(half *Half, checks int32) (*protocol.CheckTransactionHea
 	r.body = message.AppendRecord(r.body[:0], &copied)
 	id := string(half.ID)
 	return &protocol.CheckTransactionHeader{
-		Topic: string(half.Topic), TranStateTableOffset: m.QueueOffset, CommitLogOffset: m.PhysicalOffset, MsgID: id, TransactionID: id,
+		Topic: string(half.Topic), TranStateTableOffset: half.First.QueueOffset, CommitLogOffset: half.First.PhysicalOffset, MsgID: id, TransactionID: id,
 		OffsetMsgID: string(message.AppendOffsetID(nil, m.StoreHost, m.PhysicalOffset)), BrokerName: r.manager.cfg.Broker,
 	}, r.body
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,8 +21,9 @@ type Half struct {
 	Record  *message.Record
 	Topic   []byte // to which the message is delivered when the transaction is committed
 	QueueID int32
-	Group   []byte // producer group
-	ID      []byte // UNIQ_KEY, the transaction id
+	Group   []byte      // producer group
+	ID      []byte      // UNIQ_KEY, the transaction id
+	First   move.Origin // where and when the message was stored first
 
 	immunity []byte // CHECK_IMMUNITY_TIME_IN_SECONDS
 	checks   []byte // TRANSACTION_CHECK_TIMES, set by a Java broker
@@ -45,8 +47,9 @@ func Decode(r *message.Record) (Half, error) {
 	if len(values[0]) == 0 || err != nil || queue < 0 {
 		return Half{}, fmt.Errorf("the half message has no valid target: %s=%q %s=%q", message.PropRealTopic, values[0], message.PropRealQueueID, values[1])
 	}
+	first, _ := move.OriginOf(r)
 	return Half{
-		Record: r, Topic: values[0], QueueID: int32(queue), Group: values[2], ID: values[3], immunity: values[4], checks: values[5],
+		First: first, Record: r, Topic: values[0], QueueID: int32(queue), Group: values[2], ID: values[3], immunity: values[4], checks: values[5],
 	}, nil
 }
 

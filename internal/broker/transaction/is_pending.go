@@ -3,10 +3,21 @@
 
 package transaction
 
-// IsPending reports whether the transaction of the readable half message at a queue offset has not ended.
-func (m *Manager) IsPending(queueOffset int64) bool {
+import (
+	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+)
+
+// IsPending reports whether the transaction of a readable half message has not ended. newest is the physical offset of the record, or of
+// its newest copy.
+func (m *Manager) IsPending(r *message.Record) (pending bool, newest int64) {
+	first, _ := move.OriginOf(r)
 	p := &m.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.halves[queueOffset] != nil
+	at, moved := p.moved[first.PhysicalOffset]
+	if !moved {
+		at = position{r.QueueOffset, r.PhysicalOffset}
+	}
+	return p.halves[at.queueOffset] != nil, at.physicalOffset
 }

@@ -63,20 +63,31 @@ func (m *Manager) loadHalves(s *state) error {
 		}
 		for _, e := range entries {
 			p.opEnd = h.OpOffset
-			loaded := p.addLocked(h.QueueOffset, e.PhysicalOffset, m.store.TimeOf(protocol.TopicTransHalf, 0, h.QueueOffset))
+			loaded := m.loadLocked(h.QueueOffset, e.PhysicalOffset)
 			loaded.checks, loaded.lastCheck, loaded.unknown = h.Checks, h.LastCheck, h.Unknown
 		}
 	}
 	p.opEnd = s.OpOffset
 	err = m.each(protocol.TopicTransHalf, first, func(offset int64, e store.QueueEntry) error {
 		if !ended.has(offset) && !e.Filler() {
-			p.addLocked(offset, e.PhysicalOffset, m.store.TimeOf(protocol.TopicTransHalf, 0, offset))
+			m.loadLocked(offset, e.PhysicalOffset)
 		}
 		return nil
 	})
 	p.halfEnd = end
 	_, p.opEnd = m.store.QueueRange(protocol.TopicTransOpHalf, 0)
 	return err
+}
+
+// loadLocked adds a half message that is in the store.
+func (m *Manager) loadLocked(queueOffset, physicalOffset int64) *half {
+	h := m.pending.addLocked(queueOffset, physicalOffset, -1)
+	var r message.Record
+	if _, err := m.store.ReadProperties(nil, physicalOffset, &r); err == nil {
+		h.storeTime = r.StoreTimestamp
+		m.pending.noteCopyLocked(&r)
+	}
+	return h
 }
 
 // endedSet is a set of queue offsets of half messages.

@@ -62,14 +62,14 @@ type Manager struct {
 	copied  copied
 	pending pending
 	saved   saved
-	// unrecorded are queue offsets of half messages whose transactions have ended, but without an op message. Only Load and EndLate add some.
+	// unrecorded are queue offsets of half messages whose transactions have ended, but without an op message. They are found at the start.
 	unrecorded []int64
 }
 
 // New returns a manager. Load must be called before messages are appended to the store.
 func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, pending: pending{
-		halves: map[int64]*half{}, kinds: map[about]*about{}, answered: make(chan struct{}, 1),
+		halves: map[int64]*half{}, moved: map[int64]position{}, kinds: map[about]*about{}, answered: make(chan struct{}, 1),
 	}}
 }
 
@@ -89,6 +89,10 @@ func (m *Manager) update(a *store.Arrival) {
 		p.mu.Lock()
 		if !m.copied.endedAhead(a.Next - 1) {
 			p.addLocked(a.Next-1, a.PhysicalOffset, a.StoreTimestamp)
+		}
+		var r message.Record
+		if _, err := message.DecodeRecord(a.Record, &r, false); err == nil {
+			p.noteCopyLocked(&r)
 		}
 		p.halfEnd = a.Next
 		p.mu.Unlock()
@@ -189,6 +193,7 @@ func (m *Manager) Run(ctx context.Context) error {
 			m.CheckNow(ctx)
 		}
 	})
+	m.endCopiedHalves()
 	m.recordEnds()
 	for sleep.For(ctx, saveInterval) {
 		m.recordEnds()

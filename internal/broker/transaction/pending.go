@@ -21,7 +21,7 @@ const (
 	Commit   = Decision(message.TransactionCommit)
 	Rollback = Decision(message.TransactionRollback)
 	Discard  = Decision(1) // by the broker: no producer has decided
-	Replaced = Decision(2) // a Java broker has stored the half message again, and that one is pending
+	Replaced = Decision(2) // the half message was stored again, by a move or a Java broker, and that one is pending
 )
 
 func (d Decision) String() string {
@@ -48,6 +48,8 @@ type half struct {
 	before, after  *half // in the order of the queue
 
 	ending     Decision           // being stored; 0: none
+	moving     bool               // ending is Replaced, and Move stores the copy
+	copied     bool               // ending is Replaced, and the copy is in the log
 	unsure     bool               // ending is in the log, but not confirmed: see Manager.Unconfirmed
 	endFrom    int64              // end of the op queue when that began: the op message comes later
 	duplicates []redelivery.Reply // of requests for the same decision, which get the same response
@@ -78,10 +80,11 @@ type pending struct {
 	free    *half // memory for further ones, linked by after
 	halfEnd int64 // ends of both queues: everything below is taken into account
 	opEnd   int64
-	ended   []end // the last transactions that ended; the index is the queue offset modulo the length
-	walks   int   // number of calls of each in progress
-	changes int64 // counts everything that save writes
-	unsure  int   // number of halves that are unsure
+	ended   []end              // the last transactions that ended; the index is the queue offset modulo the length
+	walks   int                // number of calls of each in progress
+	changes int64              // counts everything that save writes
+	unsure  int                // number of halves that are unsure
+	moved   map[int64]position // the newest copies of moved half messages, by the physical offsets of their first records
 	kinds   map[about]*about
 
 	answered chan struct{} // holds one element after a producer answered a check
@@ -195,7 +198,7 @@ func (p *pending) describeLocked(h *half, m *Half) {
 		shared = &a
 		p.kinds[a] = shared
 	}
-	h.about, h.storeTime = shared, m.Record.StoreTimestamp
+	h.about, h.storeTime = shared, m.First.StoreTimestamp
 }
 
 // begin starts to end a transaction. started is true if the caller must store the decision and call finish. Otherwise, if err is nil,
@@ -215,6 +218,8 @@ func (p *pending) begin(queueOffset, physicalOffset int64, d Decision, reply red
 	case h.ending == 0:
 		h.ending, h.endFrom = d, p.opEnd
 		return true, false, nil
+	case h.moving:
+		return false, false, ErrMoving
 	case h.ending == d:
 		if reply != nil {
 			h.duplicates = append(h.duplicates, reply)
@@ -248,8 +253,8 @@ func (p *pending) finish(queueOffset int64, stored bool) (d Decision, duplicates
 	if stored {
 		d = h.ending
 		p.removeLocked(h, d)
-	} else {
-		h.ending, h.duplicates = 0, nil
+	} else if !h.copied {
+		h.ending, h.duplicates, h.moving = 0, nil, false
 	}
 	return d, duplicates
 }

@@ -59,6 +59,7 @@ func (m *Manager) save() {
 	if m.saved.rewound {
 		return
 	}
+	m.forgetRemovedCopies()
 	slave := m.copied.end == math.MaxInt64
 	logOffset := m.store.LogEnd() // before the half messages are listed
 	if slave {

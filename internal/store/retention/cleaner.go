@@ -51,6 +51,9 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. Log files from there on are not removed for their age. nil: there are no such messages.
 	Undelivered func() int64
+	// Free asks the broker to write such messages before a physical offset again at the end of the log. It reports whether that is still
+	// in progress: then the file is not removed for any cause. nil: messages are not moved.
+	Free func(end int64) (moving bool)
 	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired. It can take some
 	// time. nil: there is no limit.
 	MayRemoveEarly func() int64
@@ -172,7 +175,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 			return
 		}
 		why := r.cause(starts[1], expire)
-		if why == "" || r.keptForTier(starts[1]) {
+		if why == "" {
 			return
 		}
 		// Without a checkpoint that covers the file's messages, a crash would leave queues without any message or unit.
@@ -216,13 +219,32 @@ func (r *round) mayExpire() bool {
 
 // cause returns why the first log file, which ends at next, is to be removed; "" if it stays.
 func (r *round) cause(next int64, expire bool) Cause {
+	var why Cause
+	switch {
+	case expire && r.expired(next) && !r.needed(next):
+		why = CauseAge
+	case r.released(next):
+		why = CauseTier
+	default:
+		why = r.lackOfSpace(next)
+	}
+	if why == "" || r.keptForTier(next) {
+		return ""
+	}
+	if free := r.c.o.Free; free != nil && !r.delivered(next) && free(next) {
+		return ""
+	}
+	if r.delivered(next) {
+		return why
+	}
+	return r.lackOfSpace(next)
+}
+
+// lackOfSpace is like cause, for the causes that also remove messages which are not expired, or not delivered.
+func (r *round) lackOfSpace(next int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.diskLevels()
 	switch {
-	case expire && r.expired(next) && !r.needed(next) && r.delivered(next):
-		return CauseAge
-	case r.released(next) && r.delivered(next):
-		return CauseTier
 	case r.tooLarge():
 		return r.early(next, CauseSize)
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):

@@ -182,6 +182,7 @@ type Mark struct {
 	Saved     Point // in the page cache; used after the process was killed
 	Lost      Point // the last state before the index was damaged, if it was; only ReadTime, Due and Decided
 	LateUntil int64 // ms: last slot in which a late message waits, see Point.Decided
+	MovedEnd  int64 // physical offset; the messages before it are delivered, or have a copy later in the commit log
 }
 
 // Point is a state and the timer log that belongs to it.
@@ -205,7 +206,7 @@ func (m *Mark) fields() []*int64 {
 	for _, p := range []*Point{&m.Durable, &m.Saved, &m.Lost} {
 		f = append(f, &p.QueueOffset, &p.ReadTime, &p.Due, &p.Position, &p.End, &p.LogEnd, &p.Last, &p.Decided)
 	}
-	return append(f, &m.LateUntil, &m.Durable.LogOffset, &m.Saved.LogOffset) // 0 in files of older versions
+	return append(f, &m.LateUntil, &m.Durable.LogOffset, &m.Saved.LogOffset, &m.MovedEnd) // 0 in files of older versions
 }
 
 // Encode returns the beginning of the file. The rest is zero.

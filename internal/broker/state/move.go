@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+)
+
+// moveKind is the kind of the empty state record before moved messages. It raises the data format of the slaves: an older broker would
+// deliver a message and its copy.
+const moveKind = "move"
+
+// moveTable returns the task that moves waiting messages out of old log files: see package move.
+func (s *State) moveTable() Table {
+	s.mover = move.New(move.Deps{
+		Logger: s.log, FileBytes: s.d.LogFileBytes, Settings: s.d.MoveSettings, Appended: s.d.Moved,
+		Waiting: s.waitingBytes, Prepare: s.prepareMove, Move: s.moveWaiting,
+	})
+	return Table{
+		Name: "moves of waiting messages", Kind: moveKind, Apply: func([]byte, int64) error { return nil },
+		Run: func(ctx context.Context) error { return s.mover.Run(ctx, s.store) },
+	}
+}
+
+// Free implements store.State. A slave gets the copies from its master.
+func (s ForStore) Free(end int64) (moving bool) {
+	return !s.known.Load() || s.leads.Load() && s.mover.Free(end)
+}
+
+func (s *State) waitingBytes(end int64) (total int64, err error) {
+	for _, t := range s.tables() {
+		if t.Waiting == nil {
+			continue
+		}
+		size, err := t.Waiting(end)
+		if err != nil {
+			return 0, fmt.Errorf("%s: %w", t.Name, err)
+		}
+		total += size
+	}
+	return total, nil
+}
+
+// prepareMove writes down the progress of delayed messages, so that the next start or master searches the log from here on for their copies.
+func (s *State) prepareMove() error {
+	if err := s.d.Format.Require(dataformat.V4); err != nil {
+		return err
+	}
+	if err := s.StartRecording(); err != nil {
+		return err
+	}
+	if err := errors.Join(s.RecordAndWait(moveKind, nil)(), s.RecordAndWait(statelog.Delay, s.DelayProgress())()); err != nil {
+		return fmt.Errorf("%w: %w", move.ErrBusy, err) // usually the slaves are late
+	}
+	return nil
+}
+
+// moveWaiting does a job in all tables. It goes on after an error, because the file may be removed for lack of space anyway.
+func (s *State) moveWaiting(ctx context.Context, j *move.Job) (failed error) {
+	for _, t := range s.tables() {
+		if t.Move == nil {
+			continue
+		}
+		if err := t.Move(ctx, j); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", t.Name, err))
+		}
+	}
+	return failed
+}
