@@ -151,9 +151,7 @@ func TestMoveIsInterruptedByACrash(t *testing.T) {
 			c := newClock()
 			r := startWith(t, testConfig(t, smallLogFiles), c.set)
 			check := sendWaiting(r, c)
-			if err := r.state.StartRecording(); err != nil {
-				t.Fatal(err)
-			}
+			r.popper().gets("") // from now on the next start applies state records, as after the first step of a move
 			r.stop()
 			crashed := r.cfg
 			crashed.Store.Root = t.TempDir()

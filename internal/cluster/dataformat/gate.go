@@ -152,6 +152,11 @@ func (g *Gate) raiseLocked(version int) error {
 	if version > Current {
 		return fmt.Errorf("the group uses data format %d, and this binary understands formats up to %d: upgrade this server", version, Current)
 	}
+	for higher, p := range g.peers {
+		if higher > version && p.lastSeen != nil {
+			p.save() // a single broker writes state records from now on, which the next start must not take for a sign of unknown peers
+		}
+	}
 	if err := write(g.o.FS, g.o.Root, version); err != nil {
 		return err
 	}
