@@ -42,7 +42,8 @@ func requestRights() map[int32]router.Rights {
 		protocol.PeekMessage, protocol.PollingInfo)
 	set(router.Rights{Topic: topic, Group: group},
 		protocol.QuerySubscriptionByConsumer, protocol.QueryConsumeTimeSpan, protocol.UpdateAndGetGroupForbidden, protocol.InvokeBrokerToResetOffset,
-		protocol.InvokeBrokerToGetConsumerStatus)
+		protocol.InvokeBrokerToGetConsumerStatus, protocol.GetMessageState)
+	set(router.Rights{Find: needLiteView, Note: "on the groups that the request names"}, protocol.ListLiteTopics, protocol.PreviewLiteMove)
 	set(router.Rights{Find: needAck}, protocol.AckMessage, protocol.ChangeMessageInvisibleTime)
 	set(router.Rights{Find: inBody(needBatchAck)}, protocol.BatchAckMessage)
 	set(router.Rights{Group: group, Stored: true}, protocol.ConsumerSendMsgBack)

@@ -63,7 +63,7 @@ func TestStatsEndWithTheirClient(t *testing.T) {
 		t.Run(protocol.CodeName(code), func(t *testing.T) {
 			client := make(chan *remoting.Conn, 1)
 			store := &leavingStore{statsStore: r.store}
-			h := &statsHandler{cfg: r.Broker.cfg, topics: r.topics, groups: r.groups, members: r.members, offsets: r.offsets, store: store, stats: r.stats}
+			h := &statsHandler{cfg: r.Broker.cfg, topics: r.topics, groups: r.groups, progress: r.Broker.view, store: store, stats: r.stats}
 			ended := make(chan struct{})
 			serve := func(handle router.HandlerFunc) router.HandlerFunc {
 				return func(x *remoting.Exchange) (*remoting.Command, error) {

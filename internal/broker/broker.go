@@ -24,11 +24,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -152,6 +154,7 @@ type Broker struct {
 	levels      *delayLevels
 	expressions *filter.Cache
 	stats       *stats.Set
+	view        *groupview.View
 	checker     *groupcheck.Checker
 	snapshots   *snapshot.Source
 	settings    *settingsHandler
@@ -290,9 +293,13 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 
 // createParts creates everything that works on the open tables and the store.
 func (b *Broker) createParts(_ context.Context, d *Deps) error {
+	b.view = &groupview.View{
+		Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store, Pop: b.pop, Lite: b.lite,
+		Backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
+	}
 	tables := &groupcheck.Tables{
 		Broker: b.cfg.Load().Identity.Name, Master: b.role.IsMaster, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Offsets: b.offsets, Store: b.store,
-		Pops: b.Pop().Pops,
+		Pops: b.view.Pops, Unordered: b.pop.Unordered,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
 		Logger: b.log, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
@@ -301,9 +308,10 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.sender = b.newSender()
 	b.topics.SetHooks(topic.Hooks{
 		Record: b.state.Recorder(statelog.Topic), Committed: b.state.WaitCommitted,
-		LogEnd:  b.store.LogEnd,
-		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
-		Changed: b.topicsChanged,
+		LogEnd:   b.store.LogEnd,
+		Created:  func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
+		Expanded: b.startInNewQueues,
+		Changed:  b.topicsChanged,
 	})
 	return nil
 }

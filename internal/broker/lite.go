@@ -57,7 +57,7 @@ func (b *Broker) liteRoutes() []router.Route {
 		{Code: protocol.GetParentTopicInfo, Name: "parent topic", Access: ofTopic, Handle: liteInfo(s.ParentInfo), Lane: l.stats},
 		{Code: protocol.GetLiteTopicInfo, Name: "lite topic", Access: ofTopic, Handle: liteInfo(h.topicInfo), Lane: l.rebalance},
 		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: liteInfo(s.ClientInfo), Lane: l.stats},
-		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: liteInfo(s.GroupInfo), Lane: l.stats},
+		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: liteInfo(viewHandler{b.view}.liteGroup), Lane: l.stats},
 		{Code: protocol.TriggerLiteDispatch, Name: "lite dispatch", Access: router.Update.On(router.Group).AtMaster(), Handle: h.dispatch, Lane: l.stats},
 	}
 }
@@ -128,17 +128,7 @@ func (h *liteHandler) subscribe(x *remoting.Exchange) (*remoting.Command, error)
 
 // liteInfo returns the handler that answers with the JSON of a result.
 func liteInfo[T any](get func(*protocol.LiteInfoHeader) (*T, error)) router.HandlerFunc {
-	return func(x *remoting.Exchange) (*remoting.Command, error) {
-		var req protocol.LiteInfoHeader
-		if err := header.Decode(x.Request.Fields, &req); err != nil {
-			return nil, err
-		}
-		info, err := get(&req)
-		if err != nil {
-			return nil, err
-		}
-		return jsonAnswer(info), nil
-	}
+	return func(x *remoting.Exchange) (*remoting.Command, error) { return answerQuery(x, get) }
 }
 
 // topicInfo adds whether proxies choose this broker for the lite topic. Without a route, they have no other.

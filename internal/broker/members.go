@@ -10,9 +10,9 @@ package broker
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -22,6 +22,7 @@ import (
 
 // membersHandler serves the requests above.
 type membersHandler struct {
+	view    *groupview.View
 	cfg     *config.Live[Config]
 	members *group.Members
 	offsets *offset.Table
@@ -105,9 +106,7 @@ func (h *membersHandler) groupsOfTopic(x *remoting.Exchange) (*remoting.Command,
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	groups := append(h.members.GroupsOf(req.Topic), h.offsets.GroupsOf(req.Topic)...)
-	slices.Sort(groups)
-	groups = slices.Compact(groups)
+	groups := h.view.GroupsOf(req.Topic)
 	if groups == nil {
 		groups = []string{}
 	}

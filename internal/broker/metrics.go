@@ -186,6 +186,8 @@ func topicRank(topic string) int {
 		return 2
 	case protocol.IsSystemTopic(topic):
 		return 3
+	case protocol.IsLMQ(topic): // there can be millions
+		return 4
 	}
 	return 0
 }

@@ -4,6 +4,8 @@
 package broker
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -11,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -67,7 +68,7 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
-		estimator: backlog.Estimator{Store: m.b.store, Members: m.b.members, Filters: m.b.filters}}
+		estimator: m.b.view.Backlog}
 	for _, c := range atMost(m.limit, m.consumed(), func(c consumed) [2]string { return [2]string{c.topic, c.group} }) {
 		l, ok := r.lag(c)
 		if !ok {
@@ -106,18 +107,13 @@ func (m *lagMetrics) consumed() []consumed {
 		if members != nil && members.Model == protocol.Broadcasting || isBrokerGroup(g.GroupName) {
 			continue // the progress is not stored, or it is the broker's own
 		}
-		for _, topic := range m.b.offsets.TopicsOf(g.GroupName) {
-			if members == nil || members.Subscriptions[topic] != nil {
-				all = append(all, consumed{topic, g.GroupName})
-			}
+		topics := m.b.view.TopicsOf(g.GroupName, true)
+		if members != nil { // each subscription has a series from the start
+			topics = slices.AppendSeq(topics, maps.Keys(members.Subscriptions))
+			slices.Sort(topics)
 		}
-		if members == nil {
-			continue
-		}
-		for topic := range members.Subscriptions {
-			if m.b.offsets.Offsets(topic, g.GroupName) == nil { // nothing consumed yet
-				all = append(all, consumed{topic, g.GroupName})
-			}
+		for _, topic := range slices.Compact(topics) {
+			all = append(all, consumed{topic, g.GroupName})
 		}
 	}
 	return all
@@ -134,9 +130,8 @@ type lag struct {
 // lagReader computes the lags of one scrape.
 type lagReader struct {
 	*lagMetrics
-	now      time.Time
-	seen     map[position]int64 // times that the next scrape may need
-	progress []offset.Progress
+	now  time.Time
+	seen map[position]int64 // times that the next scrape may need
 
 	estimator  backlog.Estimator
 	estimating time.Duration // so far
@@ -150,35 +145,21 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	}
 	l.timesKnown, l.matchingKnown = true, true
 	selecting := r.estimator.Filter(c.group, c.topic)
-	r.progress = r.b.offsets.Progress(r.progress[:0], c.topic, c.group, min(t.ReadQueueNums, protocol.MaxQueues))
-	for q, p := range r.progress {
-		first, end := r.b.store.QueueRange(c.topic, int32(q))
-		consumedTo := first
-		if p.Known {
-			consumedTo = min(max(p.Committed, first), end)
-		}
-		pulledTo := consumedTo
-		if p.PulledAt != 0 {
-			pulledTo = min(max(p.Pulled, consumedTo), end)
-		}
-		inFlight := pulledTo - consumedTo
-		if popped, ok := r.b.Pop().Progress(c.group, c.topic, int32(q)); ok { // it acknowledges messages one by one
-			pulledTo, inFlight = min(max(popped.Cursor, consumedTo), end), int64(popped.InFlight)
-		}
-		l.messages += end - pulledTo + inFlight
-		l.ready += end - pulledTo
+	for q := range r.b.view.Queues(c.group, c.topic) {
+		l.messages += q.Unread()
+		l.ready += q.Unread() - q.InFlight
 		switch {
-		case selecting == nil || consumedTo == end:
-			l.matching += end - pulledTo + inFlight
+		case selecting == nil || q.Unread() == 0:
+			l.matching += q.Unread()
 		case r.estimating < estimateTime:
 			began := time.Now()
-			l.matching += r.estimator.Count(selecting, c.topic, int32(q), consumedTo, end)
+			l.matching += min(r.estimator.Count(selecting, q.Topic, q.ID, q.Next, q.End), q.Unread())
 			r.estimating += time.Since(began)
 		default:
 			l.matchingKnown = false
 		}
-		r.oldest(&l, &l.consumedTo, position{c.topic, t.Since, int32(q), consumedTo}, end)
-		r.oldest(&l, &l.pulledTo, position{c.topic, t.Since, int32(q), pulledTo}, end)
+		r.oldest(&l, &l.consumedTo, position{q.Topic, t.Since, q.ID, q.Next}, q.End)
+		r.oldest(&l, &l.pulledTo, position{q.Topic, t.Since, q.ID, q.Delivered}, q.End)
 	}
 	return l, true
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -29,6 +30,7 @@ import (
 
 // resetHandler serves 222, 314 and 308 on the admin lane.
 type resetHandler struct {
+	view    *groupview.View
 	log     *slog.Logger
 	cfg     *config.Live[Config]
 	topics  *topic.Table
@@ -60,9 +62,14 @@ func (h *resetHandler) reset(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	var table map[protocol.MessageQueue]int64
 	var err error
-	if cfg.Groups.ServerSideReset {
+	switch lite := h.view.IsLite(req.Group, req.Topic); {
+	case lite && req.QueueID != nil && *req.QueueID >= 0:
+		err = protocol.Errorf(protocol.InvalidParameter, "group %s reads the lite topics of %s, not its queues: reset it without a queue", req.Group, req.Topic)
+	case lite:
+		table, err = h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp})
+	case cfg.Groups.ServerSideReset || h.view.Pops(req.Group, req.Topic): // members that pop have no offsets
 		table, err = h.resetHere(x.Context(), cfg, t, &req)
-	} else {
+	default:
 		table, err = h.resetInMembers(x.Context(), cfg, t, &req)
 	}
 	if err != nil {
@@ -115,6 +122,23 @@ func (h *resetHandler) resetHere(ctx context.Context, cfg *Config, t *topic.Conf
 	}
 	h.wake(req.Topic) // so that members receive the reset now, not when their pulls time out
 	return table, err
+}
+
+// moveLite sets the offsets of a lite group in all its lite topics, and returns their sum.
+func (h *resetHandler) moveLite(ctx context.Context, req *protocol.LiteMoveHeader) (map[protocol.MessageQueue]int64, error) {
+	offsets, effect, err := h.view.PlanLiteMove(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	for queue, offset := range offsets {
+		h.state.NewGeneration(queue, req.Group)
+		h.offsets.Reset(queue, req.Group, 0, offset)
+	}
+	err = h.state.SaveOffsets()
+	for queue := range offsets {
+		h.wake(queue)
+	}
+	return map[protocol.MessageQueue]int64{{BrokerName: h.cfg.Load().Identity.Name, QueueID: protocol.AllLiteTopics, Topic: req.Topic}: effect.To}, err
 }
 
 // offsetAt returns the first offset of a queue at or after a time. For negative times it returns the end of the queue.
@@ -201,6 +225,10 @@ func (h *resetHandler) clone(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	if h.topics.Get(req.Topic) == nil {
 		return okAnswer, nil
+	}
+	if req.SrcGroup != "" && h.view.IsLite(req.DestGroup, req.Topic) {
+		_, err := h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.DestGroup, Source: req.SrcGroup})
+		return okAnswer, err
 	}
 	if !req.Offline {
 		if c := h.members.Consumers(req.SrcGroup); c != nil && len(c.Subscriptions) > 0 && c.Subscriptions[req.Topic] == nil {

@@ -26,7 +26,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	}
 	ip := b.cfg.Load().Identity.IP
 	s, err := pop.Open(pop.Deps{
-		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Store: b.store,
+		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
 		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.role.Refusal, Rates: b.rates,
 		Now:    func() int64 { return now().UnixMilli() },
 		Config: func() *pop.Config { return &b.cfg.Load().Pop },
@@ -73,6 +73,7 @@ func (b *Broker) countPopCopy(group, topic string, m *store.Message) {
 func (b *Broker) wakeConsumers(topic string) {
 	b.pendingPulls.WakeTopic(topic)
 	b.Pop().Wake(topic)
+	b.lite.Available("", topic)
 }
 
 // popLog implements pop.Log.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth/useradmin"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -58,10 +57,10 @@ func (b *Broker) newHandlers() *handlers {
 		transactions: &transactionHandler{sender: b.sender, transactions: b.transactions},
 		replicas:     &replicaHandler{b.role, b.state},
 		heartbeat:    &heartbeatHandler{cfg: b.cfg, relays: &b.relays, log: b.log, topics: b.topics, groups: b.groups, members: b.members, filters: b.filters, expressions: b.expressions},
-		members:      &membersHandler{cfg: b.cfg, members: b.members, offsets: b.offsets},
+		members:      &membersHandler{view: b.view, cfg: b.cfg, members: b.members, offsets: b.offsets},
 		locks:        &lockHandler{broker: b.cfg.Load().Identity.Name, topics: b.topics, locks: b.locks, state: b.state},
 		offsets:      &offsetHandler{cfg: b.cfg, tier: b.tier, topics: b.topics, groups: b.groups, offsets: b.offsets, store: b.store, state: b.state, role: b.role},
-		reset:        &resetHandler{log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
+		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
 		topics:       b.newTopicHandler(),
 		groups:       b.newGroupHandler(),
 		definitions:  &definitionHandler{sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},
@@ -69,8 +68,8 @@ func (b *Broker) newHandlers() *handlers {
 		calls:        &clientCallHandler{cfg: b.cfg, members: b.members, topics: b.topics, groups: b.groups, store: b.store},
 		queues:       &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
 		stats: &statsHandler{
-			pops: b.Pop(), cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, stats: b.stats,
-			backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters}, windows: b.windows,
+			progress: b.view, cfg: b.cfg, topics: b.topics, groups: b.groups, store: b.store, stats: b.stats,
+			windows: b.windows,
 		},
 		config: b.settings,
 		runtime: &runtimeHandler{
@@ -141,7 +140,7 @@ func (b *Broker) routes() (main, fast []router.Route) {
 		{Code: protocol.GetEarliestMsgStoreTime, Name: "earliest time", Access: router.Sub.On(router.Topic), Handle: h.offsets.earliest, Lane: l.offset},
 		{Code: protocol.QueryAssignment, Name: "query assignment", Access: router.Sub.On(router.Topic | router.Group), Handle: h.assign.query, Lane: l.rebalance},
 	}
-	both = slices.Concat(both, b.liteRoutes(), b.backupRoutes(), b.adminRoutes(h))
+	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(), b.adminRoutes(h))
 	both = append(both, useradmin.Routes(b.users, b.gate, b.storeHost().String())...)
 	main = append(both[:len(both):len(both)],
 		router.Route{Code: protocol.PullMessage, Name: "pull", Access: router.Sub.On(router.Topic | router.Group), Inline: h.pull.serveInline, Handle: h.pull.serveOnLane, Lane: l.pull},

@@ -15,11 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -37,16 +35,13 @@ type statsStore interface {
 
 // statsHandler serves the requests listed above on the stats lane, because store times may be read from disk.
 type statsHandler struct {
-	pops    *pop.Service
-	cfg     *config.Live[Config]
-	topics  *topic.Table
-	groups  *group.Table
-	members *group.Members
-	offsets *offset.Table
-	store   statsStore
-	stats   *stats.Set
-	backlog backlog.Estimator
-	windows *dedup.Windows
+	progress *groupview.View
+	cfg      *config.Live[Config]
+	topics   *topic.Table
+	groups   *group.Table
+	store    statsStore
+	stats    *stats.Set
+	windows  *dedup.Windows
 }
 
 // find returns the settings of a topic, or an error if it does not exist.
@@ -97,12 +92,12 @@ func (h *statsHandler) consume(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Topic != "":
 		names = slices.Values([]string{req.Topic})
 	default:
-		names = slices.Values(h.offsets.TopicsOf(req.ConsumerGroup))
+		names = slices.Values(h.progress.TopicsOf(req.ConsumerGroup, req.Unstarted))
 	}
 	topics, queues := map[string]*topic.Config{}, 0
 	for name := range names {
 		t := h.topics.Get(name)
-		if t == nil || topics[name] != nil || !h.subscribes(req.ConsumerGroup, name) {
+		if t == nil || topics[name] != nil || !h.progress.Subscribes(req.ConsumerGroup, name) {
 			continue
 		}
 		topics[name] = t
@@ -124,9 +119,9 @@ func (h *statsHandler) consume(x *remoting.Exchange) (*remoting.Command, error) 
 func (h *statsHandler) addEstimates(s *protocol.ConsumeStats, group string) {
 	began := time.Now()
 	for q, w := range s.OffsetTable {
-		if f := h.backlog.Filter(group, q.Topic); f != nil && time.Since(began) < estimateTime {
+		if f := h.progress.Backlog.Filter(group, q.Topic); f != nil && q.QueueID != protocol.AllLiteTopics && time.Since(began) < estimateTime {
 			first, _ := h.store.QueueRange(q.Topic, q.QueueID)
-			w.Matching = new(h.backlog.Count(f, q.Topic, q.QueueID, max(w.ConsumerOffset, first), w.BrokerOffset))
+			w.Matching = new(h.progress.Backlog.Count(f, q.Topic, q.QueueID, max(w.ConsumerOffset, first), w.BrokerOffset))
 			s.OffsetTable[q] = w
 		}
 	}
@@ -139,44 +134,21 @@ func tooManyQueues(remedy string) error {
 	return protocol.Errorf(protocol.InvalidParameter, "the answer would show more than %d queues and not fit into a frame: %s", maxQueuesShown, remedy)
 }
 
-// subscribes returns false if the group has members and none subscribes to the topic. Old progress in the topic is not
-// shown then.
-func (h *statsHandler) subscribes(group, topic string) bool {
-	c := h.members.Consumers(group)
-	original, _ := protocol.SplitPopRetryTopic(group, topic)
-	return c == nil || len(c.Subscriptions) == 0 || c.Subscriptions[topic] != nil || c.Subscriptions[original] != nil
-}
-
-// progress returns the next offset of a group in a queue, and the end of the queue. The offset is 0 if the group has never
-// committed one, and at most the end, so that the lag is not negative.
-func (h *statsHandler) progress(topic, group string, queue int32) (committed, end int64) {
-	committed, ok := h.offsets.Query(topic, group, queue)
-	if !ok {
-		committed = 0
-	}
-	_, end = h.store.QueueRange(topic, queue)
-	end = max(end, 0)
-	return min(committed, end), end
-}
-
 // addProgress adds the progress of a group in the queues of a topic to s.
 func (h *statsHandler) addProgress(ctx context.Context, s *protocol.ConsumeStats, group string, t *topic.Config, queues int32) {
 	name := t.TopicName
+	s.ConsumeTps += h.stats.GetRate(group, name)
+	if h.progress.IsLite(group, name) {
+		s.OffsetTable[h.queue(name, protocol.AllLiteTopics)] = h.progress.LiteSum(group, name).Wire()
+		return
+	}
 	for q := range listed(ctx, queues) {
-		committed, end := h.progress(name, group, q)
-		w := protocol.OffsetWrapper{BrokerOffset: end, ConsumerOffset: committed, PullOffset: committed}
-		if pulled, ok := h.offsets.Pulled(name, group, q); ok {
-			w.PullOffset = max(w.PullOffset, min(pulled, end))
-		}
-		if popped, ok := h.pops.Progress(group, name, q); ok {
-			w.PullOffset, w.PopInFlight = max(committed, min(popped.Cursor, end)), new(int64(popped.InFlight))
-		}
+		w := h.progress.Queue(group, name, q).Wire()
 		if w.ConsumerOffset > 0 {
 			w.LastTimestamp = max(h.store.TimeOf(name, q, w.ConsumerOffset-1), 0)
 		}
 		s.OffsetTable[h.queue(name, q)] = w
 	}
-	s.ConsumeTps += h.stats.GetRate(group, name)
 }
 
 // broker returns the progress of all groups by topic. Its pull offsets are those of GET_CONSUME_STATS, unlike in RocketMQ,
@@ -194,9 +166,9 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 			return nil, errClientGone
 		}
 		list := []protocol.ConsumeStats{}
-		for _, name := range h.offsets.TopicsOf(g.GroupName) {
+		for _, name := range h.progress.TopicsOf(g.GroupName, req.Committed) {
 			t := h.topics.Get(name)
-			if t == nil || req.IsOrder && !t.Order || !h.subscribes(g.GroupName, name) {
+			if t == nil || req.IsOrder && !t.Order {
 				continue
 			}
 			s := protocol.ConsumeStats{OffsetTable: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
@@ -212,8 +184,8 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 				s.CommittedTps = new(h.stats.CommitRate(g.GroupName, name))
 			}
 			for _, w := range s.OffsetTable {
-				body.TotalDiff += w.BrokerOffset - w.ConsumerOffset
-				body.TotalInflightDiff += w.PullOffset - w.ConsumerOffset
+				body.TotalDiff += w.Lag()
+				body.TotalInflightDiff += w.InFlight()
 			}
 			list = append(list, s)
 		}
@@ -232,8 +204,15 @@ func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error)
 		return nil, err
 	}
 	body := protocol.ConsumeTimeSpans{ConsumeTimeSpanSet: []protocol.QueueTimeSpan{}}
+	if h.progress.IsLite(req.Group, req.Topic) {
+		body.ConsumeTimeSpanSet = append(body.ConsumeTimeSpanSet, protocol.QueueTimeSpan{
+			MessageQueue: h.queue(req.Topic, protocol.AllLiteTopics), DelayTime: age(time.Now(), h.progress.OldestUnread(req.Group, req.Topic)),
+		})
+		return jsonAnswer(body), nil
+	}
 	for q := range listed(x.Context(), t.WriteQueueNums) {
-		committed, end := h.progress(req.Topic, req.Group, q)
+		p := h.progress.Queue(req.Group, req.Topic, q)
+		committed, end := p.Committed, p.End
 		s := protocol.QueueTimeSpan{
 			MessageQueue: h.queue(req.Topic, q), MinTimeStamp: h.store.EarliestTime(req.Topic, q),
 			MaxTimeStamp: h.store.TimeOf(req.Topic, q, end-1),
@@ -242,8 +221,8 @@ func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error)
 		if committed > 0 {
 			s.ConsumeTimeStamp = h.store.TimeOf(req.Topic, q, committed-1)
 		}
-		if committed < end {
-			if next := h.store.TimeOf(req.Topic, q, committed); next > 0 {
+		if p.Next < end {
+			if next := h.store.TimeOf(req.Topic, q, p.Next); next > 0 {
 				s.DelayTime = time.Now().UnixMilli() - next
 			}
 		}

@@ -345,12 +345,15 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 			return nil, err
 		}
 		for q, s := range stats { // also those in which the group has no offset yet
+			if _, lite := progress[protocol.MessageQueue{BrokerName: q.BrokerName, Topic: q.Topic, QueueID: protocol.AllLiteTopics}]; lite {
+				continue // lite topics stay readable without the queues of their parent
+			}
 			p, known := progress[q]
 			if !known && members.Model == protocol.Broadcasting {
 				continue // only its members know their offsets
 			}
 			if from := max(p.ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
-				e.Unread[g] += s.MaxOffset - from
+				e.Unread[g] += max(s.MaxOffset-from-p.FinishedAhead(), 1)
 			}
 		}
 	}

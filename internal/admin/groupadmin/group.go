@@ -174,6 +174,7 @@ func consumeStats(ctx context.Context, a *admin.Conn, t admin.Target, h *protoco
 	if err != nil {
 		return nil, err
 	}
+	h.Unstarted = true
 	results, err := admin.Each("ask for the progress of group "+h.ConsumerGroup, masters, func(b admin.Broker) (*protocol.ConsumeStats, error) {
 		return askProgress(ctx, a, b, h)
 	})

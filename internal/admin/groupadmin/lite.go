@@ -5,6 +5,7 @@ package groupadmin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -20,7 +21,7 @@ type LiteAnswer[T any] struct {
 }
 
 // askLite sends a request about lite topics to some brokers.
-func askLite[T any](ctx context.Context, a *admin.Conn, brokers []admin.Broker, code int32, h protocol.LiteInfoHeader) ([]LiteAnswer[T], error) {
+func askLite[T any](ctx context.Context, a *admin.Conn, brokers []admin.Broker, code int32, h any) ([]LiteAnswer[T], error) {
 	return admin.Each("ask about lite topics", brokers, func(b admin.Broker) (answer LiteAnswer[T], err error) {
 		answer.Broker = b
 		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: code, Header: header.Of(h)})
@@ -87,4 +88,34 @@ func LiteGroup(ctx context.Context, a *admin.Conn, parent, group, name string, t
 // DispatchLite makes brokers look for messages in all lite topics of a group. clientID and broker select one each, unless they are "".
 func DispatchLite(ctx context.Context, a *admin.Conn, parent, group, clientID, broker string) ([]LiteAnswer[struct{}], error) {
 	return askParent[struct{}](ctx, a, parent, broker, protocol.TriggerLiteDispatch, protocol.LiteInfoHeader{Group: group, ClientID: clientID})
+}
+
+// ListedLiteTopic is a lite topic at a broker.
+type ListedLiteTopic struct {
+	protocol.LiteTopicState
+	Broker string `json:"broker"`
+}
+
+// LiteTopics returns the q.Max lite topics with the most unread messages, and the number of all that match. If some brokers failed, the
+// result contains the responses of the others.
+func LiteTopics(ctx context.Context, a *admin.Conn, t admin.Target, q protocol.ListLiteTopicsHeader) (topics []ListedLiteTopic, total int64, err error) {
+	if q.Max < 1 || q.Max > protocol.MaxLiteTopicsListed {
+		return nil, 0, admin.Invalid("the limit is %d: want 1 to %d", q.Max, protocol.MaxLiteTopicsListed)
+	}
+	brokers, err := a.MastersOfTopic(ctx, t, q.Topic)
+	if err != nil {
+		return nil, 0, err
+	}
+	answers, err := askLite[protocol.LiteTopicList](ctx, a, brokers, protocol.ListLiteTopics, q)
+	for _, answer := range answers {
+		if answer.Info == nil {
+			continue
+		}
+		total += answer.Info.Total
+		for _, s := range answer.Info.Topics {
+			topics = append(topics, ListedLiteTopic{s, answer.Name})
+		}
+	}
+	slices.SortStableFunc(topics, func(a, b ListedLiteTopic) int { return a.Compare(b.LiteTopicState) })
+	return topics[:min(len(topics), int(q.Max))], total, err
 }

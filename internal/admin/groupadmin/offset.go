@@ -41,6 +41,7 @@ type OffsetChange struct {
 	First, End int64 // offsets of the first message in the queue and after the last one
 
 	ahead finishedAhead
+	lite  *liteChange // set if QueueID is protocol.AllLiteTopics
 }
 
 // finishedAhead is what a group that pops has finished behind its offset: count of the messages before end.
@@ -53,11 +54,17 @@ func (c *OffsetChange) forgotten() int64 {
 
 // Again returns the number of messages that the group consumes again.
 func (c *OffsetChange) Again() int64 {
+	if c.lite != nil {
+		return c.lite.effect.Again
+	}
 	return max(max(c.From, c.First)-max(c.To, c.First), 0) + c.forgotten()
 }
 
 // Skipped returns the number of messages that the group does not consume.
 func (c *OffsetChange) Skipped() int64 {
+	if c.lite != nil {
+		return c.lite.effect.Skipped
+	}
 	return max(max(c.To, c.First)-max(c.From, c.First)-(c.ahead.count-c.forgotten()), 0)
 }
 
@@ -66,6 +73,17 @@ type Position struct {
 	At     time.Time // the first message that was stored then or later
 	Latest bool      // after the last message
 	Offset *int64
+}
+
+// millis returns a position without Offset as the time that brokers take.
+func (p Position) millis() int64 {
+	switch {
+	case p.Latest:
+		return latest
+	case p.At.IsZero():
+		return 0
+	}
+	return p.At.UnixMilli()
 }
 
 // QueueRef selects a queue of a topic at one broker. nil selects all queues.
@@ -107,6 +125,9 @@ func queuesOf(ctx context.Context, a *admin.Conn, t admin.Target, group, topic s
 		return nil, err
 	}
 	all := slices.Concat(results...)
+	if queue != nil && isLite(all) {
+		return nil, errLiteQueues(group, topic)
+	}
 	if queue != nil {
 		all = slices.DeleteFunc(all, func(q queueState) bool { return q.id != queue.ID })
 		if len(all) == 0 {
@@ -129,6 +150,9 @@ func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic s
 	if err != nil {
 		return nil, err
 	}
+	if sum, ok := progress.OffsetTable[protocol.MessageQueue{BrokerName: b.Name, Topic: topic, QueueID: protocol.AllLiteTopics}]; ok {
+		return []queueState{{broker: b, id: protocol.AllLiteTopics, end: sum.BrokerOffset}}, nil
+	}
 	var all []queueState
 	for q, o := range stats.OffsetTable {
 		p := progress.OffsetTable[q]
@@ -149,6 +173,12 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 		return nil, err
 	}
 	plan := &OffsetPlan{Group: group}
+	if isLite(queues) {
+		if to.Offset != nil {
+			return nil, errLiteQueues(group, topic)
+		}
+		return plan, plan.addLite(ctx, a, queues, protocol.LiteMoveHeader{Topic: topic, Group: group, Timestamp: to.millis()})
+	}
 	for _, q := range queues {
 		c := OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: q.first, First: q.first, End: q.end, ahead: q.ahead}
 		switch {
@@ -166,14 +196,7 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 		plan.Changes = append(plan.Changes, c)
 	}
 	if queue == nil && to.Offset == nil {
-		at := int64(0)
-		switch {
-		case to.Latest:
-			at = latest
-		case !to.At.IsZero():
-			at = to.At.UnixMilli()
-		}
-		plan.at = &at
+		plan.at = new(to.millis())
 	}
 	return plan, nil
 }
@@ -225,6 +248,12 @@ func PlanClone(ctx context.Context, a *admin.Conn, t admin.Target, from, to stri
 		if err != nil {
 			return nil, err
 		}
+		if isLite(source) || isLite(target) { // brokers refuse this unless both are
+			if err := plan.addLite(ctx, a, target, protocol.LiteMoveHeader{Topic: topic, Group: to, Source: from}); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		for _, s := range source {
 			for _, q := range target {
 				if q.broker == s.broker && q.id == s.id {
@@ -250,9 +279,18 @@ func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.B
 	return admin.Change("set the offsets of group "+plan.Group, brokers, func(b admin.Broker) error {
 		var changes []*OffsetChange
 		for i := range plan.Changes {
-			if plan.Changes[i].Broker == b {
-				changes = append(changes, &plan.Changes[i])
+			switch c := &plan.Changes[i]; {
+			case c.Broker != b:
+			case c.lite == nil:
+				changes = append(changes, c)
+			default:
+				if err := c.lite.apply(ctx, a, b); err != nil {
+					return err
+				}
 			}
+		}
+		if len(changes) == 0 {
+			return nil
 		}
 		err := setOffsetsAt(ctx, a, b, plan, changes)
 		if !admin.IsCode(err, protocol.SubscriptionGroupNotExist) {

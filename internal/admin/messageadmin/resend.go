@@ -71,10 +71,8 @@ type ResendSummary struct {
 //
 // Without ToTopic, the group must exist (ErrNoGroup): brokers would create it with default settings.
 func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Resent) error) (ResendSummary, error) {
-	if !job.ToTopic {
-		if configs, err := groupadmin.Group(ctx, a, admin.AllClusters, job.Group); configs == nil {
-			return ResendSummary{Next: begins(job.Spans)}, err
-		}
+	if err := job.Check(ctx, a); err != nil {
+		return ResendSummary{Next: begins(job.Spans)}, err
 	}
 	r := &resending{a: a, job: job, routes: map[string]*route.Route{}}
 	for i := range job.Spans {
@@ -84,6 +82,23 @@ func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Rese
 		}
 	}
 	return r.summary, nil
+}
+
+// Check returns an error if the copies of a job would not reach its group.
+func (job *ResendJob) Check(ctx context.Context, a *admin.Conn) error {
+	if job.ToTopic {
+		return nil
+	}
+	configs, err := groupadmin.Group(ctx, a, admin.AllClusters, job.Group)
+	if configs == nil {
+		return err
+	}
+	for _, cfg := range configs {
+		if cfg.LiteParent() != "" {
+			return admin.Invalid("group %s: %s", job.Group, protocol.ErrLiteRetry.Remark)
+		}
+	}
+	return nil
 }
 
 // begins returns the places of the first messages.
@@ -292,11 +307,14 @@ func (r *resending) route(ctx context.Context, topic string) (*route.Route, erro
 	return rt, nil
 }
 
-// queueFor selects the queue of the original topic: the one for the sharding key; else any queue of the broker with the
+// queueFor selects the queue of the original topic: the one for the lite topic or the sharding key; else any queue of the broker with the
 // dead letter; else any queue of another broker.
 func queueFor(rt *route.Route, from admin.Broker, m *Stored) (protocol.MessageQueue, error) {
 	if len(rt.Write) == 0 {
 		return protocol.MessageQueue{}, fmt.Errorf("topic %s: %w", rt.Topic, ErrNotWritable)
+	}
+	if name := m.Property(message.PropLiteTopic); name != "" {
+		return rt.Write[message.BucketOfKey(name, int32(len(rt.Write)))], nil
 	}
 	if key := m.Property(message.PropShardingKey); key != "" {
 		return rt.Write[message.QueueOfKey(key, len(rt.Write))], nil

@@ -6,6 +6,7 @@ package messageadmin
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -61,8 +62,12 @@ func Follow(ctx context.Context, a *admin.Conn, t admin.Target, job *ResendJob) 
 	if err != nil {
 		return nil, err
 	}
+	progress, err := groupadmin.Progress(ctx, a, t, job.Group)
+	if err != nil {
+		return nil, err
+	}
 	for _, b := range masters {
-		for _, topic := range f.topics() {
+		for _, topic := range f.topics(progress) {
 			spans, err := topicadmin.RangesAt(ctx, a, b, topic)
 			if err != nil {
 				return nil, err
@@ -76,8 +81,14 @@ func Follow(ctx context.Context, a *admin.Conn, t admin.Target, job *ResendJob) 
 }
 
 // topics returns the topics in which copies are found. The order matters: a message that moves on while they are read is found later, too.
-func (f *Followed) topics() []string {
-	return []string{protocol.RetryTopic(f.group), protocol.TopicSchedule, protocol.DeadLetterTopic(f.group)}
+func (f *Followed) topics(progress map[protocol.MessageQueue]protocol.OffsetWrapper) []string {
+	topics := []string{protocol.RetryTopic(f.group)}
+	for q := range progress { // those of POP consumers
+		if protocol.IsRetryTopic(q.Topic) && !slices.Contains(topics, q.Topic) {
+			topics = append(topics, q.Topic)
+		}
+	}
+	return append(topics, protocol.TopicSchedule, protocol.DeadLetterTopic(f.group))
 }
 
 func (f *Followed) copiesLocked(id string) *copies {
@@ -112,11 +123,12 @@ func (f *Followed) Outcome(ctx context.Context) (*Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
+	finished := f.finishedAhead(ctx, progress)
 	masters, err := f.a.Readable(ctx, f.target)
 	if err != nil {
 		return nil, err
 	}
-	for _, topic := range f.topics() {
+	for _, topic := range f.topics(progress) {
 		for _, b := range masters {
 			if err := f.read(ctx, b, topic); err != nil {
 				return nil, err
@@ -127,7 +139,9 @@ func (f *Followed) Outcome(ctx context.Context) (*Outcome, error) {
 	defer f.mu.Unlock()
 	o := &Outcome{Reasons: map[string]int64{}}
 	for _, c := range f.copies {
-		maps.DeleteFunc(c.unread, func(q protocol.MessageQueue, offset int64) bool { return progress[q].ConsumerOffset > offset })
+		maps.DeleteFunc(c.unread, func(q protocol.MessageQueue, offset int64) bool {
+			return progress[q].ConsumerOffset > offset || finished[position{q, offset}]
+		})
 		expected := c.delayed // in the retry topic
 		if !f.toTopic {
 			expected += c.sent
@@ -140,6 +154,41 @@ func (f *Followed) Outcome(ctx context.Context) (*Outcome, error) {
 		}
 	}
 	return o, nil
+}
+
+// position is the place of a copy.
+type position struct {
+	queue  protocol.MessageQueue
+	offset int64
+}
+
+// maxAsked is the number of copies whose state one call of Outcome asks for.
+const maxAsked = 200
+
+// finishedAhead returns the copies that a POP or lite group has finished, although its offset in their queue does not show that.
+func (f *Followed) finishedAhead(ctx context.Context, progress map[protocol.MessageQueue]protocol.OffsetWrapper) map[position]bool {
+	finished, open := map[position]bool{}, []position{}
+	f.mu.Lock()
+	for _, c := range f.copies {
+		for q, offset := range c.unread {
+			sum, lite := progress[protocol.MessageQueue{BrokerName: q.BrokerName, Topic: q.Topic, QueueID: protocol.AllLiteTopics}]
+			if p := progress[q]; lite && sum.ConsumerOffset > 0 || p.FinishedAhead() > 0 && p.ConsumerOffset < offset && offset < p.PullOffset {
+				open = append(open, position{q, offset})
+			}
+		}
+	}
+	f.mu.Unlock()
+	if len(open) == 0 {
+		return nil
+	}
+	brokers, _ := f.a.Readable(ctx, f.target) // after an error, a copy counts as waiting until the next call
+	for _, p := range open[:min(len(open), maxAsked)] {
+		if i := slices.IndexFunc(brokers, func(b admin.Broker) bool { return b.Name == p.queue.BrokerName }); i >= 0 {
+			state, err := askState(ctx, f.a, brokers[i], &protocol.MessageStateHeader{Group: f.group, Topic: p.queue.Topic, QueueID: p.queue.QueueID, Offset: p.offset})
+			finished[p] = err == nil && state.Status != protocol.StatusWaiting && state.Status != protocol.StatusInFlight
+		}
+	}
+	return finished
 }
 
 // read reads the new messages of a topic at a broker.
@@ -182,7 +231,9 @@ func (f *Followed) found(m *Stored, q protocol.MessageQueue) {
 		c.dead++
 		c.reason = m.FailureReason()
 	default:
-		c.retried++
+		if q.Topic == protocol.RetryTopic(f.group) {
+			c.retried++
+		}
 		c.unread[q] = m.QueueOffset
 	}
 }

@@ -107,6 +107,9 @@ func (m *Stored) Origin() string {
 	if topic := string(m.Topic); !protocol.IsRetryTopic(topic) && !protocol.IsDeadLetterTopic(topic) {
 		return topic
 	}
+	if parent, _, ok := protocol.SplitLiteQueue(m.OriginalTopic()); ok {
+		return parent
+	}
 	return m.OriginalTopic()
 }
 

@@ -4,6 +4,7 @@
 package messageadmin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -61,8 +62,9 @@ const (
 // Track is the state of one group.
 type Track struct {
 	Group string
-	State TrackState
-	Err   error // why the state is unknown
+	protocol.MessageState
+	State TrackState // as mqadmin shows it
+	Err   error      // why the state is unknown
 }
 
 // Tracks returns what each consumer group of the message's topic has done with it.
@@ -76,39 +78,77 @@ func Tracks(ctx context.Context, a *admin.Conn, m *Stored) ([]Track, error) {
 		names = append(names, groupadmin.GroupName(g))
 	}
 	return admin.Each("ask for the groups of the message", names, func(g groupadmin.GroupName) (Track, error) {
-		state, err := track(ctx, a, m, string(g))
-		return Track{string(g), state, err}, nil
+		t := Track{Group: string(g), MessageState: protocol.MessageState{Status: protocol.StatusUnknown}, State: TrackUnknown}
+		t.Err = t.read(ctx, a, m)
+		return t, nil
 	})
 }
 
-func track(ctx context.Context, a *admin.Conn, m *Stored, group string) (TrackState, error) {
-	members, err := groupadmin.ReadMembers(ctx, a, admin.AllClusters, group)
+func (t *Track) read(ctx context.Context, a *admin.Conn, m *Stored) error {
+	members, err := groupadmin.ReadMembers(ctx, a, admin.AllClusters, t.Group)
 	if err != nil {
-		return TrackUnknown, err
+		return err
 	}
-	switch {
-	case len(members.Clients) == 0:
-		return TrackOffline, nil
+	brokers, err := a.Readable(ctx, admin.Target{Broker: m.Broker})
+	if err != nil {
+		return err
+	}
+	state, err := askState(ctx, a, brokers[0], &protocol.MessageStateHeader{Group: t.Group, Topic: string(m.Topic), QueueID: m.QueueID, Offset: m.QueueOffset})
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) || admin.IsCode(err, protocol.NoPermission) { // Sub suffices for the offsets
+		state, err = stateByOffset(ctx, a, brokers[0], m, t.Group, members)
+	}
+	if err != nil {
+		return err
+	}
+	t.MessageState, t.State = *state, cmp.Or(trackStates[state.Status], TrackUnknown)
+	if len(members.Clients) == 0 {
+		t.State = TrackOffline
+	} else if members.Type == protocol.ConsumeActively && t.State != TrackBroadcast {
+		t.State = TrackPull
+	}
+	return nil
+}
+
+func askState(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.MessageStateHeader) (*protocol.MessageState, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetMessageState, Header: header.Of(h)})
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.MessageState](resp, "the state of the message")
+}
+
+// trackStates maps a status to RocketMQ's name, which has none for dead letters.
+var trackStates = map[string]TrackState{
+	protocol.StatusWaiting: TrackNotConsumed, protocol.StatusInFlight: TrackNotConsumed,
+	protocol.StatusAcknowledged: TrackConsumed, protocol.StatusPassed: TrackConsumed, protocol.StatusDeadLetter: TrackConsumed,
+	protocol.StatusFiltered: TrackFiltered, protocol.StatusBroadcast: TrackBroadcast,
+}
+
+// stateByOffset derives the state of a message from the offset and the dead letters of a group, for brokers that do not report it.
+func stateByOffset(ctx context.Context, a *admin.Conn, b admin.Broker, m *Stored, group string, members *groupadmin.Members) (*protocol.MessageState, error) {
+	progress, err := groupadmin.ProgressAt(ctx, a, b, group, string(m.Topic))
+	if err != nil {
+		return nil, err
+	}
+	state := &protocol.MessageState{Status: protocol.StatusPassed, Pops: members.Type == protocol.ConsumePop}
+	switch s := members.Subscriptions[string(m.Topic)]; {
 	case members.Model == protocol.Broadcasting:
-		return TrackBroadcast, nil
-	case members.Type == protocol.ConsumeActively:
-		return TrackPull, nil
-	case members.Type != protocol.ConsumePassively:
-		return TrackUnknown, nil
+		state.Status = protocol.StatusBroadcast
+	case progress.OffsetTable[protocol.MessageQueue{BrokerName: m.Broker, QueueID: m.QueueID, Topic: string(m.Topic)}].ConsumerOffset <= m.QueueOffset:
+		state.Status = protocol.StatusWaiting
+	case s != nil && len(s.TagsSet) > 0 && !slices.Contains(s.TagsSet, m.Tag()) && !slices.Contains(s.TagsSet, protocol.SubscribeAll):
+		state.Status = protocol.StatusFiltered
+	case DeadLetterOf(ctx, a, m, group) != nil:
+		state.Status = protocol.StatusDeadLetter
 	}
-	masters, err := a.Readable(ctx, admin.Target{Broker: m.Broker})
-	if err != nil {
-		return TrackUnknown, err
+	return state, nil
+}
+
+// DeadLetterOf returns the newest dead letter that a group has made of a message, or nil if none is found.
+func DeadLetterOf(ctx context.Context, a *admin.Conn, m *Stored, group string) *Stored {
+	dead, _ := ByKey(ctx, a, admin.AllClusters, KeyQuery{Topic: protocol.DeadLetterTopic(group), Key: m.ID(), Unique: true}) // most groups have no such topic
+	if len(dead) == 0 {
+		return nil
 	}
-	progress, err := groupadmin.ProgressAt(ctx, a, masters[0], group, string(m.Topic))
-	if err != nil {
-		return TrackUnknown, err
-	}
-	if progress.OffsetTable[protocol.MessageQueue{BrokerName: m.Broker, QueueID: m.QueueID, Topic: string(m.Topic)}].ConsumerOffset <= m.QueueOffset {
-		return TrackNotConsumed, nil
-	}
-	if s := members.Subscriptions[string(m.Topic)]; s != nil && len(s.TagsSet) > 0 && !slices.Contains(s.TagsSet, m.Tag()) && !slices.Contains(s.TagsSet, protocol.SubscribeAll) {
-		return TrackFiltered, nil
-	}
-	return TrackConsumed, nil
+	return dead[len(dead)-1]
 }

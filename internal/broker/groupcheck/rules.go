@@ -42,6 +42,13 @@ func (p *pass) checkGroup(g *Group) {
 				shared.Client, strings.Join(shared.Addrs, ", ")),
 		}, shared.Client)
 	}
+	for _, topic := range g.OutOfOrder {
+		p.add(protocol.GroupFault{
+			Kind: protocol.FaultNotOrderly, Group: g.Name, Topic: topic,
+			Text: fmt.Sprintf("topic %s is a FIFO topic, but the group receives its messages out of order: run 'goddard group update %s --orderly'; "+
+				"remoting clients must ask for order themselves", topic, g.Name),
+		}, "")
+	}
 	if g.CheckProgress {
 		for i := range g.Topics {
 			p.checkTopic(g, s, &g.Topics[i])

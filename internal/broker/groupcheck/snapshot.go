@@ -18,6 +18,7 @@ type Group struct {
 
 	Mismatches []Mismatch
 	SharedIDs  []SharedID
+	OutOfOrder []string // FIFO topics that the group pops without order
 	// LockOwner returns the id of the client that has locked a queue, or "".
 	LockOwner func(group, topic string, queue int32) string
 }

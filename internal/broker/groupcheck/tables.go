@@ -25,6 +25,8 @@ type Tables struct {
 	Offsets *offset.Table
 	Store   *store.Store
 	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
+	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
+	Unordered func(group, topic string) bool
 }
 
 // Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
@@ -64,6 +66,11 @@ func (r *reader) read(c *group.Consumers) {
 	}
 	if len(c.Members) > 1 {
 		g.setMismatch(r.Members.SubscriptionMismatch(c.Group))
+	}
+	for name := range c.Subscriptions {
+		if t := r.Topics.Get(name); t != nil && t.MessageType == topic.FIFO && r.Unordered != nil && r.Unordered(c.Group, name) {
+			g.OutOfOrder = append(g.OutOfOrder, name)
+		}
 	}
 	// Broadcasting clients store their progress themselves. Popped messages are acknowledged one by one.
 	settings := r.Groups.Get(c.Group)

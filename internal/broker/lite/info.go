@@ -15,9 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// maxListed is the largest number of lite topics in an answer.
-const maxListed = 10_000
-
 // boundGroups returns the sorted names of the groups by parent topic.
 func (s *Service) boundGroups() map[string][]string {
 	bound := map[string][]string{}
@@ -123,10 +120,13 @@ func (s *Service) ClientInfo(h *protocol.LiteInfoHeader) (*protocol.LiteClientIn
 
 func millisOf(t time.Time) int64 { return max(t.UnixMilli(), 0) }
 
-func firstOf[T any](list []T, n int32) []T { return list[:min(len(list), int(max(n, 0)), maxListed)] }
+func firstOf[T any](list []T, n int32) []T {
+	return list[:min(len(list), int(max(n, 0)), protocol.MaxLiteTopicsListed)]
+}
 
 // GroupInfo serves GET_LITE_GROUP_INFO.
-func (s *Service) GroupInfo(h *protocol.LiteInfoHeader) (*protocol.LiteGroupInfo, error) {
+// unread returns the lag of a group in a queue.
+func (s *Service) GroupInfo(h *protocol.LiteInfoHeader, unread func(group, queue string) int64) (*protocol.LiteGroupInfo, error) {
 	g, err := s.group(h.Group, "")
 	if err != nil {
 		return nil, err
@@ -144,8 +144,9 @@ func (s *Service) GroupInfo(h *protocol.LiteInfoHeader) (*protocol.LiteGroupInfo
 	for _, queue := range queues {
 		if next, end := s.backlog(h.Group, queue); next < end {
 			_, name, _ := protocol.SplitLiteQueue(queue)
-			lags = append(lags, protocol.LiteLag{LiteTopic: name, Lag: end - next, Oldest: s.d.Store.TimeOf(queue, 0, next)})
-			info.Lag += end - next
+			lag := unread(h.Group, queue)
+			lags = append(lags, protocol.LiteLag{LiteTopic: name, Lag: lag, Oldest: s.d.Store.TimeOf(queue, 0, next)})
+			info.Lag += lag
 		}
 	}
 	slices.SortFunc(lags, func(a, b protocol.LiteLag) int {
@@ -180,4 +181,30 @@ func (s *Service) Dispatch(h *protocol.LiteInfoHeader) error {
 		s.markBacklog(who, g.LiteParent(), queues)
 	}
 	return nil
+}
+
+// Groups returns the groups that are bound to a parent topic, sorted.
+func (s *Service) Groups(parent string) []string { return s.boundGroups()[parent] }
+
+// Check returns an error unless a topic is a parent topic, and group is bound to it or "".
+func (s *Service) Check(parent, group string) error {
+	_, err := s.parent(parent)
+	if err == nil && group != "" {
+		_, err = s.group(group, parent)
+	}
+	return err
+}
+
+// Subscribers returns the number of clients that read a lite topic, in one group or, if group is "", in all.
+func (s *Service) Subscribers(parent, liteTopic, group string) (n int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range [...]string{protocol.LiteQueue(parent, liteTopic), parent} {
+		for c := range s.subscribers[name] {
+			if group == "" || c.Group == group {
+				n++
+			}
+		}
+	}
+	return n
 }

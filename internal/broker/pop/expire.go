@@ -57,7 +57,7 @@ type expirer struct {
 func (e *expirer) run(ctx context.Context) error {
 	var fault faultlog.Fault
 	for ctx.Err() == nil {
-		unmoved := e.moveRetries()
+		unmoved := errors.Join(e.moveRetries(), e.forwardRetries())
 		copied, full, err := e.round()
 		if err = errors.Join(unmoved, err); err != nil {
 			fault.FailedBecause(e.d.Logger, slog.LevelError, "cannot deliver unacknowledged POP messages again, retrying", err)
@@ -80,7 +80,7 @@ func (e *expirer) run(ctx context.Context) error {
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
-		at := min(e.table.checkAt, e.moveAt.Load())
+		at := min(e.table.checkAt, e.moveAt.Load(), e.popping.checkAt.Load())
 		e.sleepsUntil = at
 		e.mu.Unlock()
 		wait := time.Hour

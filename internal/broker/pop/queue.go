@@ -28,7 +28,8 @@ type queue struct {
 	// Used by Service only.
 	reading   sync.Mutex                // held by the pop that reads from the store
 	contended atomic.Pointer[time.Time] // since when other pops wait for it to read archived messages; nil: none does
-	published int64                     // the offset that the offset table has received from this queue
+	seen      observed
+	published int64 // the offset that the offset table has received from this queue
 }
 
 // floor returns the lowest offset that is not done with.

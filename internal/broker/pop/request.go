@@ -190,6 +190,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(err)
 		return
 	}
+	s.notePop(p.group, p.deadline)
 	if s.try(p) == answered {
 		return
 	}

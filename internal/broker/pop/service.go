@@ -30,6 +30,7 @@ type Deps struct {
 	Root    string // the data directory
 	Topics  *topic.Table
 	Groups  *group.Table
+	Members *group.Members
 	Offsets *offset.Table
 	Retries *retry.Owners
 	Store   *store.Store
@@ -97,6 +98,7 @@ type Service struct {
 	rescan    chan struct{} // has an element if a lease ends before sleepsUntil
 	revived   chan struct{} // has an element after a message has arrived in the revive topic
 	snapshot  snapshot
+	popping   popping
 
 	mu          sync.Mutex
 	table       *table

@@ -177,6 +177,7 @@ func (t *taking) open(k key) (q *queue, cursor int64, leased bool) {
 		q = t.openLocked(k, initial)
 	}
 	defer t.unlock()
+	q.observe(t.request)
 	return q, q.cursor, q.leases.count > 0 && (q.ordered || t.demand.ordered)
 }
 

@@ -67,6 +67,9 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	if g == nil {
 		return nil, groupMissing(name)
 	}
+	if g.LiteParent() != "" {
+		return nil, protocol.ErrLiteRetry
+	}
 	limit := g.RetryMaxTimes
 	if s.req.Version >= protocol.V3_4_9 && s.req.HasMaxReconsumeTimes {
 		limit = s.req.MaxReconsumeTimes

@@ -43,6 +43,8 @@ type Hooks struct {
 	LogEnd func() int64
 	// Created is called for each new topic before others can find it. It must neither block nor use the table.
 	Created func(c *Config)
+	// Expanded is like Created for a topic that gets more readable queues. It is not called for changes that a slave copies.
+	Expanded func(before, after *Config)
 	// Record is called with each change, for Apply at the slaves, in the order of the changes. It must neither block nor use the table.
 	Record func(change []byte)
 	// Committed blocks until the slaves have all recorded changes.
@@ -335,6 +337,9 @@ func (t *Table) putLocked(c *Config) uint64 {
 	before := t.names.Get(c.TopicName)
 	if before != nil {
 		c.Since = before.Since
+		if c.ReadQueueNums > before.ReadQueueNums && t.hooks.Expanded != nil {
+			t.hooks.Expanded(before, c)
+		}
 	} else {
 		if t.hooks.LogEnd != nil {
 			c.Since = t.hooks.LogEnd()

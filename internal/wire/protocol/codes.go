@@ -196,6 +196,9 @@ const (
 	ControllerGetClusterState            int32 = 900200 // admin to controller; Goddard only
 	GetSharedSettings                    int32 = 900111 // admin to broker; Goddard only
 	ApplyDefinitions                     int32 = 900112 // admin to broker; Goddard only
+	GetMessageState                      int32 = 900800 // admin to broker; Goddard only
+	PreviewLiteMove                      int32 = 900801 // admin to broker; Goddard only
+	ListLiteTopics                       int32 = 900802 // admin to broker; Goddard only
 	GetResends                           int32 = 900113 // admin to broker; Goddard only
 	AddResends                           int32 = 900114 // admin to broker; Goddard only
 	GetTopicDefinition                   int32 = 900115 // admin to broker; Goddard only

@@ -24,10 +24,11 @@ const (
 	FaultUnconsumedQueue      = "unconsumed_queue"
 	FaultStuckMember          = "stuck_member"
 	FaultOffsetBeyondEnd      = "offset_beyond_end"
+	FaultNotOrderly           = "not_orderly"
 )
 
 // FaultKinds lists all kinds.
-var FaultKinds = [...]string{FaultUnequalSubscriptions, FaultSharedClientID, FaultUnconsumedQueue, FaultStuckMember, FaultOffsetBeyondEnd}
+var FaultKinds = [...]string{FaultUnequalSubscriptions, FaultSharedClientID, FaultUnconsumedQueue, FaultStuckMember, FaultOffsetBeyondEnd, FaultNotOrderly}
 
 // GroupFault is a fault of a consumer group.
 type GroupFault struct {

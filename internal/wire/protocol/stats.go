@@ -23,7 +23,8 @@ type ConsumeStatsHeader struct {
 	ConsumerGroup string `header:"consumerGroup,required"`
 	Topic         string `header:"topic"`
 	TopicList     string `header:"topicList"`
-	Estimate      bool   `header:"estimate,omitempty"` // asks for OffsetWrapper.Matching. Goddard only
+	Estimate      bool   `header:"estimate,omitempty"`  // asks for OffsetWrapper.Matching. Goddard only
+	Unstarted     bool   `header:"unstarted,omitempty"` // also asks for topics in which messages wait, and the group has no offset yet. Goddard only
 }
 
 // ConsumeStats is the response to GET_CONSUME_STATS (208).
@@ -40,6 +41,7 @@ type OffsetWrapper struct {
 	ConsumerOffset int64  `json:"consumerOffset"`
 	LastTimestamp  int64  `json:"lastTimestamp"`
 	Matching       *int64 `json:"matching"`    // estimate of the unread messages that the group's filter selects; nil: no filter, or not asked for
+	MinOffset      *int64 `json:"minOffset"`   // of the queue; nil unless retention has removed messages behind ConsumerOffset
 	PopInFlight    *int64 `json:"popInflight"` // unacknowledged messages before PullOffset; nil: the group does not pop
 	PullOffset     int64  `json:"pullOffset"`
 }

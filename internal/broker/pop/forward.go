@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package pop
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Tools resend a dead letter to %RETRY%GROUP, whatever the kind of the group, but no pop reads that topic. So while a group pops, and no
+// member pulls that topic, the expirer forwards its messages to the retry topics of POP consumers. This also delivers the retries that a
+// group had when it changed from pull to POP. The offset of the group marks what is forwarded: a crash can repeat a message, but loses none.
+
+// popping holds the groups that pop at present.
+type popping struct {
+	checkAt atomic.Int64 // ms; when the expirer looks at their retry topics
+
+	mu    sync.Mutex
+	until map[string]int64 // by group, when its last wait ends, ms
+}
+
+// notePop records that a group asks for messages, and waits until a time in ms.
+func (s *Service) notePop(group string, until int64) {
+	p := &s.popping
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.until == nil {
+		p.until = map[string]int64{}
+	}
+	p.until[group] = max(p.until[group], until)
+	if p.checkAt.CompareAndSwap(never, 0) {
+		background.Notify(s.rescan)
+	}
+}
+
+// due returns the groups that have popped or waited since the last check, if it is time for the next.
+func (p *popping) due(now int64) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.checkAt.Load() > now {
+		return nil
+	}
+	groups := slices.Sorted(maps.Keys(p.until))
+	maps.DeleteFunc(p.until, func(_ string, until int64) bool { return until < now })
+	if p.checkAt.Store(never); len(groups) > 0 {
+		p.checkAt.Store(now + checkPause.Milliseconds())
+	}
+	return groups
+}
+
+// forwardRetries forwards the next messages of each group that pops.
+func (e *expirer) forwardRetries() (err error) {
+	for _, group := range e.popping.due(e.d.Now()) {
+		t, members := e.d.Topics.Get(protocol.RetryTopic(group)), e.d.Members.Consumers(group)
+		if t == nil || !protocol.CanRead(t.Perm) || members != nil && members.Subscriptions[t.TopicName] != nil || e.Pops(group, t.TopicName) {
+			continue
+		}
+		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
+			err = errors.Join(err, e.forward(key{name{group, t.TopicName}, id}, members != nil && members.Type == protocol.ConsumePop))
+		}
+	}
+	return err
+}
+
+// forward forwards the messages of one read. Unless onlyPops is set, it stops at a message of a topic that the group may still pull.
+func (e *expirer) forward(k key, onlyPops bool) error {
+	first, end := e.d.Store.QueueRange(k.topic, k.id)
+	from, _ := e.d.Offsets.Query(k.topic, k.group, k.id)
+	if from = max(from, first); from >= end {
+		return nil
+	}
+	if err := e.admitPop(); err != nil {
+		return err
+	}
+	e.d.Offsets.TakeReset([]byte(k.topic), []byte(k.group), k.id, 0)
+	data, res := e.d.Store.Read(nil, &store.ReadRequest{
+		Topic: k.topic, QueueID: k.id, Offset: from, MaxCount: expiryBatch, Filter: &retry.Filter{Topic: k.topic, Group: k.group}, Inspection: true,
+	})
+	if res.Status == store.Unreadable {
+		return unreadable(k, from, res.Err)
+	}
+	records, err := message.DecodeAll(data)
+	if err != nil {
+		return unreadable(k, from, err)
+	}
+	var copies []*copying
+	var pending sync.WaitGroup
+	next := res.Next
+	for i := range records {
+		r := &records[i]
+		origin, _ := message.FindProperty(r.Properties, message.PropRetryTopic)
+		to := name{k.group, string(origin)}
+		if !onlyPops && !e.Pops(to.group, to.topic) {
+			next = r.QueueOffset
+			break
+		}
+		// A message whose topic does not exist becomes a dead letter: nobody can pop it.
+		c := &copying{s: e.Service, pending: &pending, expiry: expiry{
+			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: e.d.Topics.Get(to.topic) == nil,
+		}}
+		copies = append(copies, c)
+		if c.message, c.err = e.copyOf(r, &c.expiry); c.err != nil {
+			break
+		}
+		pending.Add(1)
+		e.d.Store.Append(&c.message, c)
+	}
+	e.d.Store.Commit()
+	pending.Wait()
+	if i := slices.IndexFunc(copies, func(c *copying) bool { return c.err != nil }); i >= 0 {
+		next, err = copies[i].offset, copies[i].err
+	}
+	if next <= from {
+		return err
+	}
+	if err := errors.Join(e.commit(), e.d.Store.Sync()); err != nil { // the copies must not be lost once the originals are given up
+		return err
+	}
+	e.d.Offsets.Commit(k.topic, k.group, k.id, next)
+	if next < end {
+		e.notePop(k.group, 0)
+		e.popping.checkAt.Store(0)
+	}
+	return err
+}
