@@ -167,13 +167,14 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 
 // Progress is how far a consumer group has consumed a queue.
 type Progress struct {
-	Queue     Queue // also of the group's retry topic
+	Queue     Queue // also of the group's retry topic. The ID -1 stands for all lite topics of a topic at a broker
 	Committed int64 // offset of the next message to consume
 	End       int64 // offset after the newest message
+	Finished  int64 // messages from Committed on that simple consumers have acknowledged, or that retention has removed
 }
 
 // Lag returns the number of messages that the group has not consumed, including those that its filter excludes.
-func (p Progress) Lag() int64 { return max(p.End-p.Committed, 0) }
+func (p Progress) Lag() int64 { return max(p.End-p.Committed-p.Finished, 0) }
 
 // Progress returns the progress of a consumer group in all its queues, sorted by queue. Members store it at the interval set
 // by [CommitInterval]. If the group does not exist, the error has [CodeGroupNotExist]. If some brokers fail, it returns the
@@ -187,7 +188,8 @@ func (a *Admin) Progress(ctx context.Context, group string) ([]Progress, error) 
 	}
 	var all []Progress
 	for q, p := range offsets {
-		all = append(all, Progress{Queue: a.cfg.cluster.shortQueue(queueOf(q)), Committed: p.ConsumerOffset, End: p.BrokerOffset})
+		all = append(all, Progress{Queue: a.cfg.cluster.shortQueue(queueOf(q)), Committed: p.ConsumerOffset, End: p.BrokerOffset,
+			Finished: max(p.BrokerOffset-max(p.ConsumerOffset, 0)-p.Lag(), 0)})
 	}
 	slices.SortFunc(all, func(a, b Progress) int { return a.Queue.wire().Compare(b.Queue.wire()) })
 	return all, a.failure(op, err)

@@ -94,7 +94,7 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	tr := f.traffic("G", "T")
 	f.until("messages are consumed", func() bool { return tr.count() > 0 })
 
-	changes, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4)
+	changes, _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4)
 	if err != nil || len(changes) != 2 || changes[0].From != 2 || changes[1].From != 0 {
 		t.Fatalf("%+v, %v", changes, err)
 	}
@@ -110,11 +110,11 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	if _, ok := progress[last]; err != nil || !ok || progress[last].ConsumerOffset != 0 {
 		t.Errorf("a group without members has %+v in the new queue, %v; want its first offset", progress[last], err)
 	}
-	if _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4); err == nil {
+	if _, _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4); err == nil {
 		t.Error("expanded to the same number again")
 	}
 
-	if changes, err = clusteradmin.PlanShrink(ctx, f.Conn, admin.Target{}, "T", 1); err != nil {
+	if changes, _, err = clusteradmin.PlanShrink(ctx, f.Conn, admin.Target{}, "T", 1); err != nil {
 		t.Fatal(err)
 	}
 	if err := clusteradmin.StopWrites(ctx, f.Conn, "T", changes); err != nil {
@@ -172,7 +172,7 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 // shrinking stops the writes to all queues of topic T but one.
 func (f *field) shrinking() []topicadmin.QueueChange {
 	f.Helper()
-	changes, err := clusteradmin.PlanShrink(f.Context(), f.Conn, admin.Target{}, "T", 1)
+	changes, _, err := clusteradmin.PlanShrink(f.Context(), f.Conn, admin.Target{}, "T", 1)
 	if err == nil {
 		err = clusteradmin.StopWrites(f.Context(), f.Conn, "T", changes)
 	}
@@ -270,7 +270,7 @@ func TestExpandAfterInterruptedShrink(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.shrinking()
-	changes, err := clusteradmin.PlanExpand(t.Context(), f.Conn, admin.Target{}, "T", 2)
+	changes, _, err := clusteradmin.PlanExpand(t.Context(), f.Conn, admin.Target{}, "T", 2)
 	if err == nil {
 		_, err = clusteradmin.Expand(t.Context(), f.Conn, "T", changes)
 	}

@@ -221,3 +221,13 @@ func needConsumeStats(k *auth.Check, actions auth.Actions, req *remoting.Command
 		}
 	}
 }
+
+func needLiteView(k *auth.Check, actions auth.Actions, req *remoting.Command) {
+	n := needs{k, actions}
+	n.topic(req.Fields.Text("topic"))
+	for _, field := range []string{"group", "srcGroup"} {
+		if group := req.Fields.Text(field); group != "" {
+			n.group(group)
+		}
+	}
+}

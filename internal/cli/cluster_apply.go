@@ -5,26 +5,22 @@ package cli
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // applyFlags holds the flags of the command cluster apply.
@@ -98,7 +94,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	losses := f.losses(ctx, a, old, plan)
+	warnings, losses := f.check(ctx, a, old, plan)
 	if len(plan.Changes) > 0 { // with losses only to be checked: --force is no remedy for an invalid value
 		err := clusteradmin.ApplyDefinitions(ctx, a, f.target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
 		if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
@@ -111,79 +107,42 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if len(losses) > 0 {
 		return losses
 	}
-	warnOfOrder := topicadmin.OrderWarner(ctx, a)
-	for _, t := range plan.Topics {
-		before, after := old.Topics[t.Config.TopicName], map[string]*protocol.TopicConfig{}
-		maps.Copy(after, before)
-		for _, b := range t.Brokers {
-			after[b] = t.Config
-		}
-		warnOfDuplicates(cmd, topicadmin.DedupWarning(t.Config.TopicName, before, after))
-		warnOfOrder(before, after)
-	}
+	warnings.Notify(a)
 	return f.print(cmd, old, plan)
 }
 
-// losses returns the changes that would lose messages, unless --force is given.
-func (f *applyFlags) losses(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (faults definitions.Faults) {
-	if f.force {
-		return nil
+// check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
+func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
+	add := func(kind, name string, warnings ...safety.Warning) {
+		all = append(all, warnings...)
+		w := safety.Warnings(warnings).First(safety.Unreadable, safety.Unread, safety.Retention)
+		if w == nil || f.force {
+			return
+		}
+		text := w.String() + ": this needs --force"
+		if w.Kind == safety.Unread {
+			text = refuseLoss(warnings).Error()
+		}
+		losses = append(losses, definitions.Fault{Line: plan.Line(kind, name), Text: text})
 	}
 	for _, key := range config.StorageLimits {
 		for _, b := range old.Brokers {
-			if value, set := plan.Settings[key]; set && lowers(key, old.Running[b][key], value) && len(old.Topics) > 0 {
-				faults = append(faults, definitions.Fault{Line: plan.Line("setting", key), Text: fmt.Sprintf(
-					"with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed: this needs --force", key, value, old.Running[b][key])})
+			if w := safety.StorageLimit(key, old.Running[b][key], plan.Settings[key]); w != nil && len(old.Topics) > 0 {
+				add("setting", key, *w)
 				break
 			}
 		}
 	}
+	checker := safety.NewChecker(ctx, a, f.target)
+	checker.Settings = plan.Settings
 	for _, t := range plan.Topics {
-		name, removed := t.Config.TopicName, map[string]int32{}
+		name, changed := t.Config.TopicName, safety.Configs{}
 		for _, b := range t.Brokers {
-			if before := old.Topics[name][b]; before != nil && t.Config.ReadQueueNums < before.ReadQueueNums {
-				removed[b] = t.Config.ReadQueueNums
-			}
+			changed[b] = t.Config
 		}
-		var err error
-		if c := t.Config; c.WriteQueueNums > c.ReadQueueNums || c.ReadQueueNums == 0 {
-			err = fmt.Errorf("topic %s: nobody could read its messages with %d queues for reading and %d for writing: this needs --force", name, c.ReadQueueNums, c.WriteQueueNums)
-		} else if len(removed) > 0 {
-			err = nothingUnread(ctx, a, f.target, name, removed)
-		}
-		if err = cmp.Or(err, keepsAsLong(old, plan, t)); err != nil {
-			faults = append(faults, definitions.Fault{Line: plan.Line("topic", name), Text: err.Error()})
-		}
+		add("topic", name, append(safety.Readable(t.Config), checker.Topic(ctx, name, old.Topics[name], changed)...)...)
 	}
-	return faults
-}
-
-// keepsAsLong returns an error if the attributes of a topic shorten its retention time. Leaving one out can do so, too.
-func keepsAsLong(old *clusteradmin.Defined, plan *definitions.Plan, t protocol.TopicDefinition) error {
-	for _, b := range t.Brokers {
-		before := old.Topics[t.Config.TopicName][b]
-		if before == nil || maps.Equal(before.Attributes, t.Config.Attributes) {
-			continue
-		}
-		general := old.Running[b]["fileReservedTime"]
-		if next := retentionHours(t.Config, cmp.Or(plan.Settings["fileReservedTime"], general)); next < retentionHours(before, general) {
-			return fmt.Errorf("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed: this needs --force",
-				t.Config.TopicName, counted(next, "hour"))
-		}
-	}
-	return nil
-}
-
-// retentionHours returns how long brokers with a value of fileReservedTime keep the messages of a topic.
-func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
-	if own, err := strconv.ParseInt(cfg.Attributes["reserve.time"], 10, 64); err == nil && own > 0 {
-		return own
-	}
-	if local, err := strconv.ParseInt(cfg.Attributes["tiered.local.time"], 10, 64); err == nil && local >= 0 {
-		return math.MaxInt64 // the tiered store keeps them for ever
-	}
-	hours, _ := strconv.ParseInt(general, 10, 64) // brokers refuse what is not a number
-	return hours
+	return all, losses
 }
 
 func (f *applyFlags) print(cmd *cobra.Command, old *clusteradmin.Defined, plan *definitions.Plan) error {

@@ -7,15 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/config"
 )
 
@@ -73,34 +72,11 @@ func hasSecretValue(key string) bool {
 
 // confirmLimits requires a confirmation before brokers store fewer messages.
 func confirmLimits(cmd *cobra.Command, a *admin.Conn, f *settingsFlags, c *confirmation, values map[string]string) error {
-	if !slices.ContainsFunc(config.StorageLimits, func(key string) bool { return values[key] != "" }) {
-		return nil
-	}
-	brokers, err := a.BrokerSettings(cmd.Context(), f.target)
+	warnings, err := safety.Settings(cmd.Context(), a, f.target, values)
 	if err != nil {
 		return err
 	}
-	for _, key := range config.StorageLimits {
-		for _, b := range brokers {
-			if values[key] != "" && lowers(key, b.Values[key], values[key]) {
-				return c.ask(cmd, fmt.Sprintf("With %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed. Change it?",
-					key, values[key], b.Values[key]))
-			}
-		}
-	}
-	return nil
-}
-
-// lowers reports whether a new value of a limit is lower. fileReservedBytes=0 means no limit.
-func lowers(key, old, value string) bool {
-	limit := func(text string) int64 {
-		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-		if err != nil || n == 0 && key == "fileReservedBytes" {
-			return math.MaxInt64 // the broker refuses what is not a number
-		}
-		return n
-	}
-	return limit(value) < limit(old)
+	return c.askDespite(cmd, warnings, "Change it?")
 }
 
 func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {

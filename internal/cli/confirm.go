@@ -7,9 +7,12 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 )
 
 // errDeclined is returned if the user did not answer yes.
@@ -72,4 +75,16 @@ func isTerminal(in io.Reader) bool {
 	}
 	nothing, err := os.Stat(os.DevNull) // also a character device
 	return err != nil || !os.SameFile(info, nothing)
+}
+
+// askDespite asks a question if there are warnings, and shows them before it.
+func (c *confirmation) askDespite(cmd *cobra.Command, warnings safety.Warnings, question string) error {
+	if len(warnings) == 0 {
+		return nil
+	}
+	for _, w := range slices.Backward(warnings) {
+		text := w.String()
+		question = strings.ToUpper(text[:1]) + text[1:] + ". " + question
+	}
+	return c.ask(cmd, question)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 )
 
 func newGroupDelete() *cobra.Command {
@@ -64,29 +65,13 @@ func previewGroupDelete(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, grou
 	if err != nil {
 		return err
 	}
-	members, behind, err := groupUse(cmd, a, f, group)
+	members, behind, err := safety.GroupUse(cmd.Context(), a, f.target, group)
 	if err != nil {
 		return err
 	}
 	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
 	return reportDone(cmd, f.output.value, "would be deleted", group, masters,
 		fmt.Sprintf("; the group has %s connected and %s to consume", counted(members, "member"), counted(behind, "message")))
-}
-
-// groupUse returns the number of members of a group and of messages that it has to consume.
-func groupUse(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group string) (members, behind int64, err error) {
-	clients, err := groupadmin.ReadMembers(cmd.Context(), a, f.target, group)
-	if err != nil {
-		return 0, 0, err
-	}
-	progress, err := groupadmin.Progress(cmd.Context(), a, f.target, group)
-	if err != nil {
-		return 0, 0, err
-	}
-	for _, p := range progress {
-		behind += p.Lag()
-	}
-	return int64(len(clients.Clients)), behind, nil
 }
 
 // confirmGroup requires a confirmation before a group in use is deleted.
@@ -97,10 +82,9 @@ func confirmGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, c *confirm
 	if _, err := groupadmin.Group(cmd.Context(), a, f.target, group); err != nil {
 		return err
 	}
-	members, behind, err := groupUse(cmd, a, f, group)
-	if err != nil || members == 0 && behind == 0 {
+	warnings, err := safety.GroupDeletion(cmd.Context(), a, f.target, group)
+	if err != nil {
 		return err
 	}
-	return c.ask(cmd, fmt.Sprintf("Group %s has %s connected and %s to consume. Delete it?",
-		group, counted(members, "member"), counted(behind, "message")))
+	return c.askDespite(cmd, warnings, "Delete it?")
 }

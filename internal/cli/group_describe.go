@@ -29,7 +29,8 @@ func newGroupDescribe() *cobra.Command {
 		Short: "Show settings, members and offsets of a consumer group",
 		Long: "Show the settings and members of a consumer group, and for each queue its offset, the member that consumes it, how many\n" +
 			"messages wait in this client, and when it last consumed one. 'goddard client describe' shows more about a member.\n\n" +
-			"Members of a POP group own no queues. Its messages in flight are received and not acknowledged, and are part of the lag.",
+			"Members of a POP group own no queues. Its messages in flight are received and not acknowledged, and are part of the lag.\n" +
+			"A lite group has one row for each broker, with the sums of its lite topics; 'goddard topic lite' lists them.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.open()
 			if err != nil {
@@ -72,6 +73,7 @@ type groupAtBroker struct {
 	Orderly     bool   `json:"orderly"`
 	RetryMax    int32  `json:"retryMax"`
 	RetryQueues int32  `json:"retryQueues"`
+	OrderBy     string `json:"orderBy,omitempty"`
 }
 
 type memberLine struct {
@@ -112,7 +114,7 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, group str
 	}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		c := configs[broker]
-		d.Brokers = append(d.Brokers, groupAtBroker{broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums})
+		d.Brokers = append(d.Brokers, groupAtBroker{broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums, c.Attributes[protocol.AttrOrderBy]})
 	}
 	members, membersErr := groupadmin.ReadMembers(ctx, a, f.target, group)
 	if members != nil {
@@ -149,7 +151,7 @@ func (d *groupDescription) addHolders(consumers []groupadmin.Consumer) {
 	}
 }
 
-// addRetries adds the queues of the group's retry topic in which it has no progress yet: all of their messages wait.
+// addRetries adds the queues of the group's retry topic in which it has no progress yet: all of their messages wait. Java brokers do not report them.
 func (d *groupDescription) addRetries(ctx context.Context, a *admin.Conn, t admin.Target) error {
 	spans, err := topicadmin.Spans(ctx, a, t, protocol.RetryTopic(d.Group))
 	if errors.Is(err, admin.ErrNoTopic) {
@@ -197,7 +199,11 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
 	brokers := table{head: []string{"BROKER", "ENABLED", "BROADCAST", "ORDERLY", "RETRIES", "RETRY QUEUES"}}
 	for _, b := range d.Brokers {
-		brokers.add(b.Broker, strconv.FormatBool(b.Enabled), strconv.FormatBool(b.Broadcast), strconv.FormatBool(b.Orderly),
+		orderly := strconv.FormatBool(b.Orderly)
+		if b.Orderly && b.OrderBy == protocol.OrderByKey {
+			orderly = "by key"
+		}
+		brokers.add(b.Broker, strconv.FormatBool(b.Enabled), strconv.FormatBool(b.Broadcast), orderly,
 			strconv.Itoa(int(b.RetryMax)), strconv.Itoa(int(b.RetryQueues)))
 	}
 	members := table{head: []string{"MEMBER", "ADDRESS", "LANGUAGE", "VERSION", "STATE"}}
@@ -217,7 +223,7 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 		if p.Client != "" {
 			waiting, consumed = strconv.Itoa(int(p.Waiting)), p.LastConsumed.ago(now)
 		}
-		progress.add(p.Topic, p.Broker, strconv.Itoa(int(p.Queue)), strconv.FormatInt(p.Offset, 10), strconv.FormatInt(p.Next, 10),
+		progress.add(p.Topic, p.Broker, groupadmin.QueueText(p.Queue), strconv.FormatInt(p.Offset, 10), strconv.FormatInt(p.Next, 10),
 			strconv.FormatInt(p.Lag, 10), p.LastAt.String(), cmp.Or(p.Client, "-"), waiting, consumed)
 	}
 	addInFlight(&progress, inFlight)

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // getFlags holds the flags of the command message get.
@@ -89,15 +90,20 @@ func reportLimit(cmd *cobra.Command, found []*messageadmin.Stored, limit int) {
 	}
 }
 
-// trackTexts describes what a group has done with a message.
-var trackTexts = map[messageadmin.TrackState]string{
-	messageadmin.TrackConsumed:    "consumed",
-	messageadmin.TrackFiltered:    "skipped: the filter of the group excludes it",
-	messageadmin.TrackPull:        "unknown: the group pulls by itself",
-	messageadmin.TrackBroadcast:   "unknown: the group is in broadcasting mode",
-	messageadmin.TrackNotConsumed: "not consumed yet",
-	messageadmin.TrackOffline:     "unknown: the group has no members",
-}
+// trackTexts describes what a group has done with a message. For groups that pop, popTexts comes first.
+var (
+	trackTexts = map[string]string{
+		protocol.StatusWaiting:      "not consumed yet",
+		protocol.StatusInFlight:     "in flight",
+		protocol.StatusAcknowledged: "acknowledged",
+		protocol.StatusPassed:       "consumed",
+		protocol.StatusFiltered:     "skipped: the filter of the group excludes it",
+		protocol.StatusDeadLetter:   "dead letter",
+		protocol.StatusBroadcast:    "unknown: the group is in broadcasting mode",
+		protocol.StatusUnknown:      "unknown: the group pulls by itself",
+	}
+	popTexts = map[string]string{protocol.StatusWaiting: "waiting", protocol.StatusPassed: "acknowledged or skipped", protocol.StatusFiltered: "filtered"}
+)
 
 // printTracks prints what each consumer group has done with a message.
 func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadmin.Stored) error {
@@ -107,12 +113,17 @@ func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadm
 	}
 	rows := table{head: []string{"GROUP", "MESSAGE"}}
 	for _, t := range tracks {
-		state := trackTexts[t.State]
+		state := trackTexts[t.Status]
+		if t.Pops {
+			state = cmp.Or(popTexts[t.Status], state)
+		} else if t.Status == protocol.StatusPassed && t.State == messageadmin.TrackOffline { // its filter is not known
+			state = "consumed or skipped"
+		}
 		if t.Err != nil {
 			state = "unknown: " + t.Err.Error()
 		}
 		if format == "json" {
-			if err := printJSON(cmd.OutOrStdout(), map[string]string{"id": m.ID(), "group": t.Group, "state": state}); err != nil {
+			if err := printJSON(cmd.OutOrStdout(), map[string]string{"id": m.ID(), "group": t.Group, "state": state, "status": t.Status}); err != nil {
 				return err
 			}
 			continue

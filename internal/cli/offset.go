@@ -115,7 +115,7 @@ func printOffsets(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
 	rows := table{head: []string{"TOPIC", "QUEUE", "OFFSET", "NEW OFFSET", "AGAIN", "SKIPPED"}}
 	for i := range p.Changes {
 		c := &p.Changes[i]
-		rows.add(c.Topic, fmt.Sprintf("%s:%d", c.Broker.Name, c.QueueID), strconv.FormatInt(c.From, 10), strconv.FormatInt(c.To, 10),
+		rows.add(c.Topic, c.Broker.Name+":"+groupadmin.QueueText(c.QueueID), strconv.FormatInt(c.From, 10), strconv.FormatInt(c.To, 10),
 			strconv.FormatInt(c.Again(), 10), strconv.FormatInt(c.Skipped(), 10))
 	}
 	return rows.print(cmd.OutOrStdout())

@@ -101,7 +101,7 @@ func TestDrainAndShrinkWaitForPopGroup(t *testing.T) {
 	defer a.Close()
 	masters, err := a.Masters(g.ctx, admin.Target{})
 	g.must(err)
-	changes, err := clusteradmin.PlanShrink(g.ctx, a, admin.Target{}, "jobs", 1)
+	changes, _, err := clusteradmin.PlanShrink(g.ctx, a, admin.Target{}, "jobs", 1)
 	g.must(err)
 	g.must(clusteradmin.StopWrites(g.ctx, a, "jobs", changes))
 	g.must(clusteradmin.SetBrokerWritable(g.ctx, a, masters[0], false))

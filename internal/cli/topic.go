@@ -11,12 +11,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newTopic() *cobra.Command {
 	cmd := &cobra.Command{Use: "topic", Short: "Create, list, describe, change and delete topics; export and import their messages"}
-	cmd.AddCommand(newTopicCreate(), newTopicUpdate(), newTopicExpand(), newTopicShrink(), newTopicList(), newTopicDescribe(), newTopicDelete(),
+	cmd.AddCommand(newTopicCreate(), newTopicUpdate(), newTopicExpand(), newTopicShrink(), newTopicList(), newTopicDescribe(), newTopicLite(), newTopicDelete(),
 		newTopicExport(), newTopicImport())
 	return cmd
 }
@@ -41,13 +42,15 @@ func (s *topicSettings) addTo(flags *pflag.FlagSet) {
 	s.dedup.addTo(flags)
 }
 
-// allReadable returns an error if producers would write to queues that consumers cannot read.
-func allReadable(cfg *protocol.TopicConfig) error {
-	read, write := cfg.ReadQueueNums, cfg.WriteQueueNums
-	if !protocol.CanWrite(cfg.Perm) || read >= write {
-		return nil
+// refuseLoss returns an error if a change of a topic would make messages unreadable.
+func refuseLoss(warnings safety.Warnings) error {
+	if w := warnings.First(safety.Unreadable); w != nil {
+		return fmt.Errorf("%s: --read-queues must be at least --write-queues", w)
 	}
-	return fmt.Errorf("nobody could read the messages in %d of %d queues: --read-queues must be at least --write-queues", write-read, write)
+	if w := warnings.First(safety.Unread); w != nil {
+		return fmt.Errorf("%s: use 'goddard topic shrink', which waits until they are consumed, or --force", w)
+	}
+	return nil
 }
 
 // apply copies the given flags into cfg; if all is set, also the defaults.

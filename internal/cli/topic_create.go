@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -54,18 +55,16 @@ func createTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *topicSet
 	if err := s.apply(cmd.Flags(), cfg, true); err != nil {
 		return err
 	}
-	if err := allReadable(cfg); err != nil {
-		return err
+	warnings := safety.TopicCreation(cmd.Context(), a, f.target, cfg)
+	if warnings.First(safety.Unreadable) != nil {
+		return refuseLoss(warnings)
 	}
 	brokers, err := topicadmin.CreateTopic(cmd.Context(), a, f.target, cfg)
 	exists, ok := errors.AsType[*topicadmin.ExistsError](err)
 	switch {
 	case !ok:
-		if len(brokers) > 0 && f.target.Broker != "" { // other groups may have the topic
-			topicadmin.NoticeDedup(cmd.Context(), a, cfg)
-		}
 		if len(brokers) > 0 {
-			topicadmin.NoticeTier(cmd.Context(), a, f.target, cfg)
+			warnings.Notify(a)
 		}
 		return errors.Join(reportDone(cmd, f.output.value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:

@@ -10,12 +10,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -86,35 +85,13 @@ func dedupText(cfg *protocol.TopicConfig, old map[string]string) string {
 	concerned := slices.ContainsFunc(slices.Collect(maps.Keys(cfg.Attributes)), func(change string) bool {
 		return change[1:] == protocol.AttrDedupWindow || change[1:] == protocol.AttrDedupBy
 	})
-	switch d := protocol.DedupOf(withChanges(cfg, old).Attributes); {
+	switch d := protocol.DedupOf(topicadmin.WithChanges(cfg, old).Attributes); {
 	case !concerned:
 		return ""
 	case d.On():
 		return ", deduplication by " + d.By() + " within " + protocol.DedupWindowText(d.Window)
 	}
 	return ", no deduplication"
-}
-
-// withChanges returns settings whose attributes are old with the changes in cfg.
-func withChanges(cfg *protocol.TopicConfig, old map[string]string) *protocol.TopicConfig {
-	after := cfg.Clone()
-	after.Attributes = map[string]string{}
-	maps.Copy(after.Attributes, old)
-	for change, value := range cfg.Attributes {
-		if name, set := strings.CutPrefix(change, "+"); set {
-			after.Attributes[name] = value
-		} else {
-			delete(after.Attributes, change[1:])
-		}
-	}
-	return after
-}
-
-// warnOfDuplicates prints the result of admin.DedupWarning.
-func warnOfDuplicates(cmd *cobra.Command, warning string) {
-	if warning != "" {
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "goddard: "+warning)
-	}
 }
 
 // printWindows prints the windows of a topic, if it has any, after an empty line.

@@ -5,12 +5,12 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
@@ -88,16 +88,9 @@ func confirmTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, c *confirm
 	if !c.needed(cmd) {
 		return nil
 	}
-	unread, err := groupadmin.Unread(cmd.Context(), a, f.target, topic)
+	warnings, err := safety.TopicDeletion(cmd.Context(), a, f.target, topic)
 	if err != nil {
 		return err
 	}
-	total := int64(0)
-	for _, n := range unread {
-		total += n
-	}
-	if total == 0 {
-		return nil
-	}
-	return c.ask(cmd, fmt.Sprintf("Topic %s has %s. Delete it?", topic, counted(total, "unread message")))
+	return c.askDespite(cmd, warnings, "Delete it?")
 }

@@ -53,12 +53,11 @@ func newTopicExpand() *cobra.Command {
 				return err
 			}
 			defer done()
-			changes, err := clusteradmin.PlanExpand(cmd.Context(), a, f.target, args[0], f.queues)
+			changes, warnings, err := clusteradmin.PlanExpand(cmd.Context(), a, f.target, args[0], f.queues)
 			if err != nil {
 				return f.explain(err)
 			}
-			warnOfDuplicates(cmd, topicadmin.DedupWarningAfter(cmd.Context(), a, args[0], changes))
-			topicadmin.NoticeOrder(cmd.Context(), a, changes)
+			warnings.Notify(a)
 			if f.dryRun {
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}

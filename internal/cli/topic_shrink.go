@@ -13,7 +13,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
 func newTopicShrink() *cobra.Command {
@@ -34,12 +33,11 @@ func newTopicShrink() *cobra.Command {
 			}
 			defer done()
 			ctx, topic := cmd.Context(), args[0]
-			changes, err := clusteradmin.PlanShrink(ctx, a, f.target, topic, f.queues)
+			changes, warnings, err := clusteradmin.PlanShrink(ctx, a, f.target, topic, f.queues)
 			if err != nil {
 				return f.explain(err)
 			}
-			warnOfDuplicates(cmd, topicadmin.DedupWarningAfter(ctx, a, topic, changes))
-			topicadmin.NoticeOrder(ctx, a, changes)
+			warnings.Notify(a)
 			if f.dryRun {
 				return f.report(cmd, "would be shrunk", topic, changes)
 			}

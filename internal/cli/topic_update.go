@@ -7,14 +7,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -56,35 +54,19 @@ func updateTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *topicSet
 	}
 	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.target, topic)
 	errs := []error{err}
-	removed := map[string]int32{} // by broker, the first queue that cannot be read any more
-	after := maps.Clone(configs)
-	if f.target.Broker != "" && configs != nil {
-		after, _ = topicadmin.TopicConfigs(cmd.Context(), a, admin.Target{Cluster: f.target.Cluster}, topic) // only for a warning
-	}
-	before, texts := maps.Clone(after), map[string]string{}
+	texts := map[string]string{}
 	for broker, old := range configs {
 		cfg := old.Clone()
 		if err := s.apply(flags, cfg, false); err != nil {
 			return err
 		}
-		if err := allReadable(cfg); err != nil && !force {
-			return err
-		}
-		if cfg.ReadQueueNums < old.ReadQueueNums {
-			removed[broker] = cfg.ReadQueueNums
-		}
 		configs[broker], texts[broker] = cfg, topicText(cfg, old.Attributes)
-		if after != nil {
-			after[broker] = withChanges(cfg, old.Attributes)
-		}
 	}
-	if !force && len(removed) > 0 {
-		if err := nothingUnread(cmd.Context(), a, f.target, topic, removed); err != nil {
-			return err
-		}
+	warnings := safety.TopicUpdate(cmd.Context(), a, f.target, topic, configs)
+	if err := refuseLoss(warnings); err != nil && !force {
+		return err
 	}
-	warnOfDuplicates(cmd, topicadmin.DedupWarning(topic, before, after))
-	topicadmin.OrderWarner(cmd.Context(), a)(before, after)
+	warnings.Notify(a)
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}
@@ -104,23 +86,4 @@ func updateAt[C any](ctx context.Context, a *admin.Conn, configs map[string]C, d
 	at, err = change()
 	slices.SortFunc(at, func(a, b admin.Broker) int { return cmp.Compare(a.Name, b.Name) })
 	return at, "updated", err
-}
-
-// nothingUnread returns an error if queues to be removed have unread messages.
-func nothingUnread(ctx context.Context, a *admin.Conn, t admin.Target, topic string, removed map[string]int32) error {
-	unread, err := groupadmin.Unread(ctx, a, t, topic)
-	if err != nil {
-		return fmt.Errorf("check the removed queues for unread messages (--force skips this): %w", err)
-	}
-	messages, queues := int64(0), int64(0)
-	for q, n := range unread {
-		if first, ok := removed[q.BrokerName]; ok && q.QueueID >= first && n > 0 {
-			messages, queues = messages+n, queues+1
-		}
-	}
-	if messages == 0 {
-		return nil
-	}
-	return fmt.Errorf("%s in %s of topic %s would be lost: use 'goddard topic shrink', which waits until they are consumed, or --force",
-		counted(messages, "unread message"), counted(queues, "queue"), topic)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -250,7 +251,7 @@ type settingChange struct {
 	All    bool   `json:"all" doc:"change it at all brokers of the cluster"`
 }
 
-func changeSetting(ctx context.Context, c *call, in *settingChange) (*done, error) {
+func changeSetting(ctx context.Context, c *call, in *settingChange) (*doneWarned, error) {
 	n, err := c.node(in.Broker)
 	if err != nil {
 		return nil, err
@@ -261,6 +262,7 @@ func changeSetting(ctx context.Context, c *call, in *settingChange) (*done, erro
 	if in.All {
 		target.Broker = ""
 	}
+	warnings, _ := safety.Settings(ctx, c.admin, target, values) // the change itself reports brokers that fail
 	changes, err := clusteradmin.SetBrokerSettings(ctx, c.admin, target, true, values)
 	old := map[string]string{}
 	for _, ch := range changes {
@@ -273,9 +275,9 @@ func changeSetting(ctx context.Context, c *call, in *settingChange) (*done, erro
 		return nil, err
 	}
 	if slices.ContainsFunc(changes, func(ch clusteradmin.SettingsChange) bool { return ch.Restart }) {
-		return &done{Message: c.say("%s was changed. It takes effect after a restart of the broker.", in.Key)}, nil
+		return &doneWarned{done{Message: c.say("%s was changed. It takes effect after a restart of the broker.", in.Key)}, c.warn(warnings)}, nil
 	}
-	return &done{Message: c.say("%s was changed.", in.Key)}, nil
+	return &doneWarned{done{Message: c.say("%s was changed.", in.Key)}, c.warn(warnings)}, nil
 }
 
 // since returns how long ago a time was, for a person.

@@ -112,6 +112,7 @@ type deadLetterPage struct {
 	Group    string           `json:"group"`
 	Count    int64            `json:"count" doc:"number of all dead letters of the group"`
 	Resent   int64            `json:"resent" doc:"number of those that were resent"`
+	Lite     bool             `json:"-"` // copies reach the group only through its topic
 	Examined int              `json:"examined" doc:"number of the newest ones that were compared with the query"`
 	Reasons  []reasonCount    `json:"reasons"`
 	Messages []deadLetter     `json:"messages" doc:"the newest first"`
@@ -158,6 +159,9 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 	}
 	_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // the page shows what is known
 	p := &deadLetterPage{Query: *in, Group: in.Group, Count: letters.Count(), Resent: c.jobs.countResent(in.Group, letters.Spans), Messages: []deadLetter{}, Jobs: c.jobs.all(in.Group)}
+	if g := c.snap.Groups[in.Group]; g != nil {
+		p.Lite = g.Lite
+	}
 	type row struct {
 		deadLetter
 		matches bool
@@ -256,6 +260,9 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 		return nil, invalid("there is no dead letter to resend")
 	}
 	job := &messageadmin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
+	if err := job.Check(ctx, c.admin); err != nil {
+		return nil, err
+	}
 	followed, _ := messageadmin.Follow(ctx, c.admin, c.target, job) // without it, the outcome is unknown
 	id := c.jobs.start(in.Group, c.user.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		_, err := messageadmin.Resend(ctx, c.admin, job, report)

@@ -4,6 +4,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func TestChangeDeduplicationWindow(t *testing.T) {
 		var page struct{ Deduplication []dedupRow }
 		r.must("PUT", "/topics/pay", step.change, &result)
 		r.must("GET", "/topics/pay", nil, &page)
-		if rows := page.Deduplication; len(rows) != 2 || rows[1].Window != step.seconds || rows[1].By != step.by || !strings.Contains(result.Message, "its own window") {
+		if rows := page.Deduplication; len(rows) != 2 || rows[1].Window != step.seconds || rows[1].By != step.by || !strings.Contains(fmt.Sprint(result.Warnings), "its own deduplication window") {
 			t.Errorf("%v: %q, %+v", step.change, result.Message, rows)
 		}
 	}

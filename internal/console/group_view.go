@@ -35,6 +35,7 @@ type groupPage struct {
 	Differ    bool           `json:"subscriptionsDiffer" doc:"members of a group must have the same subscriptions"`
 	Retries   int32          `json:"retries" doc:"how often a failed message is delivered again"`
 	Enabled   bool           `json:"enabled"`
+	OrderBy   string         `json:"orderBy,omitempty" enum:"queue|key" doc:"what a message in flight locks; only for orderly groups"`
 	Resets    []*reset       `json:"resets" doc:"the last reset of offsets in each topic, the newest first, as far as this console knows them"`
 }
 
@@ -44,7 +45,7 @@ func (p *groupPage) MatchingCount() int64 { return *p.Matching }
 type groupQueue struct {
 	Topic    string    `json:"topic"`
 	Broker   string    `json:"broker"`
-	Queue    int32     `json:"queue"`
+	Queue    int32     `json:"queue" doc:"-1: the sum of all lite topics"`
 	Member   string    `json:"member,omitempty" doc:"client id of the member that has the queue"`
 	Offset   int64     `json:"offset" doc:"of the next message to consume; -1: nothing was consumed"`
 	End      int64     `json:"endOffset"`
@@ -93,6 +94,9 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 	}
 	for _, cfg := range configs {
 		p.Retries, p.Enabled = cfg.RetryMaxTimes, cfg.ConsumeEnable
+		if cfg.ConsumeMessageOrderly {
+			p.OrderBy = cmp.Or(cfg.Attributes[protocol.AttrOrderBy], protocol.OrderByQueue)
+		}
 	}
 	members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, in.Group)
 	if err = c.partial(err); err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -108,10 +109,11 @@ func listGroups(ctx context.Context, c *call, in *groupsQuery) (*groupList, erro
 }
 
 type groupInput struct {
-	Name      string `json:"name" need:"true" doc:"letters, digits, and the characters _ - % |"`
-	Retries   *int32 `json:"retries" doc:"how often a failed message is delivered again before it becomes a dead letter; default 16"`
-	Orderly   bool   `json:"orderly" doc:"RocketMQ 5 clients get messages in order"`
-	Broadcast bool   `json:"broadcast" doc:"members may consume in broadcasting mode"`
+	Name       string `json:"name" need:"true" doc:"letters, digits, and the characters _ - % |"`
+	Retries    *int32 `json:"retries" doc:"how often a failed message is delivered again before it becomes a dead letter; default 16"`
+	Orderly    bool   `json:"orderly" doc:"RocketMQ 5 clients get messages in order"`
+	OrderByKey bool   `json:"orderByKey" doc:"a message in flight locks its key, not its queue; implies orderly"`
+	Broadcast  bool   `json:"broadcast" doc:"members may consume in broadcasting mode"`
 }
 
 func createGroup(ctx context.Context, c *call, in *groupInput) (*done, error) {
@@ -119,7 +121,10 @@ func createGroup(ctx context.Context, c *call, in *groupInput) (*done, error) {
 	if in.Retries != nil {
 		cfg.RetryMaxTimes = *in.Retries
 	}
-	cfg.ConsumeMessageOrderly, cfg.ConsumeBroadcastEnable = in.Orderly, in.Broadcast
+	cfg.ConsumeMessageOrderly, cfg.ConsumeBroadcastEnable = in.Orderly || in.OrderByKey, in.Broadcast
+	if in.OrderByKey {
+		cfg.Attributes = map[string]string{"+" + protocol.AttrOrderBy: protocol.OrderByKey}
+	}
 	_, err := groupadmin.CreateGroup(ctx, c.admin, c.target, cfg)
 	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
 		return nil, invalid("group %s exists already", in.Name)
@@ -176,9 +181,10 @@ type groupRemoval struct {
 	Offsets bool `json:"offsets" doc:"remove the offsets, too; a group that is created again then starts anew"`
 }
 
-func deleteGroup(ctx context.Context, c *call, in *groupRemoval) (*done, error) {
+func deleteGroup(ctx context.Context, c *call, in *groupRemoval) (*doneWarned, error) {
+	warnings, _ := safety.GroupDeletion(ctx, c.admin, c.target, in.Group) // the change itself reports brokers that fail
 	if _, err := groupadmin.DeleteGroup(ctx, c.admin, c.target, in.Group, in.Offsets); err != nil {
 		return nil, err
 	}
-	return &done{c.deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group)), "/groups"}, nil
+	return &doneWarned{done{c.deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group)), "/groups"}, c.warn(warnings)}, nil
 }

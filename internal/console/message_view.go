@@ -12,12 +12,12 @@ import (
 	"errors"
 	"mime"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -71,7 +71,7 @@ type property struct {
 
 type trackRow struct {
 	Group string `json:"group"`
-	State string `json:"state" doc:"passed: consumed or skipped, nobody has reported which" enum:"consumed|passed|waiting|filtered|unknown|dead-letter|broadcast"`
+	State string `json:"state" doc:"passed: consumed or skipped, nobody has reported which" enum:"consumed|acknowledged|passed|waiting|in-flight|filtered|unknown|dead-letter|broadcast"`
 	Path  string `json:"path,omitempty" doc:"page of the dead letter"`
 }
 
@@ -269,34 +269,14 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *messageadmin.St
 	tracks = slices.DeleteFunc(tracks, func(t messageadmin.Track) bool { return isSystemGroup(t.Group) })
 	p.Groups = make([]trackRow, len(tracks))
 	parallel(len(tracks), func(i int) {
-		group := tracks[i].Group
-		p.Groups[i] = trackRow{Group: group, State: "unknown"}
-		switch tracks[i].State {
-		case messageadmin.TrackConsumed:
-			p.Groups[i].State = "passed"
-		case messageadmin.TrackFiltered:
-			p.Groups[i].State = "filtered"
-		case messageadmin.TrackBroadcast:
-			p.Groups[i].State = "broadcast"
-		case messageadmin.TrackNotConsumed:
-			p.Groups[i].State = "waiting"
-		case messageadmin.TrackOffline, messageadmin.TrackPull:
-			// Without members, the offsets show whether the group has passed the message.
-			stats, err := groupadmin.ConsumeStats(ctx, c.admin, c.target, group, string(m.Topic))
-			if err == nil {
-				p.Groups[i].State = "waiting"
-				if stats.OffsetTable[protocol.MessageQueue{BrokerName: m.Broker, QueueID: m.QueueID, Topic: string(m.Topic)}].ConsumerOffset > m.QueueOffset {
-					p.Groups[i].State = "passed"
-				}
-			}
-		}
-		if c.snap.DeadLetters[group] == 0 {
+		p.Groups[i] = trackRow{Group: tracks[i].Group, State: tracks[i].Status}
+		if tracks[i].Status != protocol.StatusDeadLetter {
 			return
 		}
-		dead, _ := messageadmin.ByKey(ctx, c.admin, c.target, messageadmin.KeyQuery{Topic: protocol.DeadLetterTopic(group), Key: m.ID(), Unique: true})
-		if len(dead) > 0 {
-			row := rowOf(dead[len(dead)-1])
-			p.Groups[i].State, p.Groups[i].Path = "dead-letter", row.Path()
+		p.Groups[i].Path = "/dead-letters/" + url.PathEscape(tracks[i].Group)
+		if dead := messageadmin.DeadLetterOf(ctx, c.admin, m, tracks[i].Group); dead != nil {
+			row := rowOf(dead)
+			p.Groups[i].Path = row.Path()
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type resetInput struct {
@@ -74,7 +75,7 @@ func (p *resetPage) setTimes(ctx context.Context, c *call, changes []groupadmin.
 	var ends []topicadmin.QueueSpan // the first and the last message of each queue
 	for i := range changes {
 		ch := &changes[i]
-		if first, end := max(min(ch.From, ch.To), ch.First), max(ch.From, ch.To); first < end {
+		if first, end := max(min(ch.From, ch.To), ch.First), max(ch.From, ch.To); first < end && ch.QueueID != protocol.AllLiteTopics {
 			s := topicadmin.QueueSpan{Broker: ch.Broker, Topic: ch.Topic, QueueID: ch.QueueID, First: first, End: first + 1}
 			ends = append(ends, s)
 			s.First, s.End = end-1, end

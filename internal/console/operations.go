@@ -13,6 +13,8 @@ func operations() []*operation {
 		operate("GET /topics", viewer, "list topics", listTopics).shownBy("topics").fromBrokers(),
 		operate("POST /topics", operator, "create a topic", createTopic),
 		operate("GET /topics/{topic}", viewer, "show a topic", showTopic).shownBy("topic").fromBrokers(),
+		operate("GET /topics/{topic}/lite", viewer, "list the lite topics of a topic", listLiteTopics).shownBy("lite").fromBrokers(),
+		operate("GET /topics/{topic}/plan", viewer, "show the warnings about a change of a topic, and change nothing", planTopic),
 		operate("PUT /topics/{topic}", operator, "change a topic", changeTopic),
 		operate("DELETE /topics/{topic}", manager, "delete a topic", deleteTopic),
 		operate("GET /topics/{topic}/tail", viewer, "follow new messages (server-sent events)", tailTopic),

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -251,7 +252,7 @@ type topicInput struct {
 
 const defaultQueues = 8
 
-func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
+func createTopic(ctx context.Context, c *call, in *topicInput) (*doneWarned, error) {
 	target := c.target
 	target.Broker = in.Broker
 	cfg := protocol.NewTopicConfig(in.Name)
@@ -268,6 +269,7 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
 		}
 		maps.Copy(cfg.Attributes, dedupAttributes(window))
 	}
+	warnings := safety.TopicCreation(ctx, c.admin, target, cfg)
 	_, err := topicadmin.CreateTopic(ctx, c.admin, target, cfg)
 	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
 		return nil, invalid("topic %s exists already", in.Name)
@@ -275,7 +277,7 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*done, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &done{c.say("Topic %s was created.", in.Name), "/topics/" + url.PathEscape(in.Name)}, nil
+	return &doneWarned{done{c.say("Topic %s was created.", in.Name), "/topics/" + url.PathEscape(in.Name)}, c.warn(warnings)}, nil
 }
 
 type topicChange struct {
@@ -286,13 +288,14 @@ type topicChange struct {
 }
 
 // changeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
-func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
+func changeTopic(ctx context.Context, c *call, in *topicChange) (*doneWarned, error) {
 	configs, err := topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic)
 	if err != nil {
 		return nil, err
 	}
-	if _, known := accesses[in.Permission]; !known {
-		return nil, invalid("permission=%d: want 2, 4 or 6", in.Permission)
+	warnings, err := in.plan(ctx, c, configs)
+	if err != nil {
+		return nil, err
 	}
 	windows := map[string]protocol.Dedup{} // those that change, by broker
 	for broker, cfg := range configs {
@@ -309,9 +312,6 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 	}
 	fewer := false // brokers with fewer queues than wanted
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		if n := configs[broker].WriteQueueNums; in.Queues != 0 && in.Queues < n {
-			return nil, invalid("topic %s has %d queues at %s: to remove queues without losing messages, use 'goddard topic shrink'", in.Topic, n, broker)
-		}
 		fewer = fewer || configs[broker].WriteQueueNums < in.Queues
 	}
 	old := map[string]any{}
@@ -336,7 +336,7 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 		return err
 	}
 	if fewer {
-		plan, err := clusteradmin.PlanExpand(ctx, c.admin, c.target, in.Topic, in.Queues)
+		plan, _, err := clusteradmin.PlanExpand(ctx, c.admin, c.target, in.Topic, in.Queues)
 		if err != nil {
 			return nil, err
 		}
@@ -366,20 +366,16 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*done, error) {
 		return nil, failed(err)
 	}
 	if len(changed) == 0 {
-		return &done{Message: c.say("Nothing to change.")}, nil
+		return &doneWarned{done{Message: c.say("Nothing to change.")}, warned{}}, nil
 	}
-	text := c.say("Changed %s.", strings.Join(changed, ", "))
-	if len(configs) > 1 && slices.ContainsFunc(slices.Collect(maps.Values(windows)), protocol.Dedup.On) {
-		text += " " + c.say("Each broker has its own window. Java remoting producers repeat a send at another broker, which stores it again.") +
-			" " + c.say("Duplicates of messages from before this change can be stored too.")
-	}
-	return &done{Message: text}, nil
+	return &doneWarned{done{Message: c.say("Changed %s.", strings.Join(changed, ", "))}, *warnings}, nil
 }
 
-func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {
+func deleteTopic(ctx context.Context, c *call, in *topicName) (*doneWarned, error) {
 	if c.snap.kindOf(in.Topic) == kindSystem {
 		return nil, invalid("%s is a system topic: brokers need it", in.Topic)
 	}
+	warnings, _ := safety.TopicDeletion(ctx, c.admin, c.target, in.Topic) // the change itself reports brokers that fail
 	if err := c.deleteTopic(ctx, in.Topic); err != nil {
 		return nil, err
 	}
@@ -388,7 +384,7 @@ func deleteTopic(ctx context.Context, c *call, in *topicName) (*done, error) {
 	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.admin.Silent(addr) }); len(silent) > 0 {
 		text += " " + c.say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))
 	}
-	return &done{text, "/topics"}, nil
+	return &doneWarned{done{text, "/topics"}, c.warn(warnings)}, nil
 }
 
 // deleteTopic deletes a topic of any kind.

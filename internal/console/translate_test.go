@@ -6,6 +6,7 @@ package console
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -46,7 +47,11 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range append(files, "../admin/clusteradmin/outage.go") {
+	rules, err := filepath.Glob("../admin/safety/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range slices.Concat(files, rules, []string{"../admin/clusteradmin/outage.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {
 			data, err := os.ReadFile(name)
 			if err != nil {

@@ -73,6 +73,7 @@ type refusals struct {
 
 // groupState is the state of a consumer group.
 type groupState struct {
+	Lite   bool          // it consumes lite topics
 	Lag    int64         // messages that are not consumed
 	Rate   float64       // consumed per second
 	Behind time.Duration // age of the first message that is not consumed; 0 if unknown
@@ -382,7 +383,11 @@ func (w *clusterWatch) progress(s *snapshot, all map[string]map[protocol.Message
 		for q, o := range queues {
 			g.Lag, g.InFlight = g.Lag+o.Lag(), protocol.AddInFlight(g.InFlight, o.PopInFlight)
 			consumed[q.BrokerName] += max(o.ConsumerOffset, 0) + o.FinishedAhead()
-			ends[q] = max(ends[q], o.BrokerOffset)
+			if q.QueueID != protocol.AllLiteTopics { // their messages are also in the queues of the topic
+				ends[q] = max(ends[q], o.BrokerOffset)
+			} else {
+				g.Lite = true
+			}
 			if !protocol.IsRetryTopic(q.Topic) && !slices.Contains(g.Topics, q.Topic) {
 				g.Topics = append(g.Topics, q.Topic)
 				s.TopicGroups[q.Topic]++

@@ -151,7 +151,7 @@ func TestShrinkFollowsAFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = a.Close() }()
-	changes, err := clusteradmin.PlanShrink(t.Context(), a, admin.Target{}, "orders", 1)
+	changes, _, err := clusteradmin.PlanShrink(t.Context(), a, admin.Target{}, "orders", 1)
 	if err == nil {
 		err = clusteradmin.StopWrites(t.Context(), a, "orders", changes)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -21,17 +22,17 @@ import (
 // PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
 // get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
 // brokers only with 0, or if the target names one.
-func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, error) {
+func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
 	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	masters, err := a.Masters(ctx, t)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var template *protocol.TopicConfig
 	highest := int32(0)
@@ -58,9 +59,9 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		}
 	}
 	if len(changes) == 0 {
-		return nil, admin.Invalid("topic %s already has %d queues or more at each broker", topic, queues)
+		return nil, nil, admin.Invalid("topic %s already has %d queues or more at each broker", topic, queues)
 	}
-	return changes, nil
+	return changes, safety.QueueChanges(ctx, a, t, topic, changes), nil
 }
 
 // Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every
@@ -186,20 +187,20 @@ func offsetIn(resp *remoting.Command) (int64, error) {
 }
 
 // PlanShrink returns the brokers of the target at which a topic has more than the given number of queues.
-func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, error) {
+func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
 	if queues < 1 {
-		return nil, admin.Invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
+		return nil, nil, admin.Invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
 	}
 	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	brokers, err := a.MastersOfTopic(ctx, t, topic)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	configs, err := topicadmin.TopicConfigs(ctx, a, t, topic)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var changes []topicadmin.QueueChange
 	for _, b := range brokers {
@@ -208,9 +209,9 @@ func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		}
 	}
 	if len(changes) == 0 {
-		return nil, admin.Invalid("topic %s already has %d queues or fewer at each broker", topic, queues)
+		return nil, nil, admin.Invalid("topic %s already has %d queues or fewer at each broker", topic, queues)
 	}
-	return changes, nil
+	return changes, safety.QueueChanges(ctx, a, t, topic, changes), nil
 }
 
 // StopWrites is the first phase of removing queues: producers no longer write to them, and consumers still read them.

@@ -6,6 +6,7 @@ package groupadmin
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -118,4 +119,12 @@ func LiteTopics(ctx context.Context, a *admin.Conn, t admin.Target, q protocol.L
 	}
 	slices.SortStableFunc(topics, func(a, b ListedLiteTopic) int { return a.Compare(b.LiteTopicState) })
 	return topics[:min(len(topics), int(q.Max))], total, err
+}
+
+// QueueText returns the id of a queue in the progress of a group, for people.
+func QueueText(id int32) string {
+	if id == protocol.AllLiteTopics {
+		return "lite"
+	}
+	return strconv.Itoa(int(id))
 }

@@ -5,10 +5,7 @@ package topicadmin
 
 import (
 	"context"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -79,56 +76,4 @@ func HomeQueues(rt *route.Route, id, keys string) []protocol.MessageQueue {
 		}
 	}
 	return rt.Write
-}
-
-// DedupWarning returns which duplicates can pass the window of a topic whose settings at its groups change from before to after, or "" if it then
-// has one group or no window. before is nil if the earlier settings are unknown.
-func DedupWarning(topic string, before, after map[string]*protocol.TopicConfig) string {
-	groups := slices.Sorted(maps.Keys(after))
-	i := slices.IndexFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes).On() })
-	if i < 0 || len(groups) < 2 {
-		return ""
-	}
-	window := protocol.DedupOf(after[groups[i]].Attributes)
-	text := fmt.Sprintf("topic %s is on %d broker groups, and each has its own deduplication window. A message is stored twice if it is repeated at "+
-		"another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group", topic, len(groups))
-	if !maps.EqualFunc(before, after, sameHomes) {
-		text += fmt.Sprintf(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too", protocol.DedupWindowText(window.Window))
-	}
-	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes) == window }); len(other) > 0 {
-		text += ". The window is missing or different at " + strings.Join(other, ", ")
-	}
-	return text
-}
-
-// sameHomes reports whether clients choose the same groups for their messages with two settings of a topic at a group.
-func sameHomes(a, b *protocol.TopicConfig) bool {
-	return protocol.CanWrite(a.Perm) == protocol.CanWrite(b.Perm) && protocol.DedupOf(a.Attributes).RouteFlags(0) == protocol.DedupOf(b.Attributes).RouteFlags(0)
-}
-
-// NoticeDedup passes the DedupWarning of a topic to Config.Notice, if changes of its attributes have set a window.
-func NoticeDedup(ctx context.Context, a *admin.Conn, changed *protocol.TopicConfig) {
-	if !setsWindow(changed.Attributes) {
-		return
-	}
-	configs, _ := TopicConfigs(ctx, a, admin.Target{}, changed.TopicName) // the change itself reports brokers that fail
-	if warning := DedupWarning(changed.TopicName, nil, configs); warning != "" {
-		a.Notice("%s", warning)
-	}
-}
-
-// DedupWarningAfter returns DedupWarning for changes of the queues of a topic. It returns "" if the settings are not available.
-func DedupWarningAfter(ctx context.Context, a *admin.Conn, topic string, changes []QueueChange) string {
-	if data, err := a.TopicRoute(ctx, topic); err != nil || len(changes) > 0 && !route.New(topic, data).Dedup {
-		return ""
-	}
-	after, _ := TopicConfigs(ctx, a, admin.Target{}, topic) // the change itself reports brokers that fail
-	before := maps.Clone(after)
-	for _, c := range changes {
-		if c.From == 0 && after != nil {
-			after[c.Broker.Name] = c.Config
-			delete(before, c.Broker.Name)
-		}
-	}
-	return DedupWarning(topic, before, after)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -99,4 +100,11 @@ func OrderEntries(ctx context.Context, a *admin.Conn) (map[string]string, error)
 		return nil, err
 	}
 	return entries.Table, nil
+}
+
+// IsOrdered reports whether the keys of a topic must stay in their queues. order has the entries of ORDER_TOPIC_CONFIG.
+func IsOrdered(cfg *protocol.TopicConfig, order map[string]string) bool {
+	_, listed := order[cfg.TopicName]
+	kind := cfg.Attributes["message.type"]
+	return cfg.Order || listed || strings.EqualFold(kind, "FIFO") || strings.EqualFold(kind, "LITE")
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,13 +36,9 @@ func UpdateTopic(ctx context.Context, a *admin.Conn, t admin.Target, configs map
 			return nil, err
 		}
 	}
-	changed, err := UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	return UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
 		return setTopicAtAll(ctx, a, masters, cfg)
 	})
-	if len(changed) > 0 {
-		NoticeTier(ctx, a, t, configs[changed[0].Name])
-	}
-	return changed, err
 }
 
 func UpdateAll[C any](ctx context.Context, a *admin.Conn, t admin.Target, configs map[string]*C, set func(masters []admin.Broker, all bool, cfg *C) ([]admin.Broker, error)) (done []admin.Broker, err error) {
@@ -74,4 +71,19 @@ func UpdateAll[C any](ctx context.Context, a *admin.Conn, t admin.Target, config
 		done, errs = append(done, brokers...), append(errs, err)
 	}
 	return done, errors.Join(errs...)
+}
+
+// WithChanges returns settings whose attributes are old with the changes in cfg.
+func WithChanges(cfg *protocol.TopicConfig, old map[string]string) *protocol.TopicConfig {
+	after := cfg.Clone()
+	after.Attributes = map[string]string{}
+	maps.Copy(after.Attributes, old)
+	for change, value := range cfg.Attributes {
+		if name, set := strings.CutPrefix(change, "+"); set {
+			after.Attributes[name] = value
+		} else {
+			delete(after.Attributes, strings.TrimPrefix(change, "-"))
+		}
+	}
+	return after
 }

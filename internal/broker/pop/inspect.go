@@ -34,7 +34,7 @@ func (s *Service) Status(group, topic string, queueID int32, offset int64) (stri
 		return "", nil
 	}
 	switch l, leased := q.leases.get(offset); {
-	case leased && l.popTime != 0 && l.visibleAt > s.d.Now():
+	case leased && !l.isPlaceholder() && l.visibleAt > s.d.Now():
 		return protocol.StatusInFlight, nil
 	case leased || offset >= q.cursor:
 		return protocol.StatusWaiting, nil

@@ -67,14 +67,14 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	if g == nil {
 		return nil, groupMissing(name)
 	}
-	if g.LiteParent() != "" {
-		return nil, protocol.ErrLiteRetry
-	}
 	limit := g.RetryMaxTimes
 	if s.req.Version >= protocol.V3_4_9 && s.req.HasMaxReconsumeTimes {
 		limit = s.req.MaxReconsumeTimes
 	}
 	if s.req.ReconsumeTimes <= limit && !h.d.Locks.Ordered(name, h.d.Members.Consumers(name), s.req.Arrived) {
+		if g.LiteParent() != "" {
+			return nil, protocol.ErrLiteRetry
+		}
 		return nil, nil
 	}
 	h.deadLettered(name, s.message.Topic)

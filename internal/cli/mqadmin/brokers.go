@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -165,7 +166,10 @@ func updateBrokerConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	changes, err := clusteradmin.SetBrokerSettings(c.ctx, c.admin, t, c.has("a"), map[string]string{c.values["k"]: c.values["v"]})
+	values := map[string]string{c.values["k"]: c.values["v"]}
+	warnings, _ := safety.Settings(c.ctx, c.admin, t, values) // the change itself reports brokers that fail
+	warnings.Notify(c.admin)
+	changes, err := clusteradmin.SetBrokerSettings(c.ctx, c.admin, t, c.has("a"), values)
 	for _, change := range changes {
 		c.printf("update broker config success, %s\n", change.Addr)
 	}
@@ -291,7 +295,7 @@ func (c *call) statsOf(topic string) error {
 		}
 		behind := int64(0)
 		for _, p := range stats.OffsetTable {
-			behind += p.BrokerOffset - p.ConsumerOffset
+			behind += p.Lag()
 		}
 		c.printf("%-64s  %-64s %12d %11.2f %11.2f %14d %14d\n", topic, group, max(behind, 0), in.Rate, out.Rate, in.Day, out.Day)
 	}

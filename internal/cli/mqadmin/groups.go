@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -125,6 +126,8 @@ func deleteSubGroup(c *call) error {
 	if err != nil {
 		return err
 	}
+	warnings, _ := safety.GroupDeletion(c.ctx, c.admin, t, c.values["g"]) // the change itself reports brokers that fail
+	warnings.Notify(c.admin)
 	brokers, err := groupadmin.DeleteGroup(c.ctx, c.admin, t, c.values["g"], c.isTrue("r", false))
 	for _, b := range brokers {
 		if t.Cluster == "" {
@@ -186,7 +189,7 @@ func consumerProgress(c *call) error {
 		}
 		behind := int64(0)
 		for _, p := range stats.OffsetTable {
-			behind += p.BrokerOffset - p.ConsumerOffset
+			behind += p.Lag()
 		}
 		version, kind, model := "OFFLINE", "", ""
 		if len(members.Clients) > 0 {
@@ -243,10 +246,10 @@ func (c *call) progressOfGroup(group string) error {
 		if holder == "" {
 			holder = "N/A"
 		}
-		pulled := max(p.PullOffset-p.ConsumerOffset, 0) // RocketMQ 4.x has no PullOffset
+		pulled := p.InFlight()
 		c.printf("%-64s  %-32s  %-4d  %-20d  %-20d  %s%-20d %-20d %s\n", q.Topic, q.BrokerName, q.QueueID, p.BrokerOffset, p.ConsumerOffset, column(holder),
-			p.BrokerOffset-p.ConsumerOffset, pulled, secondsText(p.LastTimestamp))
-		behind, inFlight = behind+p.BrokerOffset-p.ConsumerOffset, inFlight+pulled
+			p.Lag(), pulled, secondsText(p.LastTimestamp))
+		behind, inFlight = behind+p.Lag(), inFlight+pulled
 	}
 	c.printf("\nConsume TPS: %.2f\nConsume Diff Total: %d\nConsume Inflight Total: %d\n", stats.ConsumeTps, behind, inFlight)
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -58,10 +57,9 @@ func updateTopicList(c *call) error {
 			changes["+"+key] = value
 		}
 		cfg.Attributes = changes
-		if brokers, err = topicadmin.SetTopic(c.ctx, c.admin, t, cfg); err != nil {
+		if brokers, err = c.setTopic(t, cfg); err != nil {
 			return err
 		}
-		topicadmin.NoticeDedup(c.ctx, c.admin, cfg)
 	}
 	c.submitted("topic", brokers)
 	return nil
@@ -143,7 +141,7 @@ func brokerConsumeStats(c *call) error {
 			for _, s := range topics {
 				for _, q := range slices.SortedFunc(maps.Keys(s.OffsetTable), protocol.MessageQueue.Compare) {
 					p := s.OffsetTable[q]
-					if behind := p.BrokerOffset - p.ConsumerOffset; behind >= level {
+					if behind := p.Lag(); behind >= level {
 						c.printf(row, q.Topic, group, q.BrokerName, q.QueueID, p.BrokerOffset, p.ConsumerOffset, behind, secondsText(p.LastTimestamp))
 					}
 				}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/assign"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -70,14 +71,13 @@ func updateTopic(c *call) error {
 	}
 	cfg.Order = c.isTrue("o", false)
 	addAttributes(cfg.Attributes, c.get("a", ""))
-	brokers, err := topicadmin.SetTopic(c.ctx, c.admin, t, cfg)
+	brokers, err := c.setTopic(t, cfg)
 	for _, b := range brokers {
 		c.printf("create topic to %s success.\n", b.Addr)
 	}
 	if err != nil {
 		return err
 	}
-	topicadmin.NoticeDedup(c.ctx, c.admin, cfg)
 	if cfg.Order {
 		conf, err := c.addOrder(t, cfg, brokers)
 		if err != nil {
@@ -91,6 +91,16 @@ func updateTopic(c *call) error {
 	}
 	c.printf("%s\n", topicText(cfg))
 	return nil
+}
+
+// setTopic creates or changes a topic, and prints what that costs on standard error.
+func (c *call) setTopic(t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	warnings := safety.TopicSet(c.ctx, c.admin, t, cfg)
+	brokers, err := topicadmin.SetTopic(c.ctx, c.admin, t, cfg)
+	if len(brokers) > 0 {
+		warnings.Notify(c.admin)
+	}
+	return brokers, err
 }
 
 // addOrder stores the number of queues of an ordered topic in the name servers, from which ordered producers read it. With one
@@ -129,6 +139,8 @@ func mapText(m map[string]string) string {
 
 func deleteTopic(c *call) error {
 	topic, cluster := c.values["t"], c.values["c"]
+	warnings, _ := safety.TopicDeletion(c.ctx, c.admin, admin.Target{Cluster: cluster}, topic) // the change itself reports brokers that fail
+	warnings.Notify(c.admin)
 	if _, err := topicadmin.DeleteTopic(c.ctx, c.admin, admin.Target{Cluster: cluster}, topic); err != nil {
 		return err
 	}
@@ -157,7 +169,7 @@ func updateTopicPerm(c *call) error {
 		}
 		old := cfg.Perm
 		cfg.Perm, cfg.Attributes = perm, nil
-		brokers, err := topicadmin.SetTopic(c.ctx, c.admin, admin.Target{Broker: name}, cfg)
+		brokers, err := c.setTopic(admin.Target{Broker: name}, cfg)
 		if err != nil {
 			return err
 		}

@@ -37,6 +37,7 @@ function toast(text, path, name) {
   document.getElementById("toast")?.replaceChildren(p);
   setTimeout(() => { p.inert = true; }, 6000); // it fades out
 }
+const warningsOf = result => (result.warnings ?? []).map(w => `${w.text[0].toUpperCase()}${w.text.slice(1)}.`);
 const offline = () => document.getElementById("toast").dataset.offline;
 const clock = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" };
 const notice = store.take("notice");
@@ -144,6 +145,11 @@ document.addEventListener("submit", async event => {
     const fields = new URLSearchParams(new FormData(form));
     if (form.dataset.changes !== undefined) // what the user has not touched may differ between brokers, and stays as it is
       for (const e of form.elements) if (e.name && (e.selectedOptions ? e.selectedOptions[0]?.defaultSelected : e.value === e.defaultValue)) fields.delete(e.name);
+    if (form.dataset.plan !== undefined && form.dataset.warned !== String(fields)) { // submitting the same values again confirms them
+      const plan = await (await fetch(here(`${form.getAttribute("action")}/plan?${fields}`))).json();
+      form.dataset.warned = fields;
+      if (plan.warnings) { fail([...warningsOf(plan), form.dataset.plan].join(" ")); return; }
+    }
     const plain = form.dataset.api === "DELETE" || form.dataset.api === "GET";
     const query = plain && [...fields].length ? "?" + fields : "";
     const response = await fetch(here(form.getAttribute("action") + query), { method: form.dataset.api, body: plain ? undefined : fields });
@@ -165,7 +171,7 @@ document.addEventListener("submit", async event => {
       refresh().catch(() => { /* the page is older for a moment */ });
       return;
     }
-    if (result.message) store.set("notice", result.message);
+    if (result.message) store.set("notice", [result.message, ...plain ? [] : warningsOf(result)].join(" "));
     if (result.location) location.href = own(result.location); else location.reload();
   } catch {
     fail(offline());

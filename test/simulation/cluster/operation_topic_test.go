@@ -45,7 +45,7 @@ func resize(w *world, rng *rand.Rand) {
 	if t.queues == 1 || rng.IntN(2) == 0 {
 		t.queues++
 		w.do(fmt.Sprint("expand to ", t.queues, " queues"), func() error {
-			changes, err := clusteradmin.PlanExpand(w.ctx, a, everywhere, t.name, t.queues)
+			changes, _, err := clusteradmin.PlanExpand(w.ctx, a, everywhere, t.name, t.queues)
 			if err != nil {
 				return unlessDone(err)
 			}
@@ -60,7 +60,7 @@ func resize(w *world, rng *rand.Rand) {
 }
 
 func (w *world) shrink(t *topic) error {
-	changes, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, t.queues)
+	changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, t.queues)
 	if err == nil {
 		err = clusteradmin.StopWrites(w.ctx, w.admin(), t.name, changes)
 	}

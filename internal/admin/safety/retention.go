@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package safety
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Settings returns the warnings about new values of broker settings.
+func Settings(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (all Warnings, err error) {
+	if !slices.ContainsFunc(config.StorageLimits, func(key string) bool { return values[key] != "" }) {
+		return nil, nil
+	}
+	brokers, err := a.BrokerSettings(ctx, t)
+	for _, key := range config.StorageLimits {
+		for _, b := range brokers {
+			if w := StorageLimit(key, b.Values[key], values[key]); w != nil {
+				all = append(all, *w)
+				break
+			}
+		}
+	}
+	return all, err
+}
+
+// StorageLimit returns a warning if the new value of one of config.StorageLimits is lower, and otherwise nil.
+func StorageLimit(key, old, value string) *Warning {
+	if !lowers(key, old, value) {
+		return nil
+	}
+	return &Warning{Retention, say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed", key, value, old)}
+}
+
+// lowers reports whether a new value of a limit is lower. fileReservedBytes=0 means no limit.
+func lowers(key, old, value string) bool {
+	limit := func(text string) int64 {
+		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+		if err != nil || n == 0 && key == "fileReservedBytes" {
+			return math.MaxInt64 // the broker refuses what is not a number
+		}
+		return n
+	}
+	return limit(value) < limit(old)
+}
+
+// Attributes that decide how long the messages of a topic are stored.
+const (
+	attrReserve = "reserve.time"
+	attrLocal   = "tiered.local.time"
+)
+
+// retention returns a warning if attributes shorten the retention time of a topic. Removing one can do so, too.
+func (c *Checker) retention(before, changed Configs) Warnings {
+	for _, broker := range admin.SortedKeys(changed) {
+		old, cfg := before[broker], changed[broker]
+		if old == nil || old.Attributes[attrReserve] == cfg.Attributes[attrReserve] && old.Attributes[attrLocal] == cfg.Attributes[attrLocal] {
+			continue
+		}
+		for _, s := range c.settings() {
+			general := s.Values["fileReservedTime"]
+			if next := retentionHours(cfg, cmp.Or(c.Settings["fileReservedTime"], general)); s.Values["brokerName"] == broker && next < retentionHours(old, general) {
+				return Warnings{{Retention, say("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
+					cfg.TopicName, counted(next, say("1 hour"), say("%d hours", next)))}}
+			}
+		}
+	}
+	return nil
+}
+
+// retentionHours returns how long brokers with a value of fileReservedTime keep the messages of a topic.
+func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
+	if own, err := strconv.ParseInt(cfg.Attributes[attrReserve], 10, 64); err == nil && own > 0 {
+		return own
+	}
+	if local, err := strconv.ParseInt(cfg.Attributes[attrLocal], 10, 64); err == nil && local >= 0 {
+		return math.MaxInt64 // the tiered store keeps them for ever
+	}
+	hours, _ := strconv.ParseInt(general, 10, 64) // brokers refuse what is not a number
+	return hours
+}
+
+// tier returns a warning if a topic becomes tiered, and some brokers have no tiered store.
+func (c *Checker) tier(before, changed Configs) Warnings {
+	for broker, cfg := range changed {
+		if hours, old := cfg.Attributes[attrLocal], before[broker]; hours == "" || hours == "-1" || old != nil && old.Attributes[attrLocal] == hours {
+			continue
+		}
+		var without []string
+		for _, s := range c.settings() {
+			if s.Values["tieredStoreURL"] == "" {
+				without = append(without, s.Server)
+			}
+		}
+		if len(without) > 0 {
+			return Warnings{{NoTier, say("tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there", strings.Join(without, ", "), cfg.TopicName)}}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package safety
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Configs are the settings of a topic by broker group.
+type Configs = map[string]*protocol.TopicConfig
+
+// Checker checks changes of topics. It asks the cluster only for what a rule needs, and for shared facts only once.
+type Checker struct {
+	a        *admin.Conn
+	target   admin.Target
+	order    func() map[string]string
+	settings func() []admin.Settings
+
+	// Settings are broker settings that change together with the topics.
+	Settings map[string]string
+}
+
+// NewChecker returns a Checker for one command, which ends with ctx.
+func NewChecker(ctx context.Context, a *admin.Conn, t admin.Target) *Checker {
+	return &Checker{a: a, target: t,
+		order: sync.OnceValue(func() map[string]string {
+			entries, _ := topicadmin.OrderEntries(ctx, a) // the user may lack the right
+			return entries
+		}),
+		settings: sync.OnceValue(func() []admin.Settings {
+			all, _ := a.BrokerSettings(ctx, t) // the user may lack the right
+			return all
+		}),
+	}
+}
+
+// Topic returns the warnings about a topic whose settings are replaced at the broker groups in changed.
+func (c *Checker) Topic(ctx context.Context, topic string, before, changed Configs) Warnings {
+	after := Configs{}
+	maps.Copy(after, before)
+	maps.Copy(after, changed)
+	return slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed), c.retention(before, changed),
+		duplicates(topic, before, after), c.reordered(before, after), c.tier(before, changed))
+}
+
+// TopicUpdate returns the warnings about topicadmin.UpdateTopic with the same arguments.
+func TopicUpdate(ctx context.Context, a *admin.Conn, t admin.Target, topic string, updates Configs) Warnings {
+	if len(updates) == 0 {
+		return nil
+	}
+	before, err := topicadmin.TopicConfigsToChange(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
+	if err != nil && len(before) == 0 && !t.IsWhole() {
+		before, _ = topicadmin.TopicConfigsToChange(ctx, a, t, topic) // the change itself reports brokers that fail
+	}
+	changed := Configs{}
+	for broker, cfg := range updates {
+		changed[broker] = topicadmin.WithChanges(cfg, cmp.Or(before[broker], &protocol.TopicConfig{}).Attributes)
+	}
+	return NewChecker(ctx, a, t).Topic(ctx, topic, before, changed)
+}
+
+// TopicSet returns the warnings about topicadmin.SetTopic with the same arguments.
+func TopicSet(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) Warnings {
+	masters, _ := a.Masters(ctx, t) // without them, the change itself fails
+	updates := Configs{}
+	for _, b := range masters {
+		updates[b.Name] = cfg
+	}
+	return TopicUpdate(ctx, a, t, cfg.TopicName, updates)
+}
+
+// TopicCreation returns the warnings about topicadmin.CreateTopic with the same arguments.
+func TopicCreation(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) Warnings {
+	if !t.IsWhole() { // other broker groups may have the topic
+		return TopicSet(ctx, a, t, cfg)
+	}
+	return NewChecker(ctx, a, t).Topic(ctx, cfg.TopicName, nil, Configs{"": topicadmin.WithChanges(cfg, nil)})
+}
+
+// QueueChanges returns the warnings about adding or removing queues in the steps that lose no message.
+func QueueChanges(ctx context.Context, a *admin.Conn, t admin.Target, topic string, changes []topicadmin.QueueChange) Warnings {
+	before, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic) // the change itself reports brokers that fail
+	changed := Configs{}
+	for _, c := range changes {
+		next := c.Config.Clone()
+		next.WriteQueueNums, next.ReadQueueNums = c.To, max(next.ReadQueueNums, c.To)
+		changed[c.Broker.Name] = next
+	}
+	return NewChecker(ctx, a, t).Topic(ctx, topic, before, changed)
+}
+
+func unreadable(changed Configs) Warnings {
+	for _, broker := range admin.SortedKeys(changed) {
+		cfg := changed[broker]
+		if read, write := cfg.ReadQueueNums, cfg.WriteQueueNums; protocol.CanWrite(cfg.Perm) && read < write {
+			return Warnings{{Unreadable, say("nobody could read the messages in %d of %d queues", write-read, write)}}
+		}
+	}
+	return nil
+}
+
+// Readable returns a warning unless the definition of a topic lets consumers read all its queues, whatever its permission becomes.
+func Readable(cfg *protocol.TopicConfig) Warnings {
+	if cfg.WriteQueueNums <= cfg.ReadQueueNums && cfg.ReadQueueNums != 0 {
+		return nil
+	}
+	return Warnings{{Unreadable, say("topic %s: nobody could read its messages with %d queues for reading and %d for writing", cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
+}
+
+func (c *Checker) removedQueues(ctx context.Context, topic string, before, changed Configs) Warnings {
+	removed := map[string]int32{} // by broker, the first queue that cannot be read any more
+	for broker, cfg := range changed {
+		if old := before[broker]; old != nil && cfg.ReadQueueNums < old.ReadQueueNums {
+			removed[broker] = cfg.ReadQueueNums
+		}
+	}
+	if len(removed) == 0 {
+		return nil
+	}
+	unread, err := groupadmin.Unread(ctx, c.a, c.target, topic)
+	if err != nil {
+		return Warnings{{Unread, say("cannot check the removed queues for unread messages (%s)", err)}}
+	}
+	var messages, queues int64
+	for q, n := range unread {
+		if first, ok := removed[q.BrokerName]; ok && q.QueueID >= first && n > 0 {
+			messages, queues = messages+n, queues+1
+		}
+	}
+	if messages == 0 {
+		return nil
+	}
+	return Warnings{{Unread, say("%s in %s of topic %s would be lost", unreadMessages(messages), counted(queues, say("1 queue"), say("%d queues", queues)), topic)}}
+}
+
+func (c *Checker) reordered(before, after Configs) Warnings {
+	if maps.Equal(writableQueues(before), writableQueues(after)) {
+		return nil
+	}
+	for _, cfg := range before {
+		if topicadmin.IsOrdered(cfg, c.order()) {
+			return Warnings{{Order, say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName).
+				and(say(". New messages can overtake those with the same key that are not consumed yet"))}}
+		}
+	}
+	return nil
+}
+
+// writableQueues returns the number of queues to which producers write, for the broker groups that have some.
+func writableQueues(configs map[string]*protocol.TopicConfig) map[string]int32 {
+	queues := map[string]int32{}
+	for group, cfg := range configs {
+		if protocol.CanWrite(cfg.Perm) && cfg.WriteQueueNums > 0 {
+			queues[group] = cfg.WriteQueueNums
+		}
+	}
+	return queues
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package safety
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+)
+
+// Kind is the rule that a warning is from.
+type Kind string
+
+// Values of Kind.
+const (
+	Unreadable Kind = "unreadable" // producers write to queues that nobody can read
+	Unread     Kind = "unread"     // messages are removed that a group has not consumed
+	Retention  Kind = "retention"  // messages are stored for a shorter time
+	InUse      Kind = "in-use"     // a group has members or unread messages
+	Order      Kind = "order"      // keys go to other queues
+	Duplicates Kind = "duplicates" // duplicates can pass a deduplication window
+	NoTier     Kind = "no-tier"    // a tiered topic is at brokers without a tiered store
+)
+
+// Text is a sentence that the console can translate. An argument may be a Text, too.
+type Text struct {
+	format string
+	args   []any
+}
+
+func say(format string, args ...any) Text { return Text{format, args} }
+
+// In returns the text in the language of a function like fmt.Sprintf.
+func (t Text) In(translate func(format string, args ...any) string) string {
+	args := slices.Clone(t.args)
+	for i, arg := range args {
+		if part, ok := arg.(Text); ok {
+			args[i] = part.In(translate)
+		}
+	}
+	return translate(t.format, args...)
+}
+
+// String returns the text in English.
+func (t Text) String() string { return t.In(fmt.Sprintf) }
+
+func (t Text) and(more Text) Text { return Text{"%s%s", []any{t, more}} }
+
+func counted(n int64, one, many Text) Text {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+func unreadMessages(n int64) Text {
+	return counted(n, say("1 unread message"), say("%d unread messages", n))
+}
+
+// Warning is a consequence of a change that the user should know.
+type Warning struct {
+	Kind Kind
+	Text
+}
+
+// Warnings are those of one change, the losses first.
+type Warnings []Warning
+
+// First returns the first warning that has one of some kinds, or nil.
+func (all Warnings) First(kinds ...Kind) *Warning {
+	if i := slices.IndexFunc(all, func(w Warning) bool { return slices.Contains(kinds, w.Kind) }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// Notify passes the warnings to admin.Config.Notice.
+func (all Warnings) Notify(a *admin.Conn) {
+	for _, w := range all {
+		a.Notice("%s", w)
+	}
+}
