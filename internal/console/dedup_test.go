@@ -48,7 +48,7 @@ func TestChangeDeduplicationWindow(t *testing.T) {
 		{map[string]any{"dedupBy": "key"}, 60, "key"},
 		{map[string]any{"dedupSeconds": 600, "queues": 9}, 600, "key"},
 	} {
-		var result done
+		var result doneWarned
 		var page struct{ Deduplication []dedupRow }
 		r.must("PUT", "/topics/pay", step.change, &result)
 		r.must("GET", "/topics/pay", nil, &page)

@@ -48,3 +48,12 @@ func TestPopGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupThatOrdersByKey(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.must("POST", "/groups", map[string]any{"name": "billing", "orderByKey": true}, nil)
+	if page := r.page("/groups/billing"); !strings.Contains(page, "ordered by key") {
+		t.Errorf("the page does not show the order:\n%s", page)
+	}
+}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -44,7 +46,9 @@ type Server struct {
 	t    testing.TB
 	Name string
 	Addr string
-	open func(main net.Listener) (process, error)
+	// Metrics are those of a broker since its last start.
+	Metrics *prometheus.Registry
+	open    func(main net.Listener) (process, error)
 	// waitReady is called after the start.
 	waitReady func()
 
@@ -243,7 +247,8 @@ func (c *Cluster) broker(s *Server, root string, change func(*broker.Config), sl
 		cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = timeout, timeout, timeout, timeout
 		cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = timeout, timeout
 		change(&cfg)
-		deps := broker.Deps{Logger: s.logger(), Version: "v0.0.0-test"}
+		s.Metrics = prometheus.NewRegistry()
+		deps := broker.Deps{Metrics: s.Metrics, Logger: s.logger(), Version: "v0.0.0-test"}
 		if slaves {
 			port, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {

@@ -79,6 +79,9 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 		m.Topic, m.QueueID = protocol.TopicSchedule, int32(to.Level-1)
 	}
 	m.Properties = message.AppendInMapOrder(nil, p, nil)
+	if _, lite := message.FindProperty(p, message.PropLiteTopic); lite {
+		DropLMQs(m) // or a dead letter would be the next message of its lite topic, for all groups
+	}
 	return m, Fit(m, limit)
 }
 

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Each operation starts with a group that has finished the message "done", passed over "other", and has "a", "b" and "c" to consume.
+var groupOperations = map[string]func(r *kindRig, member bool){
+	"lag": func(r *kindRig, _ bool) {
+		r.lags(3, 0)
+		a := r.receives("a")
+		r.lags(3, 1)
+		if r.kind == "pop" {
+			r.finish(r.receives("b"))
+		} else {
+			r.finish(a)
+			r.receives("b")
+		}
+		r.lags(2, 1)
+	},
+	"message state": func(r *kindRig, member bool) {
+		r.receives("a")
+		want := map[string]string{"done": "acknowledged", "other": "filtered", "a": "in-flight", "b": "waiting"}
+		if r.kind == "pull" {
+			if want["done"] = "passed"; !member { // only members have a filter, or messages in memory
+				want["other"], want["a"] = "passed", "waiting"
+			}
+		}
+		for key, status := range want {
+			r.hasStatus(key, status)
+		}
+	},
+	"resend": func(r *kindRig, _ bool) {
+		a := r.receives("a")
+		r.ask(protocol.ConsumerSendMsgBack, protocol.SendBackRequest{Offset: a.PhysicalOffset, Group: "G", DelayLevel: -1}, nil)
+		r.finish(a)
+		r.finish(r.receives("b"))
+		r.finish(r.receives("c"))
+		r.hasStatus("a", "dead-letter")
+		r.lags(0, 0)
+		if r.kind == "lite" {
+			r.shows("dlq resend G --all --to-group", "lite group .*--to-topic")
+			r.run("dlq resend G --all --to-topic")
+		} else {
+			r.run("dlq resend G --all --to-group")
+		}
+		r.hasStatus("a", "waiting")
+		r.finish(r.receives("a"))
+		r.hasStatus("a", "(acknowledged|passed)")
+		r.lags(0, 0)
+	},
+	"reset": func(r *kindRig, _ bool) {
+		r.receives("a")
+		again := 2
+		if r.kind == "lite" { // "other" is in no lite topic
+			again = 1
+		}
+		r.shows("offset reset G T --to beginning", fmt.Sprintf(" %d messages? consumed again, 0 ", again))
+		r.lags(3+again, 0)
+		r.receives("done")
+	},
+	"skip": func(r *kindRig, _ bool) {
+		r.receives("a")
+		r.shows("offset skip G T", " 3 messages skipped")
+		r.lags(0, 0)
+		r.hasStatus("b", "passed")
+		r.send("d")
+		r.receives("d")
+	},
+	"clone": func(r *kindRig, _ bool) {
+		r.run("offset clone G copy")
+		r.shows("group describe copy", " 3 messages behind")
+	},
+	"new queue": func(r *kindRig, _ bool) {
+		r.run("offset skip G T")
+		r.run("topic update T -q 2")
+		r.queues = 2
+		r.send("d", "e")
+		r.lags(2, 0)
+		r.finish(r.receives("d"))
+		r.finish(r.receives("e"))
+		r.run("topic shrink T -q 1 --settle 0s")
+	},
+	"check and delete": func(r *kindRig, _ bool) {
+		r.run("group check G")
+		r.shows("mqadmin deleteSubGroup -c DefaultCluster -g G -r true", "goddard: group G has . members? connected and 3 messages to consume")
+		if n := r.metric("rocketmq_consumer_lag_messages"); n != 0 {
+			r.t.Errorf("a deleted group has a lag of %d", n)
+		}
+	},
+}
+
+func TestEveryOperationOnEveryKindOfGroup(t *testing.T) {
+	for _, kind := range []string{"pull", "pop", "fifo", "lite"} {
+		for _, member := range []bool{false, true} {
+			for name, operation := range groupOperations {
+				t.Run(fmt.Sprintf("%s/member=%t/%s", kind, member, name), func(t *testing.T) {
+					t.Parallel()
+					r := startKind(t, kind, member)
+					r.receive() // a new group starts at the end
+					r.send("other", "done", "a", "b", "c")
+					r.finish(r.receives("done"))
+					operation(r, member)
+				})
+			}
+		}
+	}
+}
+
+func TestRetriesOfPullGroupArriveAfterItChangesToPop(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "pull", false)
+	r.send("a")
+	a := r.receives("a")
+	r.ask(protocol.ConsumerSendMsgBack, protocol.SendBackRequest{Offset: a.PhysicalOffset, Group: "G", DelayLevel: 1}, nil)
+	r.finish(a)
+	r.hasStatus("a", "waiting")
+	r.lags(1, 0)
+	r.cluster.Brokers[0].Stop()
+	r.cluster.Brokers[0].Start()
+	r.kind = "pop"
+	r.finish(r.receives("a"))
+	r.lags(0, 0)
+}
+
+func TestCheckNamesOrderlyForFIFOTopic(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "fifo", true)
+	r.kind = "pop"
+	r.receive()
+	r.shows("group check G", "goddard group update G --orderly")
+	r.kind = "fifo"
+	r.receive()
+	r.shows("group check G", "(?i)no (fault|problem)")
+}
+
+func TestListOfLiteTopics(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "lite", true)
+	r.send("a", "b", "c")
+	r.finish(r.receives("a"))
+	r.receives("b")
+	r.run("topic create plain")
+	for line, want := range map[string]string{
+		"topic lite T":                       `room +broker-a +3 +3 +0 +1 +\d`, // group copy is furthest behind
+		"topic lite T -g G -o json":          `"name":"room","messages":3,"unread":2,"inFlight":1,"subscribers":1,`,
+		"topic lite T --prefix x":            "no lite topics",
+		"topic lite T --limit 0":             "want 1 to 10000",
+		"topic lite T -g nobody":             "not exist",
+		"topic lite plain":                   "message.type=LITE",
+		"group describe G":                   "T +broker-a +lite +1 +3 +2 ",
+		"offset skip G T --queue broker-a:0": "not its queues",
+	} {
+		r.shows(line, want)
+	}
+}
