@@ -112,6 +112,7 @@ func (a *Conn) AskNameServer(ctx context.Context, req *remoting.Command) (*remot
 	return SuccessOf(a.servers.Call(ctx, req))
 }
 
+// SuccessOf turns any response but SUCCESS into a *protocol.Error.
 func SuccessOf(resp *remoting.Command, err error) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err

@@ -91,4 +91,5 @@ func Change[S fmt.Stringer](op string, servers []S, f func(S) error) (done []S, 
 	return done, err
 }
 
+// SortedKeys returns the keys of a map in order.
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

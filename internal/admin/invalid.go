@@ -22,10 +22,12 @@ type kindError struct {
 
 func (e kindError) Unwrap() []error { return []error{e.error, e.kind} }
 
+// Invalid returns an error that wraps ErrInvalid.
 func Invalid(format string, args ...any) error {
 	return kindError{fmt.Errorf(format, args...), ErrInvalid}
 }
 
+// UnknownName returns an error that wraps ErrUnknownName.
 func UnknownName(format string, args ...any) error {
 	return kindError{fmt.Errorf(format, args...), ErrUnknownName}
 }

@@ -49,6 +49,7 @@ func (a *Conn) DeleteKeyValue(ctx context.Context, namespace, key string) error 
 	})
 }
 
+// ChangeNameServers sends a change to all name servers.
 func (a *Conn) ChangeNameServers(ctx context.Context, op string, req *remoting.Command) error {
 	addrs, err := a.servers.All(ctx)
 	if err != nil {

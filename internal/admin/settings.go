@@ -28,10 +28,12 @@ type SettingsServer struct {
 
 func (s SettingsServer) String() string { return s.Name }
 
+// NodeSettings returns a broker as a SettingsServer.
 func NodeSettings(n Node) SettingsServer {
 	return SettingsServer{Name: n.String(), Addr: n.Addr, Group: n.Name, Get: protocol.GetBrokerConfig, Update: protocol.UpdateBrokerConfig}
 }
 
+// NameServersWithSettings returns each name server as a SettingsServer.
 func (a *Conn) NameServersWithSettings(ctx context.Context) ([]SettingsServer, error) {
 	addrs, err := a.servers.All(ctx)
 	if err != nil {
@@ -77,6 +79,7 @@ func (a *Conn) readSettings(ctx context.Context, servers []SettingsServer) ([]Se
 	return all, err
 }
 
+// SettingsAt returns the settings of one server.
 func (a *Conn) SettingsAt(ctx context.Context, s SettingsServer) (map[string]string, error) {
 	resp, err := a.Ask(ctx, s.Addr, &remoting.Command{Code: s.Get})
 	if err != nil {

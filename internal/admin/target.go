@@ -189,6 +189,7 @@ func NeedsOtherMaster(err error) bool {
 	return !ok || refused.Code == protocol.ServiceNotAvailable || refused.Code == protocol.GoAway
 }
 
+// InCluster returns " in cluster NAME" for error messages, or "" without a name.
 func InCluster(cluster string) string {
 	if cluster == "" {
 		return ""

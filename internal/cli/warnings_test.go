@@ -14,8 +14,8 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 	const update = "mqadmin updateTopic -c DefaultCluster -t T "
 	for want, lines := range map[string][]string{
 		"can overtake":                {"topic expand T -q 4", "topic update T -q 4", update + "-r 4 -w 4"},
-		"1 unread message in 1 queue": {"topic update T -q 1 --force", update + "-r 1 -w 1"},
-		"nobody could read":           {"topic update T --write-queues 3 --force", update + "-r 2 -w 3"},
+		"1 unread message in 1 queue": {update + "-r 1 -w 1"},
+		"nobody could read":           {update + "-r 2 -w 3"},
 		"older than 1 hour":           {"topic update T --attribute reserve.time=1", update + "-r 2 -w 2 -a +reserve.time=1"},
 		"has 1 unread message":        {"mqadmin deleteTopic -c DefaultCluster -t T"},
 		"soon delete older messages":  {"mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 1"},

@@ -79,6 +79,7 @@ func ReadDeadLetters(ctx context.Context, a *admin.Conn, t admin.Target, group s
 	return &DeadLetters{Group: group, Spans: spans}, err
 }
 
+// SpanOf returns the span of the queue that a place is in.
 func (d *DeadLetters) SpanOf(p topicadmin.Place) (topicadmin.QueueSpan, error) {
 	var found []topicadmin.QueueSpan
 	var names []string

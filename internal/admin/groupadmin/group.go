@@ -109,6 +109,7 @@ func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, a
 	return done, err
 }
 
+// GroupRequest returns the request that creates or changes a group.
 func GroupRequest(cfg *protocol.SubscriptionGroupConfig) *remoting.Command {
 	return &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroup, Body: javajson.Append(nil, cfg, javajson.Bare)}
 }

@@ -76,6 +76,11 @@ func (all Warnings) First(kinds ...Kind) *Warning {
 	return nil
 }
 
+// Without returns the warnings that have none of some kinds, such as those that the user has accepted.
+func (all Warnings) Without(kinds ...Kind) Warnings {
+	return slices.DeleteFunc(slices.Clone(all), func(w Warning) bool { return slices.Contains(kinds, w.Kind) })
+}
+
 // Notify passes the warnings to admin.Config.Notice.
 func (all Warnings) Notify(a *admin.Conn) {
 	for _, w := range all {

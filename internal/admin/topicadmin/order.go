@@ -45,6 +45,7 @@ func OrderConfOf(ctx context.Context, a *admin.Conn, topic string) *OrderConf {
 	return &OrderConf{a, topic, WriteQueues(protocol.ParseOrderConf(text)), WriteQueues(old.QueueDatas)}
 }
 
+// WriteQueues returns the numbers of queues for writing by broker group.
 func WriteQueues(all []protocol.QueueData) map[string]int32 {
 	queues := map[string]int32{}
 	for _, q := range all {

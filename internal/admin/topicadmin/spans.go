@@ -27,6 +27,7 @@ type QueueSpan struct {
 // Count returns the number of messages.
 func (s *QueueSpan) Count() int64 { return max(s.End-s.First, 0) }
 
+// Queue returns the queue of the span.
 func (s *QueueSpan) Queue() protocol.MessageQueue {
 	return protocol.MessageQueue{Topic: s.Topic, BrokerName: s.Broker.Name, QueueID: s.QueueID}
 }

@@ -185,11 +185,13 @@ func checkTopic(cfg *protocol.TopicConfig) error {
 	return checkDedup(cfg)
 }
 
+// SetTopicAt creates or changes a topic at one master. After a failover, it stores the new address in b.
 func SetTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protocol.TopicConfig) error {
 	_, err := a.ChangeMaster(ctx, b, TopicRequest(cfg))
 	return err
 }
 
+// TopicRequest returns the request that creates or changes a topic.
 func TopicRequest(cfg *protocol.TopicConfig) *remoting.Command {
 	flag := cfg.TopicSysFlag
 	return &remoting.Command{

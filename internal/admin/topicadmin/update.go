@@ -41,6 +41,7 @@ func UpdateTopic(ctx context.Context, a *admin.Conn, t admin.Target, configs map
 	})
 }
 
+// UpdateAll calls set once for each set of masters that get the same settings, and returns the masters that were changed.
 func UpdateAll[C any](ctx context.Context, a *admin.Conn, t admin.Target, configs map[string]*C, set func(masters []admin.Broker, all bool, cfg *C) ([]admin.Broker, error)) (done []admin.Broker, err error) {
 	if len(configs) == 0 {
 		return nil, nil
