@@ -91,7 +91,7 @@ func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
 	armed, restarted := make(chan struct{}), make(chan struct{})
 	together(func() {
 		defer close(restarted)
-		w.crashAt(rng, faultfs.OpRemove, func() { close(armed) })
+		w.crashAt(rng, faultfs.OpSyncDir, func() { close(armed) }) // follows each removal, also of a queue that has no file yet
 	}, func() {
 		<-armed
 		w.recreate(t, func() { <-restarted; w.awaitHealth() })
