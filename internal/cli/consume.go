@@ -125,7 +125,7 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	if f.from == "" {
 		return nil
 	}
-	progress, _ := groupadmin.Progress(cmd.Context(), a, admin.AllClusters, f.group) // an unknown group has none
+	progress, _ := groupadmin.Progress(cmd.Context(), a, admin.AllClusters.Around(topic), f.group) // an unknown group has none
 	for q, p := range progress {
 		if q.Topic == topic && p.ConsumerOffset > 0 {
 			cmd.PrintErrf("--from is ignored: group %s already has offsets in this topic and continues there\n", f.group)

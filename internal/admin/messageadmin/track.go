@@ -85,7 +85,7 @@ func Tracks(ctx context.Context, a *admin.Conn, m *Stored) ([]Track, error) {
 }
 
 func (t *Track) read(ctx context.Context, a *admin.Conn, m *Stored) error {
-	members, err := groupadmin.ReadMembers(ctx, a, admin.AllClusters, t.Group)
+	members, err := groupadmin.ReadMembers(ctx, a, admin.AllClusters.Around(string(m.Topic)), t.Group)
 	if err != nil {
 		return err
 	}

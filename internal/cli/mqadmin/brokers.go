@@ -262,7 +262,7 @@ func statsAll(c *call) error {
 		if protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
 			continue
 		}
-		if err := c.statsOf(topic); err != nil && !errors.Is(err, admin.ErrNoTopic) {
+		if err := c.statsOf(topic); err != nil && !c.skipped(err) && !errors.Is(err, admin.ErrNoTopic) {
 			return err
 		}
 	}
@@ -271,11 +271,11 @@ func statsAll(c *call) error {
 
 func (c *call) statsOf(topic string) error {
 	in, err := clusteradmin.ReadTraffic(c.ctx, c.admin, topic, clusteradmin.CounterTopicIn, topic)
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	groups, err := topicadmin.TopicGroups(c.ctx, c.admin, admin.Target{}, topic)
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	if len(groups) == 0 && (!c.has("a") || in.Day > 0) {
@@ -283,14 +283,14 @@ func (c *call) statsOf(topic string) error {
 	}
 	for _, group := range groups {
 		out, err := clusteradmin.ReadTraffic(c.ctx, c.admin, topic, clusteradmin.CounterGroupOut, topic+"@"+group)
-		if err != nil {
+		if c.partial(err) != nil {
 			return err
 		}
 		if c.has("a") && in.Day == 0 && out.Day == 0 {
 			continue
 		}
-		stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, admin.AllClusters, group, topic)
-		if err != nil {
+		stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, admin.AllClusters.Around(topic), group, topic)
+		if c.partial(err) != nil {
 			return err
 		}
 		behind := int64(0)

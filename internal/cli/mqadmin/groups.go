@@ -145,7 +145,7 @@ func getConsumerConfig(c *call) error {
 		return err
 	}
 	configs, err := groupadmin.Group(c.ctx, c.admin, admin.AllClusters, c.values["g"])
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	for _, b := range masters {
@@ -172,19 +172,20 @@ func consumerProgress(c *call) error {
 	c.printf("%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s\n", "#Group", "#Count", "#Version", "#Type", "#Model", "#TPS", "#Diff Total")
 	t := c.cluster()
 	groups, err := groupadmin.Groups(c.ctx, c.admin, t)
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		if protocol.IsPredefinedGroup(group) || strings.HasPrefix(group, protocol.SystemGroupPrefix) {
 			continue
 		}
+		t := c.clusterWith(t, groups[group])
 		stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, t, group, "")
-		if err != nil {
+		if c.partial(err) != nil {
 			return err
 		}
 		members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
-		if err != nil {
+		if c.partial(err) != nil {
 			return err
 		}
 		behind := int64(0)
@@ -208,17 +209,13 @@ func consumerProgress(c *call) error {
 }
 
 func (c *call) progressOfGroup(group string) error {
-	t, topic := c.cluster(), c.get("t", "")
-	if _, err := groupadmin.Group(c.ctx, c.admin, t, group); err != nil {
+	topic := c.get("t", "")
+	t, err := c.findGroup(c.cluster(), group, topic)
+	if err != nil {
 		return err
 	}
-	if topic != "" {
-		if _, err := c.admin.TopicRoute(c.ctx, topic); err != nil {
-			return err
-		}
-	}
 	stats, err := groupadmin.ConsumeStats(c.ctx, c.admin, t, group, topic)
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	holders := map[protocol.MessageQueue]string{}
@@ -226,7 +223,7 @@ func (c *call) progressOfGroup(group string) error {
 	if c.isTrue("s", false) {
 		column = func(text string) string { return fmt.Sprintf("%-20s ", text) }
 		members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
-		if err != nil {
+		if c.partial(err) != nil {
 			return err
 		}
 		for _, m := range groupadmin.Consumers(c.ctx, c.admin, members, group, false) {
@@ -261,11 +258,12 @@ func (c *call) members() (*groupadmin.Members, error) {
 	if c.has("b") {
 		t = admin.Target{Broker: c.values["b"]}
 	}
-	if _, err := groupadmin.Group(c.ctx, c.admin, t, group); err != nil {
+	t, err := c.findGroup(t, group, "")
+	if err != nil {
 		return nil, err
 	}
 	members, err := groupadmin.ReadMembers(c.ctx, c.admin, t, group)
-	if err == nil && len(members.Clients) == 0 {
+	if err = c.partial(err); err == nil && len(members.Clients) == 0 {
 		err = protocol.Errorf(protocol.ConsumerNotOnline, "the consumer group[%s] not online", group)
 	}
 	return members, err
@@ -293,8 +291,8 @@ func producerConnection(c *call) error {
 	if _, err := c.admin.TopicRoute(c.ctx, c.values["t"]); err != nil {
 		return err
 	}
-	producers, err := groupadmin.Producers(c.ctx, c.admin, admin.AllClusters)
-	if err != nil {
+	producers, err := groupadmin.Producers(c.ctx, c.admin, admin.AllClusters.Around(c.values["t"]))
+	if c.partial(err) != nil {
 		return err
 	}
 	i := 0

@@ -41,6 +41,8 @@ type call struct {
 	admin  *admin.Conn
 	out    io.Writer
 	values map[string]string // by short name of the option
+
+	incomplete error // see partial
 }
 
 // get returns the value of an option, or a default if it is not given.
@@ -113,7 +115,11 @@ func Run(ctx context.Context, open func(nameServers string) (*admin.Conn, error)
 	}
 	defer func() { _ = a.Close() }()
 	checked := &output{Writer: out}
-	if err := cmd.run(&call{ctx: ctx, admin: a, out: checked, values: values}); err != nil {
+	c := &call{ctx: ctx, admin: a, out: checked, values: values}
+	if err = cmd.run(c); c.incomplete != nil {
+		err = errors.Join(err, fmt.Errorf("the output may be incomplete: %w", c.incomplete))
+	}
+	if err != nil {
 		return fmt.Errorf("%s command failed: %w", cmd.name, withCode(err))
 	}
 	return checked.err

@@ -202,7 +202,10 @@ func topicList(c *call) error {
 			return err
 		}
 		groups, err := topicadmin.TopicGroups(c.ctx, c.admin, admin.Target{}, topic)
-		if err != nil {
+		if c.skipped(c.partial(err)) {
+			continue
+		}
+		if c.partial(err) != nil {
 			return err
 		}
 		if len(groups) == 0 {
@@ -320,7 +323,7 @@ func indent(text []byte) []byte {
 
 func topicStatus(c *call) error {
 	queues, err := topicadmin.TopicStats(c.ctx, c.admin, admin.Target{Cluster: c.get("c", "")}, c.values["t"])
-	if err != nil {
+	if c.partial(err) != nil {
 		return err
 	}
 	c.printf("%-32s  %-4s  %-20s  %-20s    %s\n", "#Broker Name", "#QID", "#Min Offset", "#Max Offset", "#Last Updated")
