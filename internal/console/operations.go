@@ -51,6 +51,7 @@ func operations() []*operation {
 		operate("GET /transactions/{transaction}", viewer, "show a pending transaction", showTransaction).shownBy("transaction").fromBrokers(),
 		operate("POST /transactions/{transaction}/end", operator, "commit or roll back a transaction", endTransaction),
 
+		operate("GET /backups", viewer, "show the scheduled backups, and the servers that make them", listBackups).shownBy("backups"),
 		operate("GET /servers", viewer, "list the servers, their controllers, and where the brokers of each group are", listServers).shownBy("servers"),
 		operate("GET /brokers", viewer, "list brokers", listBrokers).shownBy("brokers"),
 		operate("GET /brokers/{broker}", viewer, "show a broker and its settings", showBroker).shownBy("broker").fromBrokers(),

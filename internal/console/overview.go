@@ -207,6 +207,7 @@ func (c *call) problems() []problem {
 	} else if p != nil {
 		warnings = append(warnings, *p)
 	}
+	warnings = append(warnings, c.backupProblems()...)
 	for _, text := range slices.Concat(c.cfg.Notices, c.users.directory.Notices()) {
 		warnings = append(warnings, problem{Level: levelWarning, Text: c.say("Protection of this server: %s.", text)})
 	}

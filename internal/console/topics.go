@@ -47,6 +47,8 @@ type topicRow struct {
 	Messages int64     `json:"messages,omitempty" doc:"number of stored messages"`
 	Last     time.Time `json:"lastMessage,omitzero"`
 	Unknown  bool      `json:"unknown,omitempty" doc:"none of its brokers responds"`
+
+	Size *protocol.TopicSize `json:"size,omitempty" doc:"of one replica; the local size is an estimate. Missing unless all its brokers report it"`
 }
 
 func listTopics(ctx context.Context, c *call, in *topicsQuery) (*topicList, error) {
@@ -78,6 +80,9 @@ func listTopics(ctx context.Context, c *call, in *topicsQuery) (*topicList, erro
 			if t := time.UnixMilli(q.LastUpdateTimestamp); q.LastUpdateTimestamp > 0 && t.After(row.Last) {
 				row.Last = t
 			}
+		}
+		if err == nil {
+			row.Size, _ = topicadmin.Size(ctx, c.admin, c.target, names[i])
 		}
 		list.Topics[i] = row
 	})
@@ -198,6 +203,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 		}
 	})
 	p.Groups = len(groups)
+	p.Size, _ = topicadmin.Size(ctx, c.admin, c.target, in.Topic) // Java brokers do not know the request
 	configs, err := topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return nil, err
