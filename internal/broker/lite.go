@@ -46,9 +46,12 @@ type liteHandler struct {
 	broker      string
 }
 
+func (b *Broker) newLiteHandler() *liteHandler {
+	return &liteHandler{b.lite, b.background, b.nameServers, b.cfg.Load().Identity.Name}
+}
+
 func (b *Broker) liteRoutes() []router.Route {
-	s := b.lite
-	h, l := &liteHandler{s, b.background, b.nameServers, b.cfg.Load().Identity.Name}, b.lanes
+	s, h, l := b.lite, b.newLiteHandler(), b.lanes
 	ofTopic, ofGroup := router.Get.On(router.Topic).AtMaster(), router.Get.On(router.Group).AtMaster()
 	return []router.Route{
 		{Code: protocol.PopLiteMessage, Name: "pop lite", Access: popAccess, Handle: h.pop, Lane: l.pull},
@@ -62,12 +65,21 @@ func (b *Broker) liteRoutes() []router.Route {
 	}
 }
 
-// pop waits on a goroutine of its own. The service limits their number.
 func (h *liteHandler) pop(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.PopLiteHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
+	return h.hold(x, func(ctx context.Context) *remoting.Command { return litePopAnswer(h.service.Pop(ctx, &req)) })
+}
+
+// notification serves a NOTIFICATION that names a client of lite topics.
+func (h *liteHandler) notification(x *remoting.Exchange, req *protocol.NotificationHeader) (*remoting.Command, error) {
+	return h.hold(x, func(ctx context.Context) *remoting.Command { return notificationAnswer(h.service.Await(ctx, req)) })
+}
+
+// hold lets a request wait for its answer on a goroutine of its own. The service limits their number.
+func (h *liteHandler) hold(x *remoting.Exchange, answer func(context.Context) *remoting.Command) (*remoting.Command, error) {
 	if x.Conn.Backlogged() {
 		return nil, protocol.Errorf(protocol.PollingFull, "the connection has too many responses that are not read")
 	}
@@ -80,7 +92,7 @@ func (h *liteHandler) pop(x *remoting.Exchange) (*remoting.Command, error) {
 		defer h.background.Done()
 		defer cancel()
 		defer context.AfterFunc(h.background.Ending(), cancel)()
-		reply.Send(litePopAnswer(h.service.Pop(ctx, &req)))
+		reply.Send(answer(ctx))
 	}()
 	return nil, nil
 }

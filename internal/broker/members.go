@@ -74,7 +74,7 @@ func (h *membersHandler) producers(x *remoting.Exchange) (*remoting.Command, err
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	list := h.members.Producers(req.ProducerGroup)
+	list := withoutProxies(h.members.Producers(req.ProducerGroup))
 	if len(list) == 0 {
 		return nil, protocol.Errorf(protocol.SystemError, "the producer group[%s] not exist", req.ProducerGroup)
 	}
@@ -88,7 +88,7 @@ func (h *membersHandler) producers(x *remoting.Exchange) (*remoting.Command, err
 func (h *membersHandler) allProducers(*remoting.Exchange) (*remoting.Command, error) {
 	body := protocol.ProducerTable{Data: map[string][]protocol.ProducerInfo{}}
 	for name, list := range h.members.AllProducers() {
-		for _, p := range list {
+		for _, p := range withoutProxies(list) {
 			body.Data[name] = append(body.Data[name], protocol.ProducerInfo{
 				ClientID: p.ID, Language: p.Language, LastUpdateTimestamp: p.Seen.UnixMilli(),
 				RemoteIP: "/" + p.Conn.RemoteAddr(), Version: p.Version,

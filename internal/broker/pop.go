@@ -21,7 +21,10 @@ import (
 )
 
 // popHandler serves the requests above. Acks run inline; requests that may read the disk run on the pull lane.
-type popHandler struct{ service *pop.Service }
+type popHandler struct {
+	service *pop.Service
+	lite    *liteHandler
+}
 
 // inline returns a handler that leaves a request to its lane while the service may block.
 func (h popHandler) inline(handle router.HandlerFunc) router.HandlerFunc {
@@ -138,16 +141,20 @@ func (h popHandler) notification(x *remoting.Exchange) (*remoting.Command, error
 		return nil, err
 	}
 	limitForwarded(x, &req.BornTime, &req.PollTime)
+	if req.LiteClient != "" {
+		return h.lite.notification(x, &req)
+	}
 	reply := x.ReplyTo().Held()
-	h.service.StartNotification(&req, popPeer(x.Conn), func(found bool, err error) {
-		full := errors.Is(err, pop.ErrPollingFull)
-		if err != nil && !full {
-			reply.Send(router.RefusalOf(err))
-			return
-		}
-		reply.Send(&remoting.Command{Code: protocol.Success, Header: header.Of(protocol.NotificationResponse{HasMessage: found, PollingFull: full})})
-	})
+	h.service.StartNotification(&req, popPeer(x.Conn), func(found bool, err error) { reply.Send(notificationAnswer(found, err)) })
 	return nil, nil
+}
+
+func notificationAnswer(found bool, err error) *remoting.Command {
+	full := errors.Is(err, pop.ErrPollingFull)
+	if err != nil && !full {
+		return router.RefusalOf(err)
+	}
+	return &remoting.Command{Code: protocol.Success, Header: header.Of(protocol.NotificationResponse{HasMessage: found, PollingFull: full})}
 }
 
 func (h popHandler) pollingInfo(x *remoting.Exchange) (*remoting.Command, error) {

@@ -4,10 +4,12 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/broker/poptrace"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -25,6 +27,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		now = func() time.Time { day, _ := clock(); return day }
 	}
 	ip := b.cfg.Load().Identity.IP
+	traces := b.newPopTraces()
 	s, err := pop.Open(pop.Deps{
 		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
 		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.role.Refusal, Rates: b.rates,
@@ -45,7 +48,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 			}
 			return &f, nil
 		},
-		Delivered: b.stats.Get, Copied: b.countPopCopy,
+		Delivered: b.stats.Get, Copied: b.countPopCopy, Trace: traces.Add,
 	})
 	if err != nil {
 		return err
@@ -57,6 +60,20 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})
 	return nil
+}
+
+// newPopTraces creates the recorder for topics with the attribute trace=true.
+func (b *Broker) newPopTraces() *poptrace.Recorder {
+	r := poptrace.New(poptrace.Deps{
+		Logger: b.log, Topics: b.topics, Store: b.store,
+		Read: func(dst []byte, e *pop.Event) ([]byte, error) { return b.pop.ReadMessage(dst, e) },
+		Settings: func() poptrace.Settings {
+			c := b.cfg.Load()
+			return poptrace.Settings{Topic: cmp.Or(c.Topics.TraceTopicName, protocol.TopicTrace), Region: c.Identity.RegionID, Host: b.storeHost()}
+		},
+	})
+	b.state.Add(state.Table{Name: "trace events of POP consumers", Run: r.Run})
+	return r
 }
 
 // countPopCopy adds a message that a group has not acknowledged to the statistics.

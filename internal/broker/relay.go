@@ -3,13 +3,14 @@
 
 package broker
 
-// RELAY_CONSUMERS (900020, Goddard only): a proxy sends the heartbeats of its gRPC consumers, so that tools list them as members
+// RELAY_CONSUMERS (900020, Goddard only): a proxy sends the heartbeats of its gRPC clients, so that tools list them as members
 // of their groups. Many clients share the connection of the proxy, and each is a group.Peer of its own.
 
 import (
 	"errors"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -46,11 +47,11 @@ var errTooManyRelayed = errors.New("the connection relays too many consumers")
 func (r *relays) replace(conn *remoting.Conn, c *protocol.RelayedConsumer) (peer, old *relayedPeer, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	peers := r.conns[conn]
-	if old = peers[c.ClientID]; old != nil && old.group == c.Group {
+	peers, stays := r.conns[conn], c.Group != "" || len(c.Topics) > 0
+	if old = peers[c.ClientID]; old != nil && old.group == c.Group && stays {
 		return old, nil, nil
 	}
-	if delete(peers, c.ClientID); c.Group == "" || conn.Closed() {
+	if delete(peers, c.ClientID); !stays || conn.Closed() {
 		return nil, old, nil
 	}
 	if len(peers) >= maxRelayed {
@@ -89,7 +90,7 @@ func (h *heartbeatHandler) relay(x *remoting.Exchange) (*remoting.Command, error
 	}
 	for i := range body.Consumers {
 		if err := h.joinRelayed(x, &body.Consumers[i]); err != nil {
-			h.full.Failed(h.log, slog.LevelWarn, "a gRPC consumer is not listed as a member of its group", "addr", x.Conn.RemoteAddr(), "err", err)
+			h.full.Failed(h.log, slog.LevelWarn, "a gRPC client is not listed as a member of its group", "addr", x.Conn.RemoteAddr(), "err", err)
 		}
 	}
 	return okEmpty, nil
@@ -99,6 +100,9 @@ func (h *heartbeatHandler) joinRelayed(x *remoting.Exchange, c *protocol.Relayed
 	hb := &protocol.HeartbeatData{ClientID: c.ClientID, ConsumerDataSet: []protocol.ConsumerData{
 		{GroupName: c.Group, ConsumeType: protocol.ConsumePop, SubscriptionDataSet: c.Subscriptions},
 	}}
+	for _, topic := range c.Topics {
+		hb.ProducerDataSet = append(hb.ProducerDataSet, protocol.ProducerData{GroupName: topic})
+	}
 	if err := checkHeartbeat(hb); err != nil {
 		return err
 	}
@@ -117,15 +121,32 @@ func (h *heartbeatHandler) joinRelayed(x *remoting.Exchange, c *protocol.Relayed
 	if h.members.Full(peer, len(x.Request.Body)) {
 		return errors.New("the groups and subscriptions of all clients need too much memory")
 	}
-	cfg := h.cfg.Load()
-	settings, created, full := h.findGroups(cfg, x.Conn, hb)
-	if settings[0] == nil {
-		return full
-	}
 	language := remoting.LanguageOf(c.Language)
 	if language == remoting.LanguageUnknown {
 		language = remoting.LanguageOther
 	}
-	h.join(cfg, group.Client{Conn: peer, ID: c.ClientID, Language: language.String(), Version: protocol.CurrentVersion}, hb, &hb.ConsumerDataSet[0], settings[0], x.Arrived)
+	cfg, client := h.cfg.Load(), group.Client{Conn: peer, ID: c.ClientID, Language: language.String(), Version: protocol.CurrentVersion, Relayed: true}
+	for _, topic := range c.Topics {
+		if cfg.Clients.RegisterProducer && h.topics.Get(topic) != nil {
+			h.members.JoinProducer(client, topic, x.Arrived)
+		}
+	}
+	settings, created, full := h.findGroups(cfg, x.Conn, hb)
+	if settings[0] == nil {
+		return full
+	}
+	h.join(cfg, client, hb, &hb.ConsumerDataSet[0], settings[0], x.Arrived)
 	return h.waitDurable(created)
+}
+
+// withoutProxies removes the proxies from the members of a producer group if their clients are listed. A proxy is a member only to get
+// the checks of transactions.
+func withoutProxies(list []group.Producer) []group.Producer {
+	proxies := map[group.Peer]bool{}
+	for _, p := range list {
+		if relayed, ok := p.Conn.(*relayedPeer); ok {
+			proxies[relayed.connPeer] = true
+		}
+	}
+	return slices.DeleteFunc(list, func(p group.Producer) bool { return proxies[p.Conn] })
 }

@@ -106,7 +106,7 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 // routes returns the routes of the main port and of the fast port. Inline handlers, and handlers without a lane, run on the goroutine
 // that reads the connection. They must not block.
 func (b *Broker) routes() (main, fast []router.Route) {
-	h, l, pops := b.newHandlers(), b.lanes, popHandler{b.Pop()}
+	h, l, pops := b.newHandlers(), b.lanes, popHandler{b.Pop(), b.newLiteHandler()}
 
 	both := []router.Route{
 		{Code: protocol.SendMessage, Name: "send", Access: router.Pub.On(router.Topic).AtMaster(), Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},

@@ -33,6 +33,7 @@ func newMessageTrace() *cobra.Command {
 		Short: "Show who sent a message and who consumed it",
 		Long: "Show the trace events of a message: who sent it and when, who consumed it, how long that took, and the result.\n\n" +
 			"Clients send trace events only if tracing is enabled (Java: enableMsgTrace, enableTrace; Goddard's Go client: Trace).\n" +
+			"For POP and gRPC consumers, brokers record the events if the topic has the attribute trace=true.\n" +
 			"The events go to a trace topic, which brokers create at start with traceTopicEnable=true, and arrive after some\n" +
 			"seconds. ID is the unique id, as printed by 'goddard produce'.",
 		Example: "  goddard message trace 7F0000010EBB18B4AAC216E8B7B10000\n" +

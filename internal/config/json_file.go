@@ -54,6 +54,7 @@ func JSONFile(name string) (Layer, error) {
 		writtenAs[key] = written
 		switch value := values[written].(type) {
 		case nil:
+			layer.Warnings = append(layer.Warnings, fmt.Sprintf("%s: ignored: %s has no value", name, shownKey(key)))
 		case string:
 			layer.Add(name, key, value)
 		case float64: // 8081.0 and 8.64e7 are whole numbers

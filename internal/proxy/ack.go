@@ -184,6 +184,7 @@ func (s *service) deadLetter(ctx context.Context, from caller, d delivery, messa
 	if err != nil {
 		return err
 	}
+	d.dead = true
 	if err := asHandleError(s.ack(ctx, from, d)); !isHandleError(err) {
 		return err
 	}

@@ -45,12 +45,13 @@ type caller struct {
 type delivery struct {
 	group, topic string // topic is that of the subscription, also for a retried message
 	handle
+	dead bool // the message was copied to the dead-letter topic
 }
 
 func (d *delivery) ackHeader() protocol.AckHeader {
 	return protocol.AckHeader{
 		ConsumerGroup: d.group, Topic: d.StoredTopic(d.group, d.topic), QueueID: d.QueueID,
-		ExtraInfo: d.ReceiptHandle.String(), Offset: d.Offset, LiteTopic: d.liteTopic,
+		ExtraInfo: d.ReceiptHandle.String(), Offset: d.Offset, LiteTopic: d.liteTopic, Failed: d.dead,
 	}
 }
 

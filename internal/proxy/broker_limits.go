@@ -35,7 +35,7 @@ func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile,
 	if err != nil && protocol.CodeOf(err) != protocol.NoPermission || resp == nil {
 		return brokerProfile{}, err
 	}
-	profile := brokerProfile{limits: defaultLimits, checksLeases: resp.Language == remoting.LanguageGo}
+	profile := brokerProfile{limits: defaultLimits}
 	settings, err := config.ParseProperties(resp.Body)
 	if err != nil {
 		return profile, fmt.Errorf("decode the settings of broker %s: %w", addr, err)
@@ -43,6 +43,8 @@ func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile,
 	for _, setting := range settings {
 		switch n, err := strconv.ParseInt(setting.Value, 10, 32); {
 		case err != nil || n <= 0:
+		case setting.Key == "dedupMaxIds": // only Goddard has this setting
+			profile.checksLeases = true
 		case setting.Key == "maxMessageSize":
 			profile.limits.BodyBytes = int32(n)
 		case setting.Key == "timerMaxDelaySec":

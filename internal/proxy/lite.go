@@ -102,7 +102,7 @@ func (r brokerRequests) unsubscribed(fields header.Fields) {
 func (r *remote) popLite(clientID string, req *protocol.PopHeader) ([]popped, error) {
 	result, records, err := r.poll(protocol.PopLiteMessage, protocol.PopLiteHeader{
 		ClientID: clientID, ConsumerGroup: req.ConsumerGroup, Topic: req.Topic, MaxMessages: req.MaxMessages,
-		InvisibleTime: req.InvisibleTime, PollTime: req.PollTime, AttemptID: req.AttemptID,
+		InvisibleTime: req.InvisibleTime, PollTime: req.PollTime, AttemptID: req.AttemptID, ClientAddr: req.ClientAddr,
 	}, req.PollTime)
 	if err != nil {
 		return nil, err

@@ -4,10 +4,13 @@
 package proxy_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -97,5 +100,40 @@ func TestToolsReachAConsumer(t *testing.T) {
 	resp = r.ask(r.Broker, protocol.ConsumeMessageDirectly, member, nil)
 	if err := javajson.Unmarshal(resp.Body, &result); err != nil || result.ConsumeResult != protocol.ConsumedOK {
 		t.Errorf("consume directly: %s %+v %v", resp.Remark, result, err)
+	}
+}
+
+func TestPythonAndNodeClientsAreListedAsThemselves(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{})
+	r.topic("T", 1, "")
+	listed := func(code int32, fields any) []protocol.Connection {
+		var members protocol.ProducerConnection
+		must(t, javajson.Unmarshal(r.ask(r.Broker, code, fields, nil).Body, &members))
+		return members.ConnectionSet
+	}
+	for sent, want := range map[string]string{"PYTHON": "PYTHON", "HTTP": "NODE_JS"} {
+		join := func(s *pb.Settings, code int32, fields any) *client {
+			c := r.connect()
+			c.ctx = metadata.NewOutgoingContext(c.ctx, metadata.Pairs("x-mq-client-id", c.id, "x-mq-language", sent, "x-mq-client-version", "1.0.8"))
+			stream, _ := c.settings(s)
+			own, _ := peer.FromContext(stream.Context())
+			eventually(t, "only the client of "+want, func() bool {
+				list := listed(code, fields)
+				return len(list) == 1 && list[0].ClientID == c.id && list[0].Language == want && list[0].ClientAddr == own.LocalAddr.String()
+			})
+			return c
+		}
+		producer := join(producerOf("T"), protocol.GetProducerConnectionList, protocol.ProducerGroupHeader{ProducerGroup: "T"})
+		consumer := join(consumerOf("G", "T"), protocol.GetConsumerConnectionList, protocol.ConsumerGroupHeader{ConsumerGroup: "G"})
+		var info protocol.ConsumerRunningInfo
+		resp := r.ask(r.Broker, protocol.GetConsumerRunningInfo, struct {
+			protocol.ConsumerClientHeader
+			Stack bool `header:"jstackEnable"`
+		}{protocol.ConsumerClientHeader{ConsumerGroup: "G", ClientID: consumer.id}, true}, nil)
+		if err := javajson.Unmarshal(resp.Body, &info); err != nil || info.Properties["clientVersion"] != "1.0.8" || info.Properties["messagesInFlight"] != "0" {
+			t.Errorf("running info: %s %+v %v", resp.Remark, info, err)
+		}
+		must(t, errors.Join(producer.conn.Close(), consumer.conn.Close()))
 	}
 }

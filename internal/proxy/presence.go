@@ -18,7 +18,7 @@ import (
 )
 
 // presence tells the masters which clients this proxy has. The proxy is a member of one producer group for each topic that its
-// clients send to, so that brokers ask it about open transactions. Goddard's brokers also list each consumer as a member of its group.
+// clients send to, so that brokers ask it about open transactions. Goddard's brokers also list each client as a member of its group.
 type presence struct {
 	id       string // of the proxy, as a client of brokers
 	cluster  *cluster
@@ -35,6 +35,7 @@ type announcement struct {
 	broker    *remote
 	topics    []string             // sorted
 	consumers map[string]*consumer // by client id
+	producers map[string]producer  // by client id
 	conn      *remoting.Conn       // on which it was sent; nil: it was not. A broker forgets it when the connection ends
 	sent      time.Time
 }
@@ -76,7 +77,7 @@ func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 	wanted := map[string]*announcement{}
 	at := func(b *remote) *announcement {
 		if wanted[b.addr] == nil {
-			wanted[b.addr] = &announcement{broker: b, consumers: map[string]*consumer{}}
+			wanted[b.addr] = &announcement{broker: b, consumers: map[string]*consumer{}, producers: map[string]producer{}}
 		}
 		return wanted[b.addr]
 	}
@@ -110,6 +111,13 @@ func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 		for _, s := range c.subscriptions {
 			for _, a := range mastersOf(s.Topic) {
 				a.consumers[c.client.id] = c
+			}
+		}
+	}
+	for _, c := range p.sessions.publishers() {
+		for _, topic := range c.topics {
+			for _, a := range mastersOf(topic) {
+				a.producers[c.client.id] = c
 			}
 		}
 	}
@@ -154,7 +162,7 @@ func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 			return err
 		}
 	}
-	if err := announceConsumers(ctx, old, a, all); err != nil && protocol.CodeOf(err) != protocol.RequestCodeNotSupported {
+	if err := announceClients(ctx, old, a, all); err != nil && protocol.CodeOf(err) != protocol.RequestCodeNotSupported {
 		return err
 	}
 	a.conn = conn
@@ -185,11 +193,21 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 // consumersPerRequest is so small that a request with the largest settings fits into a frame.
 const consumersPerRequest = 8
 
-func announceConsumers(ctx context.Context, old, a *announcement, all bool) error {
+func announceClients(ctx context.Context, old, a *announcement, all bool) error {
 	var changes []protocol.RelayedConsumer
 	for id := range old.consumers {
 		if a.consumers[id] == nil {
 			changes = append(changes, protocol.RelayedConsumer{ClientID: id})
+		}
+	}
+	for id := range old.producers {
+		if _, stays := a.producers[id]; !stays {
+			changes = append(changes, protocol.RelayedConsumer{ClientID: id})
+		}
+	}
+	for id, c := range a.producers {
+		if all || !slices.Equal(old.producers[id].topics, c.topics) {
+			changes = append(changes, protocol.RelayedConsumer{ClientID: id, Addr: c.client.addr.String(), Language: c.language.String(), Topics: c.topics})
 		}
 	}
 	for id, c := range a.consumers {

@@ -160,7 +160,7 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 	r.pop = protocol.PopHeader{
 		ConsumerGroup: req.Group.Name, Topic: topic, QueueID: protocol.AnyQueue, MaxMessages: min(req.BatchSize, protocol.MaxPopMessages),
 		InvisibleTime: invisible.Milliseconds(), InitMode: protocol.PopFromMax, ExpType: subscription.ExpressionType, Exp: subscription.SubString,
-		Order: group.ConsumeMessageOrderly, AttemptID: req.GetAttemptId(),
+		Order: group.ConsumeMessageOrderly, AttemptID: req.GetAttemptId(), ClientAddr: from.addr.String(),
 		OneKey: req.AutoRenew, // a push consumer retries locally, while the rest of the response waits
 	}
 	if req.AutoRenew {

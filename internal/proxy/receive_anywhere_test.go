@@ -6,6 +6,7 @@ package proxy_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -147,4 +148,25 @@ func TestOrderedAttemptIsRepeatedAtAnyGroup(t *testing.T) {
 	c.take(1, req)
 	c.begin("T") // finds the queue locked
 	c.take(1, req)
+}
+
+func TestLiteTopicAtAnyGroupEndsTheWait(t *testing.T) {
+	t.Parallel()
+	r := liteRig(t, options{brokers: 3, broker: withLMQs, timings: endlessWaits})
+	c, _ := r.liteConsumer()
+	names := strings.Fields("a b c d e f")
+	expect(t, pb.Code_OK, c.sync(replace, nil, names...))
+	for _, name := range names {
+		arrival := c.awaitOne()
+		c.begin("T")
+		c.send(inLite(name, name))
+		arrival()
+	}
+	for _, addr := range r.brokers { // otherwise the endpoint would poll
+		eventually(t, "no notification for the messages in the parent topic", func() bool {
+			c.begin("T")
+			h := protocol.NotificationHeader{ConsumerGroup: "G", Topic: "T", QueueID: protocol.AnyQueue, LiteClient: c.id}
+			return r.ask(addr, protocol.Notification, h, nil).Fields.Text("hasMsg") == "false"
+		})
+	}
 }

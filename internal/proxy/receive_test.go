@@ -332,3 +332,27 @@ func TestReceiveThatIsNeverReadReleasesItsMessages(t *testing.T) {
 		t.Errorf("attempt %d: a message that its client never reads must become a dead letter at last", attemptOf(m))
 	}
 }
+
+func TestRenewedHandleIsValidAtAnotherServer(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{brokers: 1, timings: func(t *proxy.Timings) { t.Renewal = 6 * time.Second }})
+	r.topic("T", 1, "")
+	c, other := r.connect(), r.another().connect()
+	c.send(newMessage("T", "acknowledged"), newMessage("T", "changed"), newMessage("T", "left"))
+	got := c.take(3, pushOf("T"))
+	h, err := protocol.ParseReceiptHandle(handleOf(got[2]))
+	must(t, err)
+	eventually(t, "the time in the handles is over", func() bool { return time.Now().UnixMilli() > h.VisibleAt() })
+	r.stop()
+	expect(t, pb.Code_OK, other.ack("T", handleOf(got[0])))
+	changed := other.change("T", handleOf(got[1]), time.Hour)
+	expect(t, pb.Code_OK, changed)
+	expect(t, pb.Code_INVALID_RECEIPT_HANDLE, other.ack("T", handleOf(got[1])))
+	expect(t, pb.Code_OK, other.ack("T", changed.ReceiptHandle))
+	if again := other.take(1, receiveOf("T", time.Hour))[0]; string(again.Body) != "left" {
+		t.Errorf("delivered again: %s", again.Body)
+	}
+	if late := other.ack("T", handleOf(got[2])).Status; late.Code != pb.Code_INVALID_RECEIPT_HANDLE || !strings.Contains(late.Message, "INVALID_RECEIPT_HANDLE") {
+		t.Errorf("ack after the redelivery: %v", late)
+	}
+}

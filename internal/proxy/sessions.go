@@ -27,7 +27,7 @@ type session struct {
 	language   remoting.Language // of its settings
 	seen       time.Time         // of the last heartbeat, settings or receive with renewal
 	outbox     *outbox           // of the newest telemetry stream; nil: none is open
-	topics     []string          // whose transactions the client can be asked about
+	topics     []string          // to which the client sends, and whose transactions it can be asked about
 	consumer   *consumer         // nil: none
 	liteParent string            // topic of its last subscription to lite topics
 	detached   bool              // the telemetry stream has ended, and no call has followed
@@ -144,6 +144,25 @@ func (all *sessions) publishedTopics() []string {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
 	return slices.Collect(maps.Keys(all.producers))
+}
+
+// producer describes a client that sends to some topics.
+type producer struct {
+	client   caller
+	language remoting.Language
+	topics   []string
+}
+
+// publishers returns the producers that have a telemetry stream.
+func (all *sessions) publishers() (list []producer) {
+	all.mu.RLock()
+	defer all.mu.RUnlock()
+	for _, s := range all.byID {
+		if s.consumer == nil && len(s.topics) > 0 {
+			list = append(list, producer{s.from, s.language, slices.Clone(s.topics)})
+		}
+	}
+	return list
 }
 
 // consumers returns the consumers that seem to be running.

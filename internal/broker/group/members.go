@@ -17,6 +17,7 @@ type Client struct {
 	Conn     Peer
 	ID       string
 	Language string // RocketMQ's name, such as JAVA
+	Relayed  bool   // it is behind a proxy
 	Version  int32
 }
 

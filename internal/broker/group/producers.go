@@ -91,7 +91,7 @@ func (m *Members) FindProducer(clientID []byte) Peer {
 func (m *Members) ProducerConns(group string) []Peer {
 	var conns []Peer
 	for _, p := range m.Producers(group) {
-		if !p.Conn.Closed() {
+		if !p.Conn.Closed() && !p.Relayed { // a proxy is a member itself, and chooses among its clients
 			conns = append(conns, p.Conn)
 		}
 	}

@@ -47,6 +47,7 @@ func (s *Service) removeLocked(c *client) {
 		s.unsubscribeLocked(c, name)
 	}
 	delete(s.clients, c.LiteSubscriber)
+	c.wakeAll() // a notification must not keep waiting for this client while another one has its id
 }
 
 func (s *Service) subscribeLocked(c *client, name string) {
@@ -80,6 +81,10 @@ func (c *client) markReady(queue string) {
 	if _, ok := c.isReady[queue]; !ok {
 		c.ready, c.isReady[queue] = append(c.ready, queue), struct{}{}
 	}
+	c.wakeAll()
+}
+
+func (c *client) wakeAll() {
 	if c.wake != nil {
 		close(c.wake)
 		c.wake = nil

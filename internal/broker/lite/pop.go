@@ -47,7 +47,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 		// The queue becomes ready again with its next message, or when the messages in flight no longer lock it.
 		result, err := s.d.Pop(ctx, &protocol.PopHeader{
 			ConsumerGroup: who.Group, Topic: queue, MaxMessages: h.MaxMessages, InvisibleTime: h.InvisibleTime,
-			InitMode: protocol.PopFromMin, Order: true, AttemptID: h.AttemptID,
+			InitMode: protocol.PopFromMin, Order: true, AttemptID: h.AttemptID, ClientAddr: h.ClientAddr,
 		})
 		switch {
 		case err == nil && len(result.Messages) > 0:
@@ -67,6 +67,35 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 		}
 	}
 	return &protocol.PopResult{}, nil
+}
+
+// Await is like Pop, but takes nothing. It reports whether a lite topic of the client may have messages.
+func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bool, error) {
+	who := protocol.LiteSubscriber{ClientID: h.LiteClient, Group: h.ConsumerGroup}
+	if _, err := s.admit(who, h.Topic); err != nil {
+		return false, err
+	}
+	c, err := s.beginPoll(who, h.Topic)
+	if err != nil {
+		return false, err
+	}
+	defer s.change(func() { c.polls-- })
+	var wake <-chan struct{}
+	s.change(func() {
+		if len(c.ready) == 0 {
+			_, wake = c.nextReady()
+		}
+	})
+	if wake == nil {
+		return true, nil
+	}
+	select {
+	case <-wake:
+		return true, nil
+	case <-time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds())) * time.Millisecond):
+	case <-ctx.Done():
+	}
+	return false, nil
 }
 
 func (s *Service) beginPoll(who protocol.LiteSubscriber, parent string) (*client, error) {

@@ -57,14 +57,16 @@ func (s *Service) lockForChange() error {
 }
 
 // ackLocked acknowledges a message. wake reports whether pops may have waited for that.
-func (s *Service) ackLocked(q *queue, offset, popTime int64) (state handleState, wake bool) {
+func (s *Service) ackLocked(q *queue, offset, popTime int64, as EventKind) (state handleState, wake bool) {
 	if q == nil {
 		return unknown, false
 	}
 	limited := s.spareLocked(q) <= 0
+	l, _ := q.leases.get(offset)
 	if state = s.table.ack(q, offset, popTime); state != current {
 		return state, false
 	}
+	s.traceEnd(as, q.key, l)
 	s.publishLocked(q)
 	return state, limited || q.keys != nil || q.ordered && !q.locked(&demand{ordered: true, retries: math.MaxInt32}, s.d.Now())
 }
@@ -79,7 +81,11 @@ func (s *Service) StartAck(h *protocol.AckHeader, from Peer, w Waiter) error {
 	if err != nil {
 		return err
 	}
-	state, wake := s.ackLocked(s.currentLocked(k), h.Offset, handle.PopTime)
+	as := Acknowledged
+	if h.Failed {
+		as = Failed
+	}
+	state, wake := s.ackLocked(s.currentLocked(k), h.Offset, handle.PopTime, as)
 	if state != current {
 		s.unlock()
 		if err := s.checkStaleAck(k, h.Offset, state, handle.Ordered(), from); err != nil {
@@ -161,7 +167,7 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 		}
 		q, wake := s.currentLocked(k), false
 		for _, offset := range offsets {
-			_, woke := s.ackLocked(q, offset, a.PopTime)
+			_, woke := s.ackLocked(q, offset, a.PopTime, Acknowledged)
 			wake = wake || woke
 		}
 		s.unlock()
@@ -198,7 +204,7 @@ func (s *Service) StartChange(h *protocol.ChangeInvisibleHeader, from Peer, resp
 	if err != nil {
 		return err
 	}
-	l, state := s.table.renew(s.currentLocked(k), h.Offset, handle.PopTime, h.InvisibleTime, h.Suspend, s.d.Now())
+	l, state := s.table.renew(s.currentLocked(k), h.Offset, handle.PopTime, renewal{h.InvisibleTime, h.Suspend, h.KeepHandle}, s.d.Now())
 	if state == current {
 		*resp = protocol.ChangeInvisibleResponse{PopTime: l.popTime, InvisibleTime: l.visibleAt - l.popTime, ReviveQueue: handle.ReviveQueue}
 		s.commitAndUnlock(w)

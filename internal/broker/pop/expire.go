@@ -146,6 +146,7 @@ func (c *copying) Appended(a *store.Appended) {
 	}
 	topic, _ := protocol.SplitPopRetryTopic(c.queue.group, c.queue.topic)
 	c.s.d.Copied(c.queue.group, topic, &c.message)
+	c.s.traceEnd(Expired, c.queue.key, c.lease)
 }
 
 func (c *copying) Flush() { c.pending.Done() }

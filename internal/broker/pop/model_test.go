@@ -158,7 +158,7 @@ func (m *model) renew() {
 	}
 	h := &m.handles[i]
 	q := m.table.get(h.key)
-	l, state := m.table.renew(q, h.offset, h.popTime, m.rand.Int64N(400), false, m.now)
+	l, state := m.table.renew(q, h.offset, h.popTime, renewal{invisible: m.rand.Int64N(400)}, m.now)
 	if (state == current) != (h.visibleAt > m.now) {
 		m.Fatalf("renewing %+v at %d gives state %d", h, m.now, state)
 	}

@@ -166,9 +166,16 @@ func (t *table) ack(q *queue, offset, popTime int64) handleState {
 	return state
 }
 
-// renew makes the lease of a receipt handle end after invisible ms. Except in an ordered queue, the lease gets another handle. A lease
-// that has ended is not renewed, because its message may be on its way to another topic.
-func (t *table) renew(q *queue, offset, popTime, invisible int64, uncounted bool, now int64) (lease, handleState) {
+// renewal is a change of the invisible time.
+type renewal struct {
+	invisible  int64 // ms from now
+	uncounted  bool  // see lease
+	keepHandle bool  // as always in an ordered queue; otherwise the lease gets another handle
+}
+
+// renew changes when the lease of a receipt handle ends. A lease that has ended is not renewed, because its message may be on its way
+// to another topic.
+func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
 		return l, state
@@ -176,10 +183,10 @@ func (t *table) renew(q *queue, offset, popTime, invisible int64, uncounted bool
 	if l.visibleAt <= now {
 		return l, finished
 	}
-	if !q.ordered {
+	if !q.ordered && !r.keepHandle {
 		l.popTime = max(now, l.popTime+1)
 	}
-	l.visibleAt, l.uncounted = max(now, l.popTime)+invisible, uncounted
+	l.visibleAt, l.uncounted = max(now, l.popTime)+r.invisible, r.uncounted
 	t.do(q, change{op: opLease, lease: l})
 	return l, current
 }

@@ -26,6 +26,7 @@ const (
 type request struct {
 	name
 	peer      Peer
+	client    string // ip:port of the client behind peer, for traces; "": the peer itself
 	queueID   int32
 	limit     int   // messages
 	invisible int64 // ms
@@ -111,7 +112,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, done func(*protocol
 	now := s.d.Now()
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
-		invisible: h.InvisibleTime, initMode: h.InitMode, ordered: h.Order, oneKey: h.OneKey,
+		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey,
 	}}
 	if p.limit == 0 { // no message could end its wait
 		p.deadline = min(p.deadline, now)

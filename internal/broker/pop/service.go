@@ -46,6 +46,8 @@ type Deps struct {
 	// Delivered and Copied count messages that were popped, and that were stored in a retry or dead-letter topic. They must not block.
 	Delivered func(group, topic string, messages, bytes int)
 	Copied    func(group, topic string, m *store.Message)
+	// Trace gets the events of topics with the attribute trace=true. It must not block.
+	Trace func(Event)
 }
 
 // Broker describes the broker of a Service.

@@ -106,6 +106,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 			return
 		}
 		s.d.Delivered(p.group, p.topic, len(t.result.Messages), len(t.result.Body))
+		s.traceDelivered(p.request, t.result.Messages)
 		p.done(&t.result, nil)
 	}))
 	return answered
@@ -130,7 +131,7 @@ func (s *Service) giveBack(n name, messages []protocol.PoppedMessage) {
 	defer s.unlock()
 	for _, m := range messages {
 		h := &m.Handle
-		s.table.renew(s.table.get(key{name{n.group, h.StoredTopic(n.group, n.topic)}, h.QueueID}), h.Offset, h.PopTime, 0, true, s.d.Now())
+		s.table.renew(s.table.get(key{name{n.group, h.StoredTopic(n.group, n.topic)}, h.QueueID}), h.Offset, h.PopTime, renewal{uncounted: true}, s.d.Now())
 	}
 }
 

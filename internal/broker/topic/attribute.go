@@ -33,6 +33,9 @@ type attributeKind struct {
 	changeable bool               // after the topic was created
 }
 
+// attrTrace is the attribute of a topic whose deliveries the broker records, see package poptrace. Goddard only.
+const attrTrace = "trace"
+
 // attributes by key (RocketMQ: TopicAttributes).
 var attributes = map[string]attributeKind{
 	attrQueueType:     {fallback: string(SimpleQueue), values: []string{string(SimpleQueue), string(BatchQueue)}},
@@ -46,6 +49,7 @@ var attributes = map[string]attributeKind{
 	},
 	attrReserveTime: {fallback: "-1", low: -1, changeable: true}, // hours; -1 and 0: the broker's fileReservedTime
 	attrLiteExpiry:  {fallback: "-1", low: -1, changeable: true}, // minutes
+	attrTrace:       {fallback: "false", changeable: true, values: []string{"true", "false"}},
 	attrLocalTime:   {fallback: "-1", parse: checkLocalTime, changeable: true},
 
 	protocol.AttrDedupWindow: {changeable: true, parse: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},

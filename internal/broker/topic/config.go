@@ -20,6 +20,7 @@ type Config struct {
 	MessageType   MessageType
 	Reserved      time.Duration // retention time of the messages (attribute reserve.time, hours); 0: that of the broker
 	Dedup         protocol.Dedup
+	Traced        bool // the broker records the deliveries to POP consumers (attribute trace)
 
 	// Since is the end of the log, a physical offset, when the topic was created. Older messages with this topic name belong to
 	// a deleted topic. 0: not known, as for topics of a Java broker.
@@ -71,6 +72,7 @@ func newConfig(c *protocol.TopicConfig) *Config {
 		MessageType:   MessageType(attribute(c, attrMessageType)),
 		Reserved:      reserved(c),
 		Dedup:         dedup(c),
+		Traced:        c.Attributes[attrTrace] == "true",
 	}
 }
 

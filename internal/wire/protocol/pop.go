@@ -29,7 +29,8 @@ type PopHeader struct {
 	ExpType       string `header:"expType,omitempty"`
 	Exp           string `header:"exp,omitempty"`
 	Order         bool   `header:"order"`
-	AttemptID     string `header:"attemptId,omitempty"` // an ordered pop with the same id gets the same messages again
+	AttemptID     string `header:"attemptId,omitempty"`  // an ordered pop with the same id gets the same messages again
+	ClientAddr    string `header:"clientAddr,omitempty"` // Goddard only: ip:port of the client behind a proxy, for traces
 	// OneKey limits the response to the messages of one key, if the group orders by key. Goddard only.
 	OneKey bool `header:"oneKey,omitempty"`
 }
@@ -62,6 +63,7 @@ type AckHeader struct {
 	ExtraInfo     string `header:"extraInfo,required"` // the text of the ReceiptHandle
 	Offset        int64  `header:"offset,required"`
 	LiteTopic     string `header:"liteTopic,omitempty"`
+	Failed        bool   `header:"failed,omitempty"` // Goddard only: the message has become a dead letter, for traces
 }
 
 // ChangeInvisibleHeader is the header of CHANGE_MESSAGE_INVISIBLETIME (200053).

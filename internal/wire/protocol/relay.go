@@ -9,11 +9,12 @@ type RelayedConsumers struct {
 	Consumers []RelayedConsumer `json:"consumers"`
 }
 
-// RelayedConsumer is the heartbeat of one gRPC consumer.
+// RelayedConsumer is the heartbeat of one gRPC consumer, or with Topics of one producer.
 type RelayedConsumer struct {
 	Addr          string              `json:"addr,omitempty"` // ip:port
 	ClientID      string              `json:"clientId"`
-	Group         string              `json:"group,omitempty"` // "": the client has left
+	Group         string              `json:"group,omitempty"` // "", without Topics: the client has left
 	Language      string              `json:"language,omitempty"`
 	Subscriptions []*SubscriptionData `json:"subscriptions"`
+	Topics        []string            `json:"topics,omitempty"` // to which it sends; each is the name of a producer group. Older brokers ignore them
 }
