@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -89,11 +90,7 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 	}
 	f.savedLog.Store(new(f.identity.Log))
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") { // stored first: after a crash, the next start continues with this
-		if err := f.identity.Save(func(s *replication.Saved) {
-			if s.Suspect = cmp.Or(e.suspect, s.Suspect); e.truncate {
-				s.End, s.Old = e.end, e.old
-			}
-		}); err != nil {
+		if err := f.saveReopening(e); err != nil {
 			return err
 		}
 		e.truncate, e.suspect = false, ""
@@ -122,6 +119,24 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 	follower.Group, follower.Timing, follower.Find, follower.Differs = f.membership(), groupTiming, f.origin, f.compareWithMaster
 	f.slave.lost = f.lostLog
 	return nil
+}
+
+// saveReopening stores what the broker has to do when it is opened again.
+func (f *failover) saveReopening(e *ReopenError) error {
+	change := func(s *replication.Saved) {
+		if s.Suspect = cmp.Or(e.suspect, s.Suspect); e.truncate {
+			s.End, s.Old = e.end, e.old
+		}
+	}
+	err := f.identity.Save(change)
+	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
+		return err
+	}
+	// The disk is full of messages that the master has removed, and only their removal makes room for the file.
+	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
+		return err
+	}
+	return f.identity.Save(change)
 }
 
 // groupTiming returns the times of the connections between master and followers. A follower tries to connect often, because messages wait for it.

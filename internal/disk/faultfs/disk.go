@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"sort"
-	"strings"
 	"sync"
 	"syscall"
 
@@ -376,7 +375,7 @@ func (d *Disk) RemoveAll(name string) error {
 	var below []string
 	for _, set := range []([]string){sortedKeys(d.now.files), sortedKeys(d.now.dirs)} {
 		for _, path := range set {
-			if path == name || strings.HasPrefix(path, name+string(filepath.Separator)) {
+			if within(path, name) {
 				below = append(below, path)
 			}
 		}
@@ -391,11 +390,14 @@ func (d *Disk) RemoveAll(name string) error {
 	return nil
 }
 
-// Rename renames a file within its directory.
+// Rename renames a file or a directory within its parent directory.
 func (d *Disk) Rename(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	from, to = filepath.Clean(from), filepath.Clean(to)
+	if d.now.dirs[from] {
+		return d.renameDir(from, to)
+	}
 	if d.now.files[from] == nil {
 		return notExist("rename", from)
 	}
@@ -407,6 +409,24 @@ func (d *Disk) Rename(from, to string) error {
 		d.release(d.now.files[to])
 		d.change(nameOp{kind: OpRename, path: from, to: to})
 	}
+	return resultOf(cut)
+}
+
+// renameDir renames a directory to a name that does not exist. For simplicity, the names below it become durable.
+func (d *Disk) renameDir(from, to string) error {
+	if d.now.dirs[to] || d.now.files[to] != nil {
+		return &fs.PathError{Op: "rename", Path: to, Err: fs.ErrExist}
+	}
+	cut, err := d.begin(Op{Kind: OpRename, Path: from})
+	if err != nil {
+		return err
+	}
+	for _, dir := range sortedKeys(d.pending) {
+		if within(dir, from) {
+			d.syncNames(dir)
+		}
+	}
+	d.change(nameOp{kind: OpRename, path: from, to: to})
 	return resultOf(cut)
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"sort"
+	"strings"
 	"time"
 )
 
@@ -60,6 +61,23 @@ func (t *tree) apply(op nameOp) {
 		if n := t.files[op.path]; n != nil {
 			delete(t.files, op.path)
 			t.files[op.to] = n
+		} else if t.dirs[op.path] {
+			moveBelow(t.files, op.path, op.to)
+			moveBelow(t.dirs, op.path, op.to)
+		}
+	}
+}
+
+// within reports whether a path is dir or below it.
+func within(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, dir+string(filepath.Separator))
+}
+
+func moveBelow[V any](names map[string]V, from, to string) {
+	for _, name := range sortedKeys(names) {
+		if within(name, from) {
+			names[to+name[len(from):]] = names[name]
+			delete(names, name)
 		}
 	}
 }

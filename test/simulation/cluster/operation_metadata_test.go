@@ -39,7 +39,7 @@ func (w *world) set(name, value string, command func() error, read func() ([]str
 
 // setBrokers is 'goddard config set'.
 func (w *world) setBrokers(key, value string) {
-	w.set(key, value, w.heeding("majority", func() error {
+	w.set(key, value, w.heeding("one by one", func() error {
 		return errOf(clusteradmin.SetBrokerSettings(w.ctx, w.admin(), everywhere, true, map[string]string{key: value}))
 	}), func() (values []string, err error) {
 		all, err := w.admin().BrokerSettings(w.ctx, everywhere)

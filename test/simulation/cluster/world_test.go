@@ -263,6 +263,7 @@ func (w *world) do(what string, command func() error) {
 func (w *world) heeding(text string, command func() error) func() error {
 	return func() error {
 		w.model.locked(func() { w.model.notices = nil })
+		w.connectOperator() // a connection gives some notices only once
 		err := command()
 		w.model.locked(func() {
 			if err == nil && strings.Contains(strings.Join(w.model.notices, "\n"), text) && len(w.model.notices) > 0 {

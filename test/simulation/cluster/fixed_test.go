@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"maps"
+	"runtime"
+	"slices"
+	"testing"
+)
+
+// fixedRuns are combinations of features that have lost data, or are likely to.
+var fixedRuns = []struct {
+	seed     uint64
+	features string
+}{
+	{1, "single,normal,pop,ordered,timed,transactions,dedup,dead-letters,grpc,lite,kill,power-loss"},
+	{1, "one-group,idle,expiry,lost-disk"},
+	{1, "single,colliding-names,restart"},
+	{1, "single,recreate-lite,crash-point"},
+	{1, "single,restore,tiered,failing-archive"},
+	{1, "single,small-disk"},
+	{1, "one-replica,recreate,cut"},
+	{1, "one-group,recover,normal"},
+	{1, "three-groups,restore,timed,pop"},
+	{1, "one-group,timed,transactions,ordered,dedup,kill,restart,power-loss,elect"},
+	{1, "one-group,pop,timed,transactions,tiered,lost-file,stale-file"},
+	{1, "two-replicas,rebalance,idle,expiry,full-disk"},
+	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
+	{1, "three-groups,grpc,lite,cut,kill"},
+}
+
+// TestFixedRuns runs the fixed runs, and one for each feature that they lack. With -short, it runs only the first ones.
+func TestFixedRuns(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // more threads mostly spin
+	untried := maps.Clone(features)
+	run := func(seed uint64, list string) {
+		p, err := newPlan(seed, split(list), nil, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		maps.DeleteFunc(untried, func(name string, _ *feature) bool { return p.has(name) })
+		t.Run(list, p.simulate)
+	}
+	for i, r := range fixedRuns {
+		if testing.Short() && i == 2 {
+			return
+		}
+		run(r.seed, r.features)
+	}
+	for _, name := range slices.Sorted(maps.Keys(untried)) {
+		run(1, name+",normal,kill")
+	}
+}
