@@ -51,6 +51,9 @@ func restoredGroup(fsys vfs.FS, b *broker.Config, named bool) string {
 		}
 	}
 	group = cmp.Or(replication.StoredName(fsys, b.Store.Root), group)
+	if replication.StoredName(fsys, b.Store.Root+"-"+group) != "" { // the group has left this server and returned, and the first store is a new one
+		return ""
+	}
 	if named && !slices.Contains(GroupsWith(b.Identity.Name), group) { // the setting renames the group, and is not that of the cluster's first one
 		return b.Identity.Name
 	}
