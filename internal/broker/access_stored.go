@@ -136,4 +136,4 @@ func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 }
 
 // Routes returns the routes of the main port, for the documentation.
-func (b *Broker) Routes() []router.Route { return b.main.Routes() }
+func (b *Broker) Routes() []router.Route { return b.ports.main.Routes() }

@@ -128,7 +128,6 @@ type Broker struct {
 	state        *state.State
 
 	role  *role.Role
-	key   *clusterkey.Key
 	gate  router.Gate
 	users *auth.Directory
 
@@ -160,9 +159,8 @@ type Broker struct {
 	settings    *settingsHandler
 	sharing     *sharing
 
-	lanes      *lanes
-	main, fast *router.Router
-	servers    []*remoting.Server
+	lanes *lanes
+	ports *ports
 
 	background *background.Group
 	stopping   sync.Once
@@ -178,7 +176,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if d.Metrics == nil {
 		d.Metrics = prometheus.NewRegistry()
 	}
-	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: background.NewGroup(), key: d.Key, version: d.Version,
+	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: background.NewGroup(), version: d.Version,
 		started: cmp.Or(d.started, time.Now())}
 	b.gate, b.users = d.Gate, d.Users
 	b.gate.Key = d.Key
@@ -256,7 +254,7 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger, rc.Sign = b.log, router.Signer(b.gate.Guard.Credentials())
 	rc.Language = remoting.LanguageGo // see remoting.Server.Shutdown
-	b.client, b.registrations = remoting.NewClient(nil, b.key.Dial, rc), remoting.NewClient(nil, b.key.Dial, rc)
+	b.client, b.registrations = remoting.NewClient(nil, d.Key.Dial, rc), remoting.NewClient(nil, d.Key.Dial, rc)
 	b.nameServers = route.NewNameServers(route.Addresses{Fixed: b.cfg.Load().Names.Addrs}, b.client, routeTimeout)
 	id := &b.cfg.Load().Identity
 	others := grouprate.Masters{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client}
@@ -285,7 +283,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 				return nil
 			})
 		},
-		Key: b.key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
+		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
 		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use,
 	}, forStore)
 	return err
@@ -349,10 +347,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	main, fast := b.routes()
 	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
-	b.main, b.fast = router.New(rc, main), router.New(rc, fast)
-	for _, r := range []*router.Router{b.main, b.fast} {
-		b.servers = append(b.servers, remoting.NewServer(r, b.connectionConfig(d.Memory)))
-	}
+	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })
 	return nil
 }
 
@@ -361,10 +356,10 @@ const (
 	eventLoopsFrom = 16 // connections; with fewer, event loops are not faster
 )
 
-func (b *Broker) connectionConfig(memory *remoting.MemoryLimit) remoting.Config {
+func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c := remoting.DefaultConfig()
-	c.Logger, c.Memory = b.log, memory
-	c.TLS, c.AcceptPlain = b.key.ServerConfig(), b.key.AcceptPlain
+	c.Logger, c.Memory = b.log, d.Memory
+	c.TLS, c.AcceptPlain = d.Key.ServerConfig(), d.Key.AcceptPlain
 	c.AfterBatch = b.store.Commit
 	c.EventLoops, c.EventLoopsFrom = min(runtime.GOMAXPROCS(0), maxEventLoops), eventLoopsFrom
 	c.ConnClosed = func(conn *remoting.Conn, _ error) {
@@ -381,30 +376,4 @@ func (b *Broker) Config() *Config { return b.cfg.Load() }
 
 // Serve accepts connections on the main port and on the fast port, which may be nil. The fast port accepts all requests except
 // pulls; clients before 4.5 send to it. Serve returns nil after Shutdown.
-func (b *Broker) Serve(main, fast net.Listener) error {
-	results := make(chan error, 2)
-	ports := 0
-	for i, l := range []net.Listener{main, fast} {
-		if l != nil {
-			ports++
-			go func() { results <- b.servers[i].Serve(l) }()
-		}
-	}
-	var err error
-	for range ports {
-		if e := <-results; e != nil && err == nil {
-			err = e
-			b.closeServers() // makes the other port return
-		}
-	}
-	return err
-}
-
-// closeServers stops both ports without waiting for requests.
-func (b *Broker) closeServers() {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	for _, s := range b.servers {
-		_ = s.Shutdown(ctx)
-	}
-}
+func (b *Broker) Serve(main, fast net.Listener) error { return b.ports.serve(main, fast) }

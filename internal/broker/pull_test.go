@@ -121,7 +121,7 @@ func TestLateRequestsCreateNoGroup(t *testing.T) {
 	c := r.dial(nil)
 	r.join(c, "c1", r.group(), protocol.Clustering)
 	var conn *remoting.Conn
-	r.servers[0].Each(func(of *remoting.Conn) {
+	r.ports.servers[0].Each(func(of *remoting.Conn) {
 		if of.RemoteAddr() == c.LocalAddr() {
 			conn = of
 		}
@@ -136,7 +136,7 @@ func TestLateRequestsCreateNoGroup(t *testing.T) {
 		{Code: protocol.PullMessage, Fields: pullExt(topic, "deleted", 0, nil).fields()},
 		{Code: protocol.HeartBeat, Body: heartbeat},
 	} {
-		r.main.ServeCommand(&remoting.Exchange{Conn: conn, Request: request})
+		r.ports.main.ServeCommand(&remoting.Exchange{Conn: conn, Request: request})
 		if r.groups.Get("deleted") != nil {
 			t.Errorf("%s has created the group", protocol.CodeName(request.Code))
 		}

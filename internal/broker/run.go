@@ -5,13 +5,9 @@ package broker
 
 import (
 	"context"
-	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Run runs the background tasks of the broker, such as registering with name servers, delivering delayed messages and saving
@@ -50,26 +46,14 @@ func (b *Broker) Leave() {
 	}
 	b.log.Info("asking clients to switch to other brokers", "max_wait", c.Wait)
 	b.registrar.Stop()
-	b.main.GoAway()
-	b.fast.GoAway()
+	b.ports.goAway()
 	sends, last := b.metrics.requests.sends(), time.Now()
-	for end := last.Add(c.Wait); time.Now().Before(end) && time.Since(last) < leaveQuiet && b.hasOldClients(); {
+	for end := last.Add(c.Wait); time.Now().Before(end) && time.Since(last) < leaveQuiet && b.ports.hasOldClients(); {
 		time.Sleep(min(leaveInterval, time.Until(end)))
 		if n := b.metrics.requests.sends(); n != sends {
 			sends, last = n, time.Now()
 		}
 	}
-}
-
-// hasOldClients reports whether a client is connected that does not support GO_AWAY.
-func (b *Broker) hasOldClients() (found bool) {
-	for _, s := range b.servers {
-		s.Each(func(c *remoting.Conn) {
-			_, version := c.Peer()
-			found = found || version > 0 && router.StopRefusal(version).Code != protocol.GoAway
-		})
-	}
-	return found
 }
 
 // Shutdown stops the broker and closes its files. Requests in progress are completed until ctx ends; held pulls get a response
@@ -79,21 +63,12 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 	return b.stopped
 }
 
-// laneTimeout is how long Shutdown waits for requests that still run on lanes.
-const laneTimeout = 200 * time.Millisecond
-
 func (b *Broker) shutdown(ctx context.Context) error {
 	b.background.End()
 	b.pendingPulls.Close()
 	b.Pop().EndPolls()
-	var drained sync.WaitGroup
-	for _, s := range b.servers {
-		drained.Go(func() { _ = s.Shutdown(ctx) }) // the only error is that ctx ended
-	}
-	drained.Wait()
+	b.ports.drain(ctx)
 	b.background.Stop() // not before: requests may wait for slaves, or for another master
-	for _, r := range []*router.Router{b.main, b.fast} {
-		r.Close(laneTimeout)
-	}
+	b.ports.close()
 	return b.close()
 }
