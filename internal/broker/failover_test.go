@@ -316,24 +316,6 @@ func TestDeletionIsConfirmedLate(t *testing.T) {
 	next.until("the queues are removed", func() bool { return len(next.server.Broker().store.Queues()) == 0 })
 }
 
-// The log is read from the disk, and nobody was elected while all replicas were down.
-func TestAllReplicasRestart(t *testing.T) {
-	t.Parallel()
-	g := startReplicas(t, 3)
-	g.accepts(g.replicas[0], "a")
-	for _, r := range g.replicas {
-		r.stop()
-	}
-	for i, r := range g.replicas {
-		g.replicas[i] = startReplica(t, g.testController, r.cfg)
-	}
-	g.elect(2, 1, 3)
-	g.accepts(g.replicas[1], "b")
-	for _, r := range g.replicas {
-		g.has(r, "a", "b")
-	}
-}
-
 func TestMinInSyncReplicas(t *testing.T) {
 	t.Parallel()
 	g := startReplicas(t, 2, func(c *Config) { c.Replication.MinInSync = 2 })

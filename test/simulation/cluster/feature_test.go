@@ -18,7 +18,7 @@ import (
 // feature is a kind of traffic, an operation or a fault. All fields but name and share are optional.
 type feature struct {
 	name  string
-	share float64 // of the seeds that turn it on
+	share float64 // of the seeds that turn it on, at most
 	fits  func(shape) bool
 	needs []string // features that are turned on with this one
 	only  []string // if set, all features but these and the needed ones are turned off
@@ -107,10 +107,11 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	}
 	// Features that exclude others are tried first. Otherwise they would hardly ever be chosen.
 	slices.SortStableFunc(names, func(a, b string) int { return len(features[b].only) - len(features[a].only) })
+	density := 0.3 + 0.7*p.random("density").Float64() // with few features, each gets more turns
 	for _, name := range names {
 		f := features[name]
 		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool { return f.excludes(g) || g.excludes(f) })
-		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < f.share {
+		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < density*f.share {
 			p.add(f)
 		}
 	}

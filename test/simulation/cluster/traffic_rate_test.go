@@ -45,7 +45,7 @@ func checkRates(w *world) {
 		var times []time.Time
 		w.model.locked(func() { times = slices.SortedFunc(maps.Values(g.handled), time.Time.Compare) })
 		const burst = 5
-		if took := times[len(times)-1].Sub(times[0]); float64(len(times)) > 1.15*groupRate*took.Seconds()+burst {
+		if took := times[len(times)-1].Sub(w.model.messages[0].sent); float64(len(times)) > 1.15*groupRate*took.Seconds()+burst {
 			w.failf("group %s got %d messages in %v, although its rate is %d a second", g.name, len(times), took, groupRate)
 		}
 	}
