@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/nameserver"
 )
 
 // entrySet has entries of the metadata by kind and key.
@@ -56,12 +55,14 @@ func (s entrySet) addKeyValues(m *Manifest) {
 // nameServerDir is the directory of the name server in a data directory.
 const nameServerDir = "namesrv"
 
+// fixedSettings are the settings of a name server that no request can change.
+var fixedSettings = []string{"bindAddress", "listenPort", "proxyProtocolTrustedAddresses", "kvConfigPath", "configStorePath", "configBlackList"}
+
 // writeNameServer writes the changed settings of the name server below a directory. Like a request, a backup cannot set paths and addresses.
 func writeNameServer(data string, settings map[string]string) error {
 	var changes []config.KV
-	live := config.NewLive(nameserver.DefaultConfig())
 	for key, value := range settings {
-		if !live.Fixed(key) {
+		if !slices.Contains(fixedSettings, key) {
 			changes = append(changes, config.KV{Key: key, Value: value})
 		}
 	}
