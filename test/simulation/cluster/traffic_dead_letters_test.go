@@ -16,14 +16,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world, _ *rand.Rand) {
+var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world, rng *rand.Rand) {
 	few := func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 1 }
 	pulled, popped := w.createTopic(topic{name: "poison"}), w.createTopic(topic{name: "popped-poison"})
 	w.produce(pulled.name, 2*pace, w.plain(pulled))
 	w.produce(popped.name, 2*pace, w.plain(popped))
 	pulling, popping := w.createGroup("poisoned", pulled, few), w.createGroup("poisoned-poppers", popped, few)
 	w.pull(pulling, w.failUntilResent(pulling, false))
-	w.pop(popping, w.failUntilResent(popping, true), pace)
+	w.pop(popping, w.failUntilResent(popping, rng.IntN(3) == 0), pace)
 }})
 
 // failUntilResent returns a handler that fails some messages until they are dead letters, and adds a program that resends each dead letter
