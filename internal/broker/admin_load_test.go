@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -38,7 +39,7 @@ func TestConsumeStatsOfRepeatedTopics(t *testing.T) {
 
 // leavingStore is a store whose client leaves while the first queue is looked at.
 type leavingStore struct {
-	statsStore
+	*store.Store
 	leave func()
 	asked atomic.Int64
 }
@@ -46,7 +47,7 @@ type leavingStore struct {
 func (s *leavingStore) QueueRange(topic string, queue int32) (first, end int64) {
 	s.asked.Add(1)
 	s.leave()
-	return s.statsStore.QueueRange(topic, queue)
+	return s.Store.QueueRange(topic, queue)
 }
 
 func TestStatsEndWithTheirClient(t *testing.T) {
@@ -62,8 +63,10 @@ func TestStatsEndWithTheirClient(t *testing.T) {
 	} {
 		t.Run(protocol.CodeName(code), func(t *testing.T) {
 			client := make(chan *remoting.Conn, 1)
-			store := &leavingStore{statsStore: r.store}
-			h := &statsHandler{cfg: r.Broker.cfg, topics: r.topics, groups: r.groups, progress: r.Broker.view, store: store, stats: r.stats}
+			store := &leavingStore{Store: r.store}
+			view := *r.Broker.view
+			view.Store = store
+			h := &statsHandler{cfg: r.Broker.cfg, topics: r.topics, groups: r.groups, progress: &view, store: store, stats: r.stats}
 			ended := make(chan struct{})
 			serve := func(handle router.HandlerFunc) router.HandlerFunc {
 				return func(x *remoting.Exchange) (*remoting.Command, error) {

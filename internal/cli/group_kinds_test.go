@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,6 +57,29 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 		r.finish(r.receives("a"))
 		r.hasStatus("a", "(acknowledged|passed)")
 		r.lags(0, 0)
+	},
+	"outcome of a resend": func(r *kindRig, _ bool) { // as the console shows it
+		ctx, a := r.t.Context(), r.receives("a")
+		r.ask(protocol.ConsumerSendMsgBack, protocol.SendBackRequest{Offset: a.PhysicalOffset, Group: "G", DelayLevel: -1}, nil)
+		r.run("offset skip G T")
+		r.shows("dlq list", `\nG `)
+		dead, err := groupadmin.ReadDeadLetters(ctx, r.conn, admin.Target{}, "G")
+		r.must(err)
+		job := &messageadmin.ResendJob{Group: "G", Spans: dead.Spans, ToTopic: r.kind == "lite"}
+		followed, err := messageadmin.Follow(ctx, r.conn, admin.Target{}, job)
+		r.must(err)
+		_, err = messageadmin.Resend(ctx, r.conn, job, func(sent messageadmin.Resent) error { followed.Add(&sent); return sent.Err })
+		r.must(err)
+		waiting := func(want int) {
+			r.shows("group describe G", fmt.Sprintf(" %d messages? behind", want))
+			if o, err := followed.Outcome(ctx); err != nil || o.Waiting != int64(want) || o.Consumed != int64(1-want) {
+				r.t.Fatalf("outcome %+v, %v; want %d waiting", o, err, want)
+			}
+		}
+		again := r.receives("a")
+		waiting(1)
+		r.finish(again)
+		waiting(0)
 	},
 	"reset": func(r *kindRig, _ bool) {
 		r.receives("a")
@@ -127,6 +153,22 @@ func TestRetriesOfPullGroupArriveAfterItChangesToPop(t *testing.T) {
 	r.kind = "pop"
 	r.finish(r.receives("a"))
 	r.lags(0, 0)
+}
+
+// A lite group cannot read its retry topic. What is there becomes a dead letter, which can be resent to the topic.
+func TestRetryOfLiteGroupBecomesDeadLetter(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "lite", true)
+	r.send("a")
+	a := r.receives("a")
+	r.ask(protocol.ConsumerSendMsgBack, protocol.SendBackRequest{Offset: a.PhysicalOffset, Group: "G", DelayLevel: 1}, nil)
+	r.finish(a)
+	r.shows("message get -t %RETRY%G --key a", "offset id")
+	r.send("b")
+	r.finish(r.receives("b"))
+	r.hasStatus("a", "dead-letter")
+	r.run("dlq resend G --all --to-topic")
+	r.receives("a")
 }
 
 func TestCheckNamesOrderlyForFIFOTopic(t *testing.T) {

@@ -56,7 +56,7 @@ func TestOffsetCommands(t *testing.T) {
 		{"a number for all queues", "offset skip billing orders --count 1", exitFailed, "", "--count needs --queue"},
 		{"all groups", "group list -l", exitOK, `GROUP    MEMBERS  LAG  WAITING  CONSUMED/S\naudit    0        3    \d+s       0.0\nbilling  0        2 .*`, ""},
 		{"who has a message", "message get --key k --topic orders --groups", exitOK,
-			`.*GROUP +MESSAGE\naudit    consumed or skipped\nbilling  consumed or skipped\n`, ""},
+			`.*GROUP +MESSAGE\naudit    not consumed yet\nbilling  consumed or skipped\n.*billing  not consumed yet\n`, ""},
 		{"what would be deleted", "group delete audit --dry-run", exitOK, `audit would be deleted at broker-a \(\S+\); the group has 0 members connected and 3 messages to consume\n`, ""},
 		{"with its messages", "topic delete orders --dry-run", exitOK, `orders would be deleted at broker-a \(\S+\): 3 unread messages\n`, ""},
 		{"the result", "group describe audit", exitOK, `Group audit: 0 members, 3 messages behind\n.*`, ""},

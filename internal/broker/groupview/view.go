@@ -5,6 +5,7 @@ package groupview
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"maps"
 	"slices"
@@ -21,13 +22,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// Store is the part of store.Store that a View reads.
+type Store interface {
+	QueueRange(topic string, queueID int32) (first, end int64)
+	TimeOf(topic string, queueID int32, offset int64) int64
+	OffsetByTime(topic string, queueID int32, ms int64, upper bool) int64
+	Read(dst []byte, r *store.ReadRequest) ([]byte, store.ReadResult)
+	Query(ctx context.Context, topic, key string, most int, begin, end int64) (store.QueryResult, error)
+}
+
 // View reads the state of the groups of a broker. It is safe for concurrent use.
 type View struct {
 	Topics  *topic.Table
 	Groups  *group.Table
 	Members *group.Members
 	Offsets *offset.Table
-	Store   *store.Store
+	Store   Store
 	Pop     *pop.Service
 	Lite    *lite.Service
 	Backlog backlog.Estimator

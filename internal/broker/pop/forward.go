@@ -96,17 +96,19 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 	var copies []*copying
 	var pending sync.WaitGroup
 	next := res.Next
+	g := e.d.Groups.Get(k.group)
+	lite := g != nil && g.LiteParent() != ""
 	for i := range records {
 		r := &records[i]
 		origin, _ := message.FindProperty(r.Properties, message.PropRetryTopic)
 		to := name{k.group, string(origin)}
-		if !onlyPops && !e.Pops(to.group, to.topic) {
+		if !lite && !onlyPops && !e.Pops(to.group, to.topic) {
 			next = r.QueueOffset
 			break
 		}
-		// A message whose topic does not exist becomes a dead letter: nobody can pop it.
+		// A message becomes a dead letter if nobody could pop it: lite groups have no retries, and a topic may be deleted.
 		c := &copying{s: e.Service, pending: &pending, expiry: expiry{
-			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: e.d.Topics.Get(to.topic) == nil,
+			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: lite || e.d.Topics.Get(to.topic) == nil,
 		}}
 		copies = append(copies, c)
 		if c.message, c.err = e.copyOf(r, &c.expiry); c.err != nil {
