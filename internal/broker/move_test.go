@@ -11,12 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -268,4 +270,34 @@ func TestMovedMessagesDoNotReachARecreatedTopic(t *testing.T) {
 	if a, n := r.endTransaction(h, commit, nil), r.state.Pending(); a.Code == protocol.Success || n[protocol.PendingTimers]+n[protocol.PendingDelayed] > 0 {
 		t.Errorf("code of the commit: %d; pending: %v", a.Code, n)
 	}
+}
+
+// fillingFS reports that the disk is 95 % full once full is set.
+type fillingFS struct {
+	vfs.FS
+	full atomic.Bool
+}
+
+func (f *fillingFS) Usage(string) (vfs.Usage, error) {
+	free := int64(90 << 30)
+	if f.full.Load() {
+		free = 5 << 30
+	}
+	return vfs.Usage{Total: 100 << 30, Free: free, Available: free}, nil
+}
+
+func TestMessagesAreMovedWhileSendsAreRefused(t *testing.T) {
+	t.Parallel()
+	c, disk := newClock(), &fillingFS{FS: vfs.OS}
+	r := startWith(t, testConfig(t, smallLogFiles), c.set, func(d *Deps) { d.FS = disk })
+	check := sendWaiting(r, c)
+	r.send(r.topic(), "due while the disk is full", props("TIMER_DELAY_SEC=600"))
+	end := r.startLogFile()
+	disk.full.Store(true)
+	r.until("sends are refused", func() bool { return r.store.Writable() != nil })
+	c.pass(11 * time.Minute)
+	r.until("the messages are moved", func() bool { return !r.free(end) && r.state.Needs() >= end })
+	disk.full.Store(false)
+	r.until("sends are accepted", func() bool { return r.store.Writable() == nil })
+	check(r)
 }
