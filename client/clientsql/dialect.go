@@ -22,8 +22,10 @@ type statements struct {
 	forget string // consumer, handled_ms
 
 	// Only for MySQL, where a DELETE locks every row that it reads.
-	findIndex string // returns a row if the table has the index
-	addIndex  string
+	findIndex  string // returns a row if the table has the index
+	oldKeys    string // consumer, handled_ms, limit
+	forgetKeys string // a format for the placeholders of the keys; keys, handled_ms
+	addIndex   string
 }
 
 // statements returns the SQL for a table. ok is false for an unknown dialect.
@@ -40,6 +42,8 @@ func (d Dialect) statements(table string) (s statements, ok bool) {
 	case MySQL:
 		const index = "INDEX consumer_handled (consumer, handled_ms)"
 		s.findIndex = "SHOW INDEX FROM " + table + " WHERE Column_name = 'handled_ms' AND Seq_in_index = 2"
+		s.oldKeys = "SELECT key_hash FROM " + table + " WHERE consumer = ? AND handled_ms < ? LIMIT ?"
+		s.forgetKeys = "DELETE " + table + " FROM " + table + " FORCE INDEX (PRIMARY) WHERE key_hash IN (%s) AND handled_ms < ?"
 		s.addIndex = "ALTER TABLE " + table + " ADD " + index
 		s.create = strings.TrimSuffix(s.create, ")") + ", " + index + ") ENGINE=InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 		s.insert = "INSERT IGNORE" + into + "(?, ?, ?)"

@@ -55,7 +55,7 @@ var tableName = regexp.MustCompile(`^([A-Za-z_]\w{0,62}\.)?[A-Za-z_]\w{0,62}$`)
 
 const (
 	maxConsumer = 255
-	forgetBatch = 1000 // rows
+	forgetBatch = 500 // rows
 )
 
 // New returns an inbox. It does not use the database yet.
@@ -165,18 +165,56 @@ func (in *Inbox) Skipped() int64 { return in.skipped.Load() }
 // Forget removes the keys that the consumer has handled before a time, and returns their number. Their messages are handled again if they
 // are delivered again. So keep keys for longer than the brokers keep messages.
 func (in *Inbox) Forget(ctx context.Context, before time.Time) (int64, error) {
-	statement, batched := in.sql.forget, in.hasIndex(ctx)
-	if batched { // MySQL ignores the index if one statement removes a large part of the table
-		statement += fmt.Sprint(" ORDER BY handled_ms LIMIT ", forgetBatch)
+	forget := in.forgetAtOnce
+	if in.hasIndex(ctx) {
+		forget = in.forgetInBatches
 	}
-	for removed := int64(0); ; {
-		result, err := in.cfg.DB.ExecContext(ctx, statement, in.cfg.Consumer, before.UnixMilli())
-		if err != nil {
-			return removed, fmt.Errorf("remove old keys from table %s: %w", in.cfg.Table, err)
+	removed, err := forget(ctx, before.UnixMilli())
+	if err != nil {
+		return removed, fmt.Errorf("remove old keys from table %s: %w", in.cfg.Table, err)
+	}
+	return removed, nil
+}
+
+func (in *Inbox) forgetAtOnce(ctx context.Context, beforeMs int64) (int64, error) {
+	return rowsAffected(in.cfg.DB.ExecContext(ctx, in.sql.forget, in.cfg.Consumer, beforeMs))
+}
+
+// forgetInBatches finds keys without locking, and deletes by primary key. With a DELETE of a range, MySQL would lock the gaps next to it,
+// and ignore the index if the range is a large part of the table.
+func (in *Inbox) forgetInBatches(ctx context.Context, beforeMs int64) (removed int64, err error) {
+	for {
+		keys, err := in.oldKeys(ctx, beforeMs)
+		if err != nil || len(keys) == 0 {
+			return removed, err
 		}
-		rows, err := result.RowsAffected()
-		if removed += rows; err != nil || !batched || rows < forgetBatch {
+		statement := fmt.Sprintf(in.sql.forgetKeys, strings.Repeat(",?", len(keys))[1:])
+		rows, err := rowsAffected(in.cfg.DB.ExecContext(ctx, statement, append(keys, beforeMs)...))
+		if removed += rows; err != nil || len(keys) < forgetBatch {
 			return removed, err
 		}
 	}
+}
+
+func (in *Inbox) oldKeys(ctx context.Context, beforeMs int64) (keys []any, err error) {
+	rows, err := in.cfg.DB.QueryContext(ctx, in.sql.oldKeys, in.cfg.Consumer, beforeMs, forgetBatch)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+	for rows.Next() {
+		var key string
+		if err := rows.Scan(&key); err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, rows.Err()
+}
+
+func rowsAffected(result sql.Result, err error) (int64, error) {
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
 }
