@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/backup/schedule"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
@@ -109,6 +110,9 @@ func allMetrics(t *testing.T) map[string]metric {
 	all.add(t, audit.New(t.TempDir(), nil))
 	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
 	all.add(t, new(auth.Guard))
+	for _, c := range schedule.Metrics(nil, "c") {
+		all.add(t, c)
+	}
 	return all.metrics
 }
 
