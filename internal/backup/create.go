@@ -247,7 +247,14 @@ func (c *copier) copyMetadata(ctx context.Context, m *Manifest) error {
 	if m.Metadata, err = putSingle(ctx, c.o.Archive, stateDir, archive.State, content); err != nil || c.o.Key == nil {
 		return err
 	}
-	if content, _, err = c.read(ctx, protocol.BackupSecrets, "", 0, 0); err != nil {
+	content, _, err = c.read(ctx, protocol.BackupSecrets, "", 0, 0)
+	if m.KeysLeftOut = protocol.CodeOf(err) == protocol.NoPermission; m.KeysLeftOut {
+		if passwords, _, refused := c.read(ctx, protocol.BackupPasswords, "", 0, 0); refused == nil { // access control is off
+			content, err = passwords, nil
+			c.o.Notice("the secret keys of users are left out, because the server runs without --auth: start it with --auth, or use a cluster key")
+		}
+	}
+	if err != nil {
 		return err
 	}
 	if content, err = c.o.Key.seal(content); err != nil {

@@ -260,7 +260,7 @@ func writeMetadata(ctx context.Context, dir string, entries []metadata.Entry) (e
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	table, err := metadata.Open(metadata.Options{Dir: dir})
+	table, err := metadata.Open(metadata.Options{Restoring: true, Dir: dir})
 	if err != nil {
 		return err
 	}

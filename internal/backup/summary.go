@@ -17,7 +17,7 @@ func (m *Manifest) Summary() protocol.BackupSummary {
 	s := protocol.BackupSummary{ID: m.ID(), Began: m.Began, Bytes: m.Bytes(), Complete: m.Complete(), SecretKeys: "left out"}
 	if m.SecretCount == 0 {
 		s.SecretKeys = "none"
-	} else if m.Secrets != nil {
+	} else if m.Secrets != nil && !m.KeysLeftOut {
 		s.SecretKeys = "encrypted"
 	}
 	return s

@@ -62,10 +62,8 @@ func (h backupHandler) read(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	if req.Part == protocol.BackupSecrets { // also if other refusals are only logged
-		if err := h.gate.Check(h.gate.Caller(x), router.Manage.On(router.Cluster), "read the secret keys of users"); err != nil {
-			return nil, err
-		}
+	if err := h.checkPart(x, &req); err != nil {
+		return nil, err
 	}
 	ctx, cancel := whileConnected(x.Conn)
 	defer cancel()
@@ -74,4 +72,18 @@ func (h backupHandler) read(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	return &remoting.Command{Header: header.Of(protocol.ReadBackupResponse{Next: next}), Body: data}, nil
+}
+
+// checkPart returns an error if the caller may not read the secrets in a part, also if other refusals are only logged.
+func (h backupHandler) checkPart(x *remoting.Exchange, req *protocol.ReadBackupHeader) error {
+	if req.Part == protocol.BackupSecrets && h.gate.Guard == nil && !h.source.HasSecretKeys() {
+		req.Part = protocol.BackupPasswords // the same, except for a key that is created meanwhile
+	}
+	switch req.Part {
+	case protocol.BackupSecrets:
+		return h.gate.CheckSecretKeys(h.gate.Caller(x), x.Conn.IsLocal(), "read the secret keys of users")
+	case protocol.BackupPasswords:
+		return h.gate.Check(h.gate.Caller(x), router.Manage.On(router.Cluster), "read the secret keys of users")
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ package broker
 // GET_SUBSCRIPTIONGROUP_CONFIG (352), UPDATE_AND_GET_GROUP_FORBIDDEN (353).
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -41,7 +42,7 @@ func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := decodeBody(x, c); err != nil {
 		return nil, err
 	}
-	if err := refuseOnSlave(h.role); err != nil {
+	if err := cmp.Or(refuseOnSlave(h.role), h.groups.CheckRetryDelays(c)); err != nil {
 		return nil, err
 	}
 	return h.sharing.serve(x, h.sharing.define(metadata.Groups, c.GroupName, editGroup(c), func() error { return h.apply([]*protocol.SubscriptionGroupConfig{c}) }))
@@ -50,6 +51,9 @@ func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.SubscriptionGroupListBody
 	if err := decodeBody(x, &req); err != nil {
+		return nil, err
+	}
+	if err := h.groups.CheckRetryDelays(req.GroupConfigList...); err != nil {
 		return nil, err
 	}
 	return h.sharing.reported(h.apply(req.GroupConfigList))

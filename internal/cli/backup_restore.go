@@ -99,6 +99,8 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 	switch {
 	case m.SecretCount > 0 && m.Secrets == nil:
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out, because the backup was created without --key-file: give each user a new key")
+	case m.KeysLeftOut && o.Key != nil:
+		cmd.PrintErrln("goddard: the secret keys of users are left out, because the backup is of a server without --auth: give each user a new key")
 	case m.SecretCount > 0 && o.Key == nil:
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file, or give each user a new key")
 	}

@@ -37,7 +37,7 @@ func createUser(ctx context.Context, c *call, in *userInput) (*done, error) {
 	if c.users.exists(in.Name) {
 		return nil, invalid("user %s exists already", in.Name)
 	}
-	err := c.users.set(ctx, in.Name, in.Role, in.Password)
+	err := c.users.create(ctx, in.Name, in.Role, in.Password)
 	return &done{c.say("User %s was created.", in.Name), "/users"}, err
 }
 

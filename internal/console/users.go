@@ -252,6 +252,25 @@ func hashOf(password string, salt []byte, rounds int) ([]byte, error) {
 	return pbkdf2.Key(sha256.New, password, salt, rounds, sha256.Size)
 }
 
+// create creates a user. The name must be new also among the users without a password: their keys would get the role.
+func (u *users) create(ctx context.Context, name string, r role, password string) error {
+	x, err := withPassword(name, password, u.rounds)
+	if err != nil {
+		return err
+	}
+	change := auth.Change{What: "create in the console", Name: name, Audited: true}
+	return u.change(ctx, name, true, func() error {
+		return u.directory.SetPassword(ctx, change, x.password(), func(stored *auth.User, exists bool) error {
+			// A restore without secrets leaves users that have neither a password nor a key.
+			if exists && (len(stored.Keys)+len(stored.Entries) > 0 || u.exists(name)) || u.directory.CheckNewLogin(name) != nil {
+				return invalid("user %s exists already", name)
+			}
+			stored.Role = auth.Role(r)
+			return nil
+		})
+	})
+}
+
 // set creates or changes a user. The role or the password may be "": they do not change.
 func (u *users) set(ctx context.Context, name string, r role, password string) error {
 	// The console writes its own entry to the audit log.

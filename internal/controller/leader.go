@@ -25,6 +25,7 @@ import (
 type leading struct {
 	proposals map[uint64]func(Result)              // events that are not applied yet
 	changes   map[uint64][]func(*remoting.Command) // who waits for changes of metadata, by their ids
+	growth    int                                  // bytes by which these changes enlarge the metadata, see metadata.Table.Admit
 	lastID    uint64                               // of a proposal
 	electing  map[string]bool                      // groups whose election is not applied yet
 	unelected map[string]*unelected                // by group: why no master can be elected

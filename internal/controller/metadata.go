@@ -166,7 +166,7 @@ func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change
 	}
 	perMiB := time.Duration(len(body)>>20) * time.Second
 	for led := time.Now(); ; {
-		if resp := c.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && resp.Code == protocol.Success {
+		if resp := c.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && isDecision(resp) {
 			return changeResult(resp)
 		}
 		select {
@@ -248,6 +248,9 @@ func (c *Controller) changeMetadataRequest(x *remoting.Exchange) (*remoting.Comm
 	if len(body) > metadata.MaxChange || bytes.Count(body, []byte("{")) > maxObjects || json.Unmarshal(body, e) != nil {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the body is not a change of metadata, or is too large")
 	}
+	if refusal := c.protectSecretKeys(x, e); refusal != nil {
+		return refusal, nil
+	}
 	size := int64(len(body))
 	if c.received.Add(size) <= maxReceived/2 { // the rest is for messages of raft
 		reply := x.ReplyTo()
@@ -285,7 +288,7 @@ func (c *Controller) proposeMetadata(e *ChangeMetadata, done func(*remoting.Comm
 			if _, applied := c.state.Metadata.applied(e.ID); applied || leads && e.Empty() {
 				respond(Result{})
 			} else if leads {
-				c.propose(Event{Metadata: e}, respond)
+				c.proposeAdmitted(e, respond)
 			} else {
 				respond(Result{Err: errNotLeader})
 			}

@@ -70,7 +70,7 @@ func (m *metrics) observe(r *router.Route) {
 	v, _ := m.requests.LoadOrStore(r.Code, &requestMetrics{name: name})
 	observer, handle := v.(*requestMetrics), r.Handle
 	r.Handle = func(x *remoting.Exchange) (*remoting.Command, error) {
-		x.Observer = observer
+		router.MeasureWith(x, observer)
 		return handle(x)
 	}
 }

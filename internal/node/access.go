@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -109,7 +110,10 @@ func ReadPlain(files auth.PlainFiles) (auth.Plain, error) {
 
 // gate returns the gate of the roles, without the cluster key. A process without a broker may not know the users of the brokers.
 func (n *node) gate() router.Gate {
-	return router.Gate{Guard: n.users.Guard(), CertUser: n.tls.User, Decorate: n.decorate, OpenQueries: n.cfg.Broker == nil}
+	return router.Gate{
+		Guard: n.users.Guard(), CertUser: n.tls.User, Decorate: n.decorate, OpenQueries: n.cfg.Broker == nil,
+		AllowLocalAdmin: n.cfg.AllowLocalAdmin, OnRefusal: n.auditRefusal,
+	}
 }
 
 // dialAsServer connects the console or the gRPC endpoint to a server. With access control, they check their own callers, and need the rights
@@ -187,6 +191,7 @@ func (n *node) startAccess() {
 				err = n.createFirst(ctx)
 			}
 			if err == nil {
+				n.nameAdministrators()
 				break
 			}
 			if ctx.Err() == nil {
@@ -196,6 +201,12 @@ func (n *node) startAccess() {
 		}
 		return nil
 	})
+}
+
+// nameAdministrators logs who has all rights. Somebody may have added an administrator while access control was off.
+func (n *node) nameAdministrators() {
+	n.log.Info("access control is on, and these users are administrators: remove unknown ones with 'goddard user delete'",
+		"administrators", strings.Join(n.users.Administrators(), ","))
 }
 
 // waitShared waits until the servers of a cluster share the metadata. It returns false if ctx has ended.

@@ -175,7 +175,9 @@ func (k *Check) Certified(name string) {
 	if name == "" || k.login.User != "" || k.failure != noUser {
 		return
 	}
-	if a := k.lookUp([]byte(name)); a != nil {
+	if a := k.lookUp([]byte(name)); a != nil && a.ofServers {
+		k.failure = fmt.Sprintf("User:%s is not found. The name is reserved for servers, and no certificate stands for it.", a.Name)
+	} else if a != nil {
 		k.accept(a)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // Users is the kind of the entries in the cluster's metadata that hold a User. The key is the name.
-const Users metadata.Kind = "user"
+const Users = metadata.Users
 
 // Change is a change of a user that was made at this server.
 type Change struct {
@@ -117,7 +117,7 @@ func (d *Directory) List() []User {
 	var users []User
 	for _, e := range d.cfg.Store.List(Users) {
 		var u User
-		if e.Decode(&u) != nil {
+		if e.Decode(&u) != nil || u.Name != e.Key { // it would replace the user with that name
 			u = User{Name: e.Key, Disabled: true}
 		}
 		users = append(users, u)

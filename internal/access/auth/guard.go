@@ -120,11 +120,14 @@ func (g *Guard) update(change func()) {
 		}
 		users[u.Name] = u
 	}
+	ofServers := map[string]bool{}
 	for _, server := range []signing.Credentials{g.cfg.Inner, g.own} {
 		if u := users[server.AccessKey]; server.AccessKey != "" {
 			keys := []Key{{Secret: server.SecretKey}}
 			if u.Role == Admin && !u.Disabled { // the keys of another user with this name must not gain the role
 				keys = append(keys, slices.DeleteFunc(slices.Clone(u.Keys), func(k Key) bool { return k.Secret == server.SecretKey })...)
+			} else {
+				ofServers[server.AccessKey] = true
 			}
 			users[server.AccessKey] = User{Name: server.AccessKey, Role: Admin, Keys: keys}
 		}
@@ -134,6 +137,7 @@ func (g *Guard) update(change func()) {
 	next.trusted, _ = parseAddresses(g.plain.Trusted...) // checked when the files were read
 	for name, u := range users {
 		next.accounts[name] = newAccount(u, now)
+		next.accounts[name].ofServers = ofServers[name] || name == ServerUser
 		for _, k := range u.Keys {
 			if k.Expires.After(now) && (next.expires.IsZero() || k.Expires.Before(next.expires)) {
 				next.expires = k.Expires

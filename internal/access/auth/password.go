@@ -15,7 +15,7 @@ import (
 
 // Passwords is the kind of the entries in the cluster's metadata that hold a Password. Each has an entry of its own, so that a user keeps
 // all passwords when the tables of several servers are merged: each server of earlier releases has its own user admin.
-const Passwords metadata.Kind = "password"
+const Passwords = metadata.Passwords
 
 // Password is the hash of a password for the console.
 type Password struct {

@@ -26,6 +26,8 @@ type account struct {
 	User
 	secrets []*secret
 	trusted addresses
+	// ofServers is set if the account has the role admin only because servers sign with its key. Its name alone proves nothing.
+	ofServers bool
 
 	named    map[string][]*rule // rules without a prefix, in order
 	patterns []*rule            // the others, in order

@@ -37,6 +37,10 @@ type Gate struct {
 	Decorate func(Gate, Route) Route
 	// OpenQueries lets everybody make the requests Known, Get and List. It is for a process that does not know the users of the brokers.
 	OpenQueries bool
+	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
+	AllowLocalAdmin bool
+	// OnRefusal is called for the refusals that Guard does not report: those for a missing cluster key. It may be nil, and must not block.
+	OnRefusal func(auth.Refusal)
 }
 
 // Check returns an error if an authenticated caller may not make a request on all resources of its kinds. what names the request in the
@@ -55,9 +59,30 @@ func (g Gate) checkKey(c Caller, a Access, what string) error {
 	case !a.declared():
 		return errUndeclared
 	case a.Action == Internal && !c.HasKey && g.Key != nil:
-		return g.Key.Missing(c.Addr, what)
+		return g.reported(c, what, g.Key.Missing(c.Addr, what))
 	}
 	return nil
+}
+
+// reported passes a refusal to OnRefusal and returns it. err may be nil.
+func (g Gate) reported(c Caller, what string, err error) error {
+	if err != nil && g.OnRefusal != nil {
+		g.OnRefusal(auth.Refusal{User: c.User, Addr: c.Addr, Request: what, Reason: answerOf(err).Remark})
+	}
+	return err
+}
+
+// CheckSecretKeys returns an error unless a caller may read or change the secret keys of users. Keys outlast a start without access control, so
+// the check also applies then, and in log-only mode. local is whether the caller is on the machine of a server.
+func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
+	switch {
+	case g.Guard != nil:
+		return g.Check(c, Manage.On(Cluster), what)
+	case c.HasKey, local && g.AllowLocalAdmin:
+		return nil
+	}
+	return g.reported(c, what, protocol.Errorf(protocol.NoPermission,
+		"cannot %s while access control is off: start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
 // guards reports whether access control applies to a request.

@@ -10,3 +10,19 @@ type Observer interface {
 	// Route returns the observer of a route. New calls it for each route. lane is "" for inline handlers.
 	Route(code int32, name, lane string) remoting.Observer
 }
+
+// WrappingObserver is an observer that Gate.Decorate has put before the one that measures a request.
+type WrappingObserver interface {
+	remoting.Observer
+	// Wrap replaces the observer to which responses are passed on.
+	Wrap(remoting.Observer)
+}
+
+// MeasureWith replaces the observer that measures a request. Handlers must not assign x.Observer: that would drop the entry of the audit log.
+func MeasureWith(x *remoting.Exchange, o remoting.Observer) {
+	if outer, ok := x.Observer.(WrappingObserver); ok {
+		outer.Wrap(o)
+	} else {
+		x.Observer = o
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -150,8 +151,8 @@ func (s *Source) Read(ctx context.Context, req *protocol.ReadBackupHeader) (data
 		data, err = s.readState(req.Snapshot, req.Offset, size)
 	case protocol.BackupObject:
 		data, err = s.readObject(ctx, req.Name, archive.Span{Offset: req.Offset, Size: size})
-	case protocol.BackupMetadata, protocol.BackupSecrets:
-		data, err = s.readMetadata(ctx, req.Part == protocol.BackupSecrets)
+	case protocol.BackupMetadata, protocol.BackupSecrets, protocol.BackupPasswords:
+		data, err = s.readMetadata(ctx, req.Part)
 	default:
 		err = protocol.Errorf(protocol.SystemError, "a snapshot has no part %.40q", req.Part)
 	}
@@ -186,14 +187,24 @@ func (s *Source) readObject(ctx context.Context, name string, at archive.Span) (
 // syncWait is how long a backup waits for the newest metadata. Without controllers, the copy of this server is better than no backup.
 const syncWait = 3 * time.Second
 
-func (s *Source) readMetadata(ctx context.Context, secrets bool) ([]byte, error) {
+func (s *Source) readMetadata(ctx context.Context, part string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, syncWait)
 	defer cancel()
 	_ = s.d.Metadata.Sync(ctx)
-	if secrets {
-		return s.d.Metadata.Export(func(e metadata.Entry) (any, bool) { return e.Value, !metadata.Public(e.Kind) })
+	if part != protocol.BackupMetadata {
+		return s.d.Metadata.Export(func(e metadata.Entry) (any, bool) {
+			if part == protocol.BackupPasswords && e.Kind == auth.Users {
+				return withoutSecrets(e), true
+			}
+			return e.Value, !metadata.Public(e.Kind)
+		})
 	}
 	return s.d.Metadata.Export(func(e metadata.Entry) (any, bool) { return withoutSecrets(e), true })
+}
+
+// HasSecretKeys reports whether a user has a secret key.
+func (s *Source) HasSecretKeys() bool {
+	return slices.ContainsFunc(s.d.Metadata.List(auth.Users), func(e metadata.Entry) bool { return auth.ChangesKeys(nil, e.Value) })
 }
 
 // withoutSecrets returns the value of an entry without its secrets. It is nil if it is not known which parts are secret.

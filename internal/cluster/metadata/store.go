@@ -26,6 +26,8 @@ type Options struct {
 	Logger *slog.Logger // nil: none
 	// InCluster is set if Follow will be called soon. Until then, changes wait.
 	InCluster bool
+	// Restoring lets all kinds use the Reserved room, as the table in a backup may have done.
+	Restoring bool
 }
 
 // ownSource begins the source of a table that no controller has.
@@ -33,8 +35,9 @@ const ownSource = "own-"
 
 // Store is the metadata as a server knows it. All methods may be called concurrently. Only Change, Sync and WaitCurrent block.
 type Store struct {
-	log     *slog.Logger
-	changes atomic.Int64 // see Revision
+	log       *slog.Logger
+	changes   atomic.Int64 // see Revision
+	restoring bool         // see Options
 
 	writing sleep.Mutex // held from the decision on an update until it is applied; before mu
 	file    file
@@ -62,6 +65,7 @@ func Open(o Options) (*Store, error) {
 	s := InMemory()
 	s.log = cmp.Or(o.Logger, s.log)
 	s.file = file{fs: cmp.Or(o.FS, vfs.Private), dir: o.Dir, log: s.log}
+	s.restoring = o.Restoring
 	if o.InCluster {
 		s.standing = undecided
 	}
@@ -182,6 +186,9 @@ func (s *Store) Sync(ctx context.Context) error {
 
 // changeAlone makes a change without controllers. The caller holds writing.
 func (s *Store) changeAlone(c *Change) (int64, error) {
+	if _, err := s.table.Admit(c, 0); err != nil && !s.restoring {
+		return s.table.revision, err
+	}
 	changed, err := s.table.decide(c)
 	if len(changed) == 0 {
 		return s.table.revision, err

@@ -42,11 +42,12 @@ var BackupSettings = []string{
 
 // Parts of a snapshot.
 const (
-	BackupState    = "state"    // a tar file: BackupContentsFile, and files by their paths in the store
-	BackupLog      = "log"      // whole records. Blanks and damaged records are left out
-	BackupObject   = "object"   // an object in BackupContents
-	BackupMetadata = "metadata" // the metadata of the cluster without secrets, as a JSON array of entries
-	BackupSecrets  = "secrets"  // likewise, the entries with secrets
+	BackupState     = "state"     // a tar file: BackupContentsFile, and files by their paths in the store
+	BackupLog       = "log"       // whole records. Blanks and damaged records are left out
+	BackupObject    = "object"    // an object in BackupContents
+	BackupMetadata  = "metadata"  // the metadata of the cluster without secrets, as a JSON array of entries
+	BackupSecrets   = "secrets"   // likewise, the entries with secrets
+	BackupPasswords = "passwords" // like BackupSecrets, without the secret keys of users
 )
 
 // ReadBackupHeader is the header of READ_BACKUP (900401). The body of the response is the part from Offset on, up to End. It may be shorter.

@@ -22,39 +22,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ofOperators are the requests with router.Internal that people send. Servers send the others all the time.
-var ofOperators = []int32{
-	protocol.ControllerElectMaster, protocol.CleanBrokerData, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement, protocol.ActAsMaster,
-}
-
 // Bodies are left out, because they may have secrets, except for those of these requests.
 var (
 	withSettings = []int32{protocol.UpdateBrokerConfig, protocol.UpdateNameServerConfig}
 	withJSON     = []int32{protocol.UpdateAndCreateTopicList, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList, protocol.ChangeQuota}
 )
 
-// changes reports whether the requests of a route are recorded. Changes of users are reported by their directory, which knows what they mean.
-func changes(r *router.Route) bool {
-	switch r.Access.Action {
-	case router.Create, router.Update, router.Delete:
-		return true
-	}
-	return slices.Contains(ofOperators, r.Code)
-}
-
-// Record returns r with handlers that add its requests to a log, if these change something. An entry is added with the response.
+// Record returns r with handlers that add its requests to a log, if these change something or return secrets. An entry is added with the response.
 func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
-	if !changes(&r) {
+	if !Records(&r) {
 		return r
 	}
 	action := strings.ToLower(strings.ReplaceAll(r.Name, "_", " "))
 	record := func(handle router.HandlerFunc) router.HandlerFunc {
 		return func(x *remoting.Exchange) (*remoting.Command, error) {
-			if _, begun := x.Observer.(*pending); !begun {
+			if _, begun := x.Observer.(*pending); !begun && !isRoutine(&x.Request) {
 				c := gate.Caller(x)
 				e := audit.Entry{User: c.User, Address: c.Addr.Addr().Unmap().String(), Action: actionOf(action, &x.Request), Via: audit.ViaRemoting}
 				e.Object, e.Details = describe(&x.Request)
-				x.Observer = &pending{log, e, x.Observer}
+				if slices.Contains(copiedBySlaves, r.Code) {
+					e.Repeats, e.Object = audit.Constantly, "from "+e.Address
+				}
+				x.Observer = &pending{log, e, x.Observer, slices.Contains(ofDirectory, r.Code)}
 			}
 			return handle(x)
 		}
@@ -74,23 +63,33 @@ func actionOf(action string, req *remoting.Command) string {
 		return "check definitions"
 	case req.Code == protocol.ControllerChangePlacement && header.Decode(req.Fields, &placement) == nil && placement.DryRun:
 		return "check placement"
+	case req.Code == protocol.ReadBackup:
+		return "back up secrets"
+	case req.Code == protocol.AuthGetUser, slices.Contains(copiedBySlaves, req.Code):
+		return "read secret keys"
 	}
 	return action
 }
 
 // pending is the entry of a request without a response.
 type pending struct {
-	log   *audit.Log
-	entry audit.Entry
-	next  remoting.Observer // may be nil
+	log         *audit.Log
+	entry       audit.Entry
+	next        remoting.Observer // may be nil
+	onlyFailure bool
 }
+
+// Wrap implements router.WrappingObserver.
+func (p *pending) Wrap(next remoting.Observer) { p.next = next }
 
 // Answered implements remoting.Observer.
 func (p *pending) Answered(resp *remoting.Command, a remoting.Answer) {
 	if resp.Code != protocol.Success {
 		p.entry.Error = cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
 	}
-	p.log.Add(p.entry)
+	if p.entry.Error != "" || !p.onlyFailure {
+		p.log.Add(p.entry)
+	}
 	if p.next != nil {
 		p.next.Answered(resp, a)
 	}
@@ -102,7 +101,7 @@ const (
 )
 
 // objectFields name what a request acts on.
-var objectFields = []string{"topic", "consumerGroup", "group", "groupName", "destGroup", "brokerName", "namespace", "key", "kind", "name"}
+var objectFields = []string{"topic", "consumerGroup", "group", "groupName", "destGroup", "brokerName", "namespace", "key", "kind", "name", "username"}
 
 // describe returns the object of a request, and its parameters without secrets.
 func describe(req *remoting.Command) (object string, details json.RawMessage) {
