@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -28,16 +29,15 @@ func requestRights() map[int32]router.Rights {
 	}
 	topic, group, consumerGroup := []string{"topic"}, []string{"group"}, []string{"consumerGroup"}
 
-	// Producers.
-	set(router.Rights{Find: needSend("topic", "properties", "batch")}, protocol.SendMessage, protocol.SendReplyMessage)
-	set(router.Rights{Find: needSend("b", "i", "m")}, protocol.SendMessageV2, protocol.SendBatchMessage, protocol.SendReplyMessageV2)
+	// Producers. The routes of sends have their rights already, see needSend.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID)
 	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
 
 	// Consumers.
-	set(router.Rights{Topic: topic, Group: consumerGroup, Lasts: true},
-		protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.Notification, protocol.PopLiteMessage)
+	set(router.Rights{Find: needAsMember, Lasts: true}, protocol.PullMessage, protocol.LitePullMessage)
+	set(router.Rights{Find: needPop, Lasts: true}, protocol.PopMessage)
+	set(router.Rights{Topic: topic, Group: consumerGroup, Lasts: true}, protocol.Notification, protocol.PopLiteMessage)
 	set(router.Rights{Topic: topic, Group: consumerGroup},
 		protocol.PeekMessage, protocol.PollingInfo)
 	set(router.Rights{Topic: topic, Group: group},
@@ -53,8 +53,8 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: inBody(needLiteSubscriptions), Lasts: true}, protocol.LiteSubscriptionCtl)
 	set(router.Rights{Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.both(b.Topic, b.ConsumerGroup) })}, protocol.QueryAssignment)
 	set(router.Rights{Group: consumerGroup, Or: auth.Get}, protocol.GetConsumerListByGroup)
-	set(router.Rights{Topic: topic, Group: consumerGroup, Or: auth.Get}, protocol.QueryConsumerOffset)
-	set(router.Rights{Topic: topic, Group: consumerGroup, Or: auth.Update}, protocol.UpdateConsumerOffset)
+	set(router.Rights{Find: needAsMember, Or: auth.Get}, protocol.QueryConsumerOffset)
+	set(router.Rights{Find: needAsMember, Or: auth.Update}, protocol.UpdateConsumerOffset)
 	set(router.Rights{Topic: topic, Or: auth.Get},
 		protocol.GetMaxOffset, protocol.GetMinOffset, protocol.SearchOffsetByTimestamp, protocol.GetEarliestMsgStoreTime)
 
@@ -92,7 +92,9 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
+// both is for requests that return no messages.
 func (n needs) both(topic, group string) {
+	n.check.AsMember([]byte(group))
 	n.topic(topic)
 	n.group(group)
 }
@@ -110,10 +112,11 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 }
 
 // needSend returns the Find of a send with the given names of fields. A message can name light queues that also receive it.
-func needSend(topicField, propertiesField, batchField string) func(*auth.Check, auth.Actions, *remoting.Command) {
+func needSend(topics *topic.Table, topicField, propertiesField, batchField string) func(*auth.Check, auth.Actions, *remoting.Command) {
 	dispatch := []byte(message.PropMultiDispatch)
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 		router.NeedFields(k, actions, auth.Topic, req, topicField)
+		needOrigin(needs{k, auth.Pub | auth.Sub}, topics, req, topicField, propertiesField, batchField)
 		queues := func(properties []byte) {
 			for _, pair := range bytes.Split(properties, []byte{2}) {
 				if name, list, _ := bytes.Cut(pair, []byte{1}); bytes.Equal(name, dispatch) {
@@ -152,6 +155,7 @@ func needBatchAck(n needs, b *protocol.BatchAckBody) {
 
 func needHeartbeat(n needs, b *protocol.HeartbeatData) {
 	for _, c := range b.ConsumerDataSet {
+		n.check.AsMember([]byte(c.GroupName))
 		n.group(c.GroupName)
 		for _, s := range c.SubscriptionDataSet {
 			if s != nil {
@@ -168,6 +172,7 @@ func needLeave(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 }
 
 func needLocks(n needs, b *protocol.LockBatchBody) {
+	n.check.AsMember([]byte(b.ConsumerGroup))
 	n.group(b.ConsumerGroup)
 	for _, q := range b.MQSet {
 		n.topic(q.Topic)

@@ -13,9 +13,11 @@ func (b *Broker) retryTable() state.Table {
 		}
 	}
 	clears := func() bool { return b.cfg.Load().Topics.ClearRetryOnDelete }
+	unregister := b.gate.Guard.AddRetryTopics(b.retries)
 	return state.Table{
-		Name: "retry topics",
-		Lead: func() error { report(b.retries.RecordAll()); return nil },
+		Name:  "retry topics",
+		Lead:  func() error { report(b.retries.RecordAll()); return nil },
+		Close: func() error { unregister(); return nil },
 		Dependents: func(d *state.Deletion) (names []string) {
 			// A group with members keeps its retry topics, because their next heartbeat creates the group again.
 			if d.Progress && b.members.Consumers(d.Group) == nil {

@@ -63,7 +63,7 @@ func (b *Broker) newHandlers() *handlers {
 		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
 		topics:       b.newTopicHandler(),
 		groups:       b.newGroupHandler(),
-		definitions:  &definitionHandler{sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},
+		definitions:  &definitionHandler{groups: b.groups, sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},
 		check:        &groupCheckHandler{checker: b.checker},
 		calls:        &clientCallHandler{cfg: b.cfg, members: b.members, topics: b.topics, groups: b.groups, store: b.store},
 		queues:       &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
@@ -107,15 +107,17 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 // that reads the connection. They must not block.
 func (b *Broker) routes() (main, fast []router.Route) {
 	h, l, pops := b.newHandlers(), b.lanes, popHandler{b.Pop(), b.newLiteHandler()}
+	sendV1 := router.Rights{Find: needSend(b.topics, "topic", "properties", "batch")}
+	sendV2 := router.Rights{Find: needSend(b.topics, "b", "i", "m")}
 
 	both := []router.Route{
-		{Code: protocol.SendMessage, Name: "send", Access: router.Pub.On(router.Topic).AtMaster(), Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
-		{Code: protocol.SendMessageV2, Name: "send", Access: router.Pub.On(router.Topic).AtMaster(), Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
-		{Code: protocol.SendBatchMessage, Name: "send batch", Access: router.Pub.On(router.Topic).AtMaster(), Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
+		{Code: protocol.SendMessage, Name: "send", Access: router.Pub.On(router.Topic).AtMaster(), Rights: sendV1, Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
+		{Code: protocol.SendMessageV2, Name: "send", Access: router.Pub.On(router.Topic).AtMaster(), Rights: sendV2, Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
+		{Code: protocol.SendBatchMessage, Name: "send batch", Access: router.Pub.On(router.Topic).AtMaster(), Rights: sendV2, Inline: h.send.serveInline, Handle: h.send.serveOnLane, Lane: l.send},
 		{Code: protocol.ConsumerSendMsgBack, Name: "send back", Access: router.Sub.On(router.Group | router.Message).AtSettledMaster(), Handle: h.back.serve, Lane: l.send},
 		{Code: protocol.EndTransaction, Name: "end transaction", Access: router.Pub.On(router.Message).AtSettledMaster(), Inline: h.transactions.endInline, Handle: h.transactions.endOnLane, Lane: l.transaction},
-		{Code: protocol.SendReplyMessage, Name: "reply", Access: router.Pub.On(router.Topic), Handle: h.reply.serve, Lane: l.reply},
-		{Code: protocol.SendReplyMessageV2, Name: "reply", Access: router.Pub.On(router.Topic), Handle: h.reply.serve, Lane: l.reply},
+		{Code: protocol.SendReplyMessage, Name: "reply", Access: router.Pub.On(router.Topic), Rights: sendV1, Handle: h.reply.serve, Lane: l.reply},
+		{Code: protocol.SendReplyMessageV2, Name: "reply", Access: router.Pub.On(router.Topic), Rights: sendV2, Handle: h.reply.serve, Lane: l.reply},
 		{Code: protocol.QueryMessage, Name: "query", Access: router.Sub.On(router.Topic), Handle: h.query.query, Lane: l.query},
 		{Code: protocol.QueryAllTopics, Name: "query all topics", Access: router.Sub.On(router.Message), Handle: h.query.queryAll, Lane: l.query},
 		{Code: protocol.ViewMessageByID, Name: "view", Access: router.Sub.On(router.Message), Handle: h.query.view, Lane: l.query},

@@ -51,7 +51,8 @@ type Check struct {
 	free    bool     // the caller needs no right
 	holder  *holder  // nil: the request does not last
 	refusal *Refusal
-	always  bool // the refusal also counts in log-only mode
+	always  bool   // the refusal also counts in log-only mode
+	member  []byte // see AsMember
 	scratch []byte
 }
 
@@ -213,10 +214,11 @@ func (k *Check) Need(actions Actions, kind Kind, name []byte) {
 		name = k.guard.cluster
 	}
 	if k.holder != nil {
-		k.scratch = append(append(k.scratch[:0], byte(actions), byte(kind)), name...)
+		k.scratch = append(k.scratch[:0], byte(actions), byte(kind), byte(len(k.member)))
+		k.scratch = append(append(k.scratch, k.member...), name...)
 	}
 	if !k.free && !k.guard.cfg.NoAuthorization {
-		if r, about := k.account.decide(need{kind, name}, actions, k.login.source()); !r.allows() {
+		if r, about := k.guard.decide(k.account, need{kind: kind, name: name}, k.member, actions, k.login.source()); !r.allows() {
 			k.deny(about.resource(), actions, r)
 			return
 		}

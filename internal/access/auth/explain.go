@@ -45,11 +45,11 @@ func (g *Guard) explain(q Question) (allowed bool, reason string) {
 	case g.cfg.NoAuthorization:
 		return true, "authorizationEnabled is false"
 	}
-	asked := need{q.Resource.Kind, []byte(q.Resource.Name)}
+	asked := need{kind: q.Resource.Kind, name: []byte(q.Resource.Name)}
 	if asked.kind == Cluster {
 		asked.name = g.cluster
 	}
-	r, about := a.decide(asked, q.Actions, q.From)
+	r, about := g.decide(a, asked, nil, q.Actions, q.From)
 	switch {
 	case r == nil:
 		reason = fmt.Sprintf("no entry allows %s on %s", q.Actions, about.resource())

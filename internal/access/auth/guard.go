@@ -46,6 +46,7 @@ type Guard struct {
 
 	rules    atomic.Pointer[rules]
 	holders  sync.Map // Conn to *holder
+	brokers  sync.Map // its keys are RetryTopics
 	refusals refusals
 	refused  atomic.Int64
 

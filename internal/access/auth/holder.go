@@ -20,7 +20,7 @@ type holder struct {
 	conn Conn
 
 	mu     sync.Mutex
-	rights map[login]map[string]struct{} // actions, kind and name, see Check.Need
+	rights map[login]map[string]struct{} // actions, kind, length of the member, member and name, see Check.Need
 	bytes  int
 	full   bool // rights is incomplete: every change of the rules closes the connection
 }
@@ -112,7 +112,9 @@ func (g *Guard) lost(h *holder, now *rules) (login, string) {
 			return l, "the rules have changed, and the connection uses too many rights to check them again"
 		}
 		for right := range rights {
-			k.Need(Actions(right[0]), Kind(right[1]), []byte(right[2:]))
+			names := []byte(right[3:])
+			k.AsMember(names[:right[2]])
+			k.Need(Actions(right[0]), Kind(right[1]), names[right[2]:])
 		}
 		if k.refusal != nil {
 			return l, k.refusal.Reason

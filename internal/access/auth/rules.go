@@ -163,8 +163,9 @@ func (a *account) findForAll(kind Kind, action Actions, from netip.Addr) *rule {
 
 // need is a resource on which a request acts. An empty name means all of the kind.
 type need struct {
-	kind Kind
-	name []byte
+	kind  Kind
+	name  []byte
+	group []byte // that owns a retry topic; nil: the name says which
 }
 
 func (n need) resource() Resource {
@@ -207,10 +208,13 @@ func (a *account) decideOne(n need, action Actions, from netip.Addr) (*rule, nee
 	case hasPrefix(n.name, protocol.RetryPrefix):
 		prefix = protocol.RetryPrefix
 		group, _, _ := bytes.Cut(n.name[len(prefix):], []byte("+")) // the retry topic of POP ends with the name of the topic
-		owner = need{Group, group}
+		if n.group != nil {
+			group = n.group
+		}
+		owner = need{kind: Group, name: group}
 	case moves && hasPrefix(n.name, protocol.DeadLetterPrefix):
 		prefix = protocol.DeadLetterPrefix
-		owner = need{Group, n.name[len(prefix):]}
+		owner = need{kind: Group, name: n.name[len(prefix):]}
 	case action == Sub && hasPrefix(n.name, protocol.LMQPrefix):
 		prefix = protocol.LMQPrefix
 	case moves && holdsOthers(n.name):

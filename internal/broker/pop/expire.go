@@ -216,6 +216,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		ReconsumeTimes: r.ReconsumeTimes, PreparedOffset: r.PhysicalOffset + 1, Body: r.Body, Copy: true,
 		Properties: message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup),
 	}
+	if _, claimed := message.FindProperty(m.Properties, message.PropRetryTopic); claimed && !redelivery.HoldsCopies(topic) {
+		m.Properties = message.NormalizeProperties(nil, m.Properties, message.PropRetryTopic)
+	}
 	setDefault := func(name, value string) {
 		if _, found := message.FindProperty(m.Properties, name); !found {
 			m.Properties = message.AppendProperty(m.Properties, name, value)

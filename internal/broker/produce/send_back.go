@@ -73,20 +73,12 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	}
 	h.d.Stats.SendBack(g.GroupName, string(original.Topic))
 	if to.Topic != retry.TopicName {
-		h.deadLettered(g.GroupName, originalTopic(original))
+		h.deadLettered(g.GroupName, redelivery.Origin(original))
 	}
 	h.inFlight.Add(1)
 	h.d.Store.Append(m, request)
 	h.d.Store.Commit()
 	return true, nil
-}
-
-// originalTopic returns the topic of a message before its first retry.
-func originalTopic(r *message.Record) string {
-	if topic, ok := message.FindProperty(r.Properties, message.PropRetryTopic); ok {
-		return string(topic)
-	}
-	return string(r.Topic)
 }
 
 // deadLetterExists is how long duplicate send-backs of a dead letter are detected.

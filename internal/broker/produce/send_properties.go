@@ -26,6 +26,7 @@ type sentProperties struct {
 	innerNum    bool   // INNER_NUM
 	sharded     bool   // __SHARDINGKEY
 	priority    []byte // _SYS_MSG_PRIORITY_
+	origin      []byte // RETRY_TOPIC
 	lmqs        []byte // INNER_MULTI_DISPATCH: names of LMQs, separated by commas
 }
 
@@ -57,6 +58,8 @@ func (p *sentProperties) set(name, value []byte) {
 		p.innerNum = true
 	case message.PropMultiDispatch:
 		p.lmqs = value
+	case message.PropRetryTopic:
+		p.origin = value
 	case message.PropDelay:
 		p.delay = value
 	case message.PropTimerDelaySec:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -78,6 +79,9 @@ func (s *sending) writeProperties() error {
 		all.PutText(message.PropUniqueKey, string(s.uniqueID))
 	}
 	drop, topic := notStored, s.message.Topic
+	if s.sent.origin != nil && redelivery.HoldsCopies(topic) {
+		all.PutText(message.PropRetryTopic, retry.ClaimedOrigin(s.sender.d.Topics, topic, string(s.sent.origin)))
+	}
 	identity := s.cfg
 	all.PutText(message.PropCluster, identity.Cluster)
 	all.PutText(message.PropRegion, identity.RegionID)

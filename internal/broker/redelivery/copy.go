@@ -56,13 +56,7 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 		}
 	}
 	p := message.NormalizeProperties(make([]byte, 0, len(r.Properties)+512), r.Properties, drop...)
-	topic, found := message.FindProperty(r.Properties, message.PropRetryTopic)
-	if !found {
-		group, _ := message.FindProperty(r.Properties, message.PropOriginGroup) // a message in the retry topic of POP consumers has it
-		original, _ := protocol.SplitPopRetryTopic(string(group), string(r.Topic))
-		topic = []byte(original)
-	}
-	p = message.AppendProperty(p, message.PropRetryTopic, string(topic))
+	p = message.AppendProperty(p, message.PropRetryTopic, Origin(r))
 	origin, found := message.FindProperty(r.Properties, message.PropOriginID)
 	if !found {
 		origin = message.AppendOffsetID(nil, r.StoreHost, r.PhysicalOffset)
