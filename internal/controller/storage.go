@@ -155,6 +155,9 @@ func (s *storage) replay(record []byte) error {
 		if last, _ := s.LastIndex(); e.GetIndex() > last+1 {
 			return fmt.Errorf("entry %d follows entry %d", e.GetIndex(), last)
 		}
+		if term, err := s.Term(e.GetIndex()); err == nil && term == e.GetTerm() {
+			return nil // Append would remove the later entries, which the journal lacks if the disk was full
+		}
 		return s.Append([]*raftpb.Entry{e})
 	}
 	return fmt.Errorf("record of unknown kind %d: it was written by a newer version", record[0])
@@ -247,6 +250,15 @@ func (s *storage) save() error {
 		return err
 	}
 	return s.promise()
+}
+
+// saveAfterFailure is save after a write has failed. The journal then lacks entries, and may have the ones that they replace. The first save
+// makes it the old journal, which a start still replays, and the second one removes it.
+func (s *storage) saveAfterFailure() error {
+	if err := s.save(); err != nil {
+		return err
+	}
+	return s.save()
 }
 
 func (s *storage) encode() ([]byte, error) {
