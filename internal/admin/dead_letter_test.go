@@ -201,9 +201,9 @@ func TestDeadLettersAreChosen(t *testing.T) {
 		err         string
 	}{
 		{"all", messageadmin.Selection{}, "a00", "b00", 71, ""},
-		{"single ones", messageadmin.Selection{Only: []topicadmin.Place{{"broker-b", 0, 0}, {"broker-a", 0, 69}}}, "b00", "a69", 2, ""},
-		{"from a place on", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 0, 60}}}, "a60", "a69", 10, ""},
-		{"from the end on", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 0, 70}}}, "", "", 0, ""},
+		{"single ones", messageadmin.Selection{Only: []topicadmin.Place{{Broker: "broker-b", QueueID: 0, Offset: 0}, {Broker: "broker-a", QueueID: 0, Offset: 69}}}, "b00", "a69", 2, ""},
+		{"from a place on", messageadmin.Selection{From: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 60}}}, "a60", "a69", 10, ""},
+		{"from the end on", messageadmin.Selection{From: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 70}}}, "", "", 0, ""},
 		{"by id", messageadmin.Selection{ID: "id-a07"}, "a07", "a07", 1, ""},
 		{"by the id of its place", messageadmin.Selection{ID: middle.OffsetID()}, "a35", "a35", 1, ""},
 		{"by the id of its first place", messageadmin.Selection{ID: "origin-8"}, "a08", "a08", 1, ""},
@@ -212,9 +212,9 @@ func TestDeadLettersAreChosen(t *testing.T) {
 		{"since tomorrow", messageadmin.Selection{Since: middle.StoredAt().Add(24 * time.Hour)}, "", "", 0, ""},
 		{"until an hour ago", messageadmin.Selection{Until: middle.StoredAt().Add(-time.Hour)}, "", "", 0, ""},
 		{"until tomorrow", messageadmin.Selection{Until: middle.StoredAt().Add(24 * time.Hour)}, "a00", "b00", 71, ""},
-		{"a place that is not there", messageadmin.Selection{Only: []topicadmin.Place{{"broker-a", 0, 70}}}, "", "", 0, "there is no dead letter broker-a:0@70: queue broker-a:0 has 0 to 69"},
-		{"a queue that is not there", messageadmin.Selection{From: []topicadmin.Place{{"broker-a", 1, 0}}}, "", "", 0, "broker-a:1@0: group G has no such queue of dead letters: there are broker-a:0, broker-b:0"},
-		{"a place without its broker", messageadmin.Selection{Only: []topicadmin.Place{{"", 0, 3}}}, "", "", 0, "several brokers have dead letters of group G"},
+		{"a place that is not there", messageadmin.Selection{Only: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 70}}}, "", "", 0, "there is no dead letter broker-a:0@70: queue broker-a:0 has 0 to 69"},
+		{"a queue that is not there", messageadmin.Selection{From: []topicadmin.Place{{Broker: "broker-a", QueueID: 1, Offset: 0}}}, "", "", 0, "broker-a:1@0: group G has no such queue of dead letters: there are broker-a:0, broker-b:0"},
+		{"a place without its broker", messageadmin.Selection{Only: []topicadmin.Place{{Broker: "", QueueID: 0, Offset: 3}}}, "", "", 0, "several brokers have dead letters of group G"},
 	} {
 		t.Run(test.situation, func(t *testing.T) {
 			spans, err := messageadmin.Narrow(t.Context(), g.Conn, d, &test.sel)
@@ -288,7 +288,7 @@ func TestResentCopy(t *testing.T) {
 				t.Fatalf("%d copies", len(copies))
 			}
 			m, r := copies[0], reports[0]
-			if r.To != m.Place() || r.Topic != "T" || r.Place() != (topicadmin.Place{"broker-a", 0, 0}) || r.Err != nil {
+			if r.To != m.Place() || r.Topic != "T" || r.Place() != (topicadmin.Place{Broker: "broker-a", QueueID: 0, Offset: 0}) || r.Err != nil {
 				t.Errorf("reported %+v, the copy is at %s", r, m.Place())
 			}
 			want := map[string]string{
@@ -420,12 +420,12 @@ func TestResendGoesOn(t *testing.T) {
 		}
 		return nil
 	})
-	want := messageadmin.ResendSummary{Sent: 2, Next: []topicadmin.Place{{"broker-a", 0, 2}, {"broker-b", 0, 0}}}
+	want := messageadmin.ResendSummary{Sent: 2, Next: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 2}, {Broker: "broker-b", QueueID: 0, Offset: 0}}}
 	if diff := cmp.Diff(want, summary); diff != "" || !errors.Is(err, context.Canceled) {
 		t.Fatalf("%v (-want +got):\n%s", err, diff)
 	}
 	summary, err = messageadmin.Resend(t.Context(), g.Conn, g.job(d, messageadmin.Selection{From: summary.Next}), func(messageadmin.Resent) error { return nil })
-	if diff := cmp.Diff(messageadmin.ResendSummary{Sent: 3, Behind: []topicadmin.Place{{"broker-a", 0, 4}, {"broker-b", 0, 1}}}, summary); diff != "" || err != nil {
+	if diff := cmp.Diff(messageadmin.ResendSummary{Sent: 3, Behind: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 4}, {Broker: "broker-b", QueueID: 0, Offset: 1}}}, summary); diff != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 	got := contents(g.all("%RETRY%G"))
@@ -485,7 +485,7 @@ func TestResendFailures(t *testing.T) {
 			t.Fatal(err)
 		}
 		summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(messageadmin.Resent) error { return nil })
-		want := messageadmin.ResendSummary{Next: []topicadmin.Place{{"broker-a", 0, 0}}}
+		want := messageadmin.ResendSummary{Next: []topicadmin.Place{{Broker: "broker-a", QueueID: 0, Offset: 0}}}
 		if diff := cmp.Diff(want, summary); diff != "" || !errors.Is(err, groupadmin.ErrNoGroup) {
 			t.Errorf("%v (-want +got):\n%s", err, diff)
 		}

@@ -119,7 +119,7 @@ func planText(p *groupadmin.OffsetPlan) string {
 func TestOffsetPlans(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{}, "T", 2, "G", "H", "New")
-	first, second := groupadmin.QueueRef{"broker-a", 0}, groupadmin.QueueRef{"broker-a", 1}
+	first, second := groupadmin.QueueRef{Broker: "broker-a", ID: 0}, groupadmin.QueueRef{Broker: "broker-a", ID: 1}
 	f.send("T", first, "a", "b")
 	time.Sleep(2 * time.Millisecond) // store times have a resolution of 1 ms
 	middle := time.Now()
@@ -154,8 +154,8 @@ func TestOffsetPlans(t *testing.T) {
 			return groupadmin.PlanClone(ctx, f.Conn, admin.Target{}, "New", "H")
 		}, "", "has no offsets"},
 		{"an offset beyond the end", reset("G", &first, groupadmin.Position{Offset: &nine}), "", "offset 9 is outside of queue broker-a:0 of topic T, which has 0 to 4"},
-		{"no such queue", reset("G", &groupadmin.QueueRef{"broker-a", 7}, groupadmin.Position{}), "", "has no queue 7"},
-		{"no such broker", reset("G", &groupadmin.QueueRef{"b", 0}, groupadmin.Position{}), "", "has no queue at broker b"},
+		{"no such queue", reset("G", &groupadmin.QueueRef{Broker: "broker-a", ID: 7}, groupadmin.Position{}), "", "has no queue 7"},
+		{"no such broker", reset("G", &groupadmin.QueueRef{Broker: "b", ID: 0}, groupadmin.Position{}), "", "has no queue at broker b"},
 		{"no such group", reset("g", nil, groupadmin.Position{}), "", groupadmin.ErrNoGroup.Error()},
 	} {
 		plan, err := step.plan()
@@ -183,7 +183,7 @@ func TestResetWhileMembersRun(t *testing.T) {
 	for _, server := range []bool{true, false} {
 		t.Run(fmt.Sprint("useServerSideResetOffset=", server), func(t *testing.T) {
 			f := newField(t, testcluster.Config{Broker: func(c *broker.Config) { c.Groups.ServerSideReset = server }}, "T", 1, "G", "Offline")
-			f.send("T", groupadmin.QueueRef{"broker-a", 0}, "a", "b", "c")
+			f.send("T", groupadmin.QueueRef{Broker: "broker-a", ID: 0}, "a", "b", "c")
 			_, consumed := f.join("G", "T")
 			expect(t, consumed, "a", "b", "c")
 			f.until("the offset is committed", func() bool {
@@ -201,7 +201,7 @@ func TestResetWhileMembersRun(t *testing.T) {
 
 			two := int64(2)
 			for _, group := range []string{"Offline", "G"} {
-				plan, err = groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, group, "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{Offset: &two})
+				plan, err = groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, group, "T", &groupadmin.QueueRef{Broker: "broker-a", ID: 0}, groupadmin.Position{Offset: &two})
 				if err != nil {
 					t.Fatal(err)
 				}

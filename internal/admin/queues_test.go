@@ -199,7 +199,7 @@ func TestShrinkWaitsForGroupWithoutOffsetsAtTheBroker(t *testing.T) {
 	if _, err := topicadmin.SetTopic(t.Context(), f.Conn, admin.Target{Broker: "broker-b"}, protocol.NewTopicConfig("T")); err != nil {
 		t.Fatal(err)
 	}
-	f.send("T", groupadmin.QueueRef{"broker-b", 1}, "a", "b")
+	f.send("T", groupadmin.QueueRef{Broker: "broker-b", ID: 1}, "a", "b")
 	changes := f.shrinking()
 	err := clusteradmin.RemoveQueues(t.Context(), f.Conn, "T", changes, 0)
 	if notYet, ok := errors.AsType[*clusteradmin.NotEmptyError](err); !ok || notYet.Unread["G"] != 2 {
@@ -242,7 +242,7 @@ func TestShrinkWaitsForNewGroup(t *testing.T) {
 	t.Parallel()
 	for model, want := range map[protocol.MessageModel]int64{protocol.Clustering: 2, protocol.Broadcasting: 0} {
 		f := newField(t, testcluster.Config{}, "T", 2, "G")
-		f.send("T", groupadmin.QueueRef{"broker-a", 1}, "a", "b")
+		f.send("T", groupadmin.QueueRef{Broker: "broker-a", ID: 1}, "a", "b")
 		member := remoting.NewClient(nil, nil, remoting.DefaultConfig())
 		t.Cleanup(func() { _ = member.Close() })
 		heartbeat := fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":"G","consumeType":"CONSUME_PASSIVELY","messageModel":%q,`+
@@ -261,8 +261,8 @@ func TestShrinkWaitsForNewGroup(t *testing.T) {
 func TestExpandAfterInterruptedShrink(t *testing.T) {
 	t.Parallel()
 	f := newField(t, testcluster.Config{}, "T", 2, "G")
-	f.send("T", groupadmin.QueueRef{"broker-a", 1}, "a", "b")
-	plan, err := groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, "G", "T", &groupadmin.QueueRef{"broker-a", 0}, groupadmin.Position{})
+	f.send("T", groupadmin.QueueRef{Broker: "broker-a", ID: 1}, "a", "b")
+	plan, err := groupadmin.PlanReset(t.Context(), f.Conn, admin.Target{}, "G", "T", &groupadmin.QueueRef{Broker: "broker-a", ID: 0}, groupadmin.Position{})
 	if err == nil {
 		_, err = groupadmin.SetOffsets(t.Context(), f.Conn, plan)
 	}

@@ -28,7 +28,7 @@ func allBrokers(ctx context.Context, a *admin.Conn, t admin.Target) ([]admin.Bro
 			continue
 		}
 		for _, addr := range group.BrokerAddrs {
-			if b := (admin.Broker{group.Cluster, name, addr}); t.Has(b) {
+			if b := (admin.Broker{Cluster: group.Cluster, Name: name, Addr: addr}); t.Has(b) {
 				brokers = append(brokers, b)
 			}
 		}

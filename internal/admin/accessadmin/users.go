@@ -98,7 +98,7 @@ func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.Refusa
 	var brokers []admin.Broker
 	for name, group := range info.BrokerAddrTable {
 		for _, addr := range group.BrokerAddrs {
-			if b := (admin.Broker{group.Cluster, name, addr}); t.Has(b) {
+			if b := (admin.Broker{Cluster: group.Cluster, Name: name, Addr: addr}); t.Has(b) {
 				brokers = append(brokers, b)
 			}
 		}

@@ -179,7 +179,7 @@ func sendDefinitions(ctx context.Context, a *admin.Conn, addr string, body []byt
 // and are changed one by one.
 func ApplyDefinitions(ctx context.Context, a *admin.Conn, t admin.Target, old *Defined, defs *protocol.Definitions, dryRun bool) error {
 	if len(old.Absent) > 0 && len(defs.Topics) > 0 {
-		return fmt.Errorf("nothing was changed, because topics have to be compared with all broker groups: %w", &admin.AbsentError{old.Absent})
+		return fmt.Errorf("nothing was changed, because topics have to be compared with all broker groups: %w", &admin.AbsentError{Groups: old.Absent})
 	}
 	body := javajson.Marshal(defs, javajson.Standard)
 	if len(body) > protocol.MaxBody {

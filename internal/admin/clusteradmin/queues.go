@@ -289,7 +289,7 @@ func RemoveQueues(ctx context.Context, a *admin.Conn, topic string, changes []to
 		}
 		for q := c.To; q < c.From; q++ {
 			end, err := endOf(ctx, a, c.Broker, topic, q)
-			if err == nil && end == ends[groupadmin.QueueRef{b.Name, q}] {
+			if err == nil && end == ends[groupadmin.QueueRef{Broker: b.Name, ID: q}] {
 				continue
 			}
 			if back := setQueues(ctx, a, &c, c.From, c.To); back != nil {
@@ -330,7 +330,7 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 		if !removed(q) {
 			continue
 		}
-		ends[groupadmin.QueueRef{q.BrokerName, q.QueueID}] = s.MaxOffset
+		ends[groupadmin.QueueRef{Broker: q.BrokerName, ID: q.QueueID}] = s.MaxOffset
 		last = max(last, s.LastUpdateTimestamp)
 		if len(groups) == 0 && s.MaxOffset > s.MinOffset {
 			e.Unread[""] += s.MaxOffset - s.MinOffset

@@ -66,7 +66,7 @@ func store(ctx context.Context, a *admin.Conn, b admin.Broker, q protocol.Messag
 	if len(h.Duplicates) > 0 {
 		m.firstID = string(h.TransactionID)
 	}
-	return topicadmin.Place{b.Name, h.QueueID, h.QueueOffset}, resp.Code, physicalOffset, nil
+	return topicadmin.Place{Broker: b.Name, QueueID: h.QueueID, Offset: h.QueueOffset}, resp.Code, physicalOffset, nil
 }
 
 // Note is a message that an administrator sends, for example to test a topic.

@@ -67,7 +67,7 @@ func (m *Stored) unwrap() ([]*Stored, error) {
 
 // Place returns its position.
 func (m *Stored) Place() topicadmin.Place {
-	return topicadmin.Place{m.Broker, m.QueueID, m.QueueOffset}
+	return topicadmin.Place{Broker: m.Broker, QueueID: m.QueueID, Offset: m.QueueOffset}
 }
 
 // StoredAt returns the store time by the broker's clock.

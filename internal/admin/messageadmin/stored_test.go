@@ -28,7 +28,7 @@ func TestStoredBatchIsTakenApart(t *testing.T) {
 	if err != nil || len(all) != 2 {
 		t.Fatalf("%v, %v", all, err)
 	}
-	if m := all[1]; m.Place() != (topicadmin.Place{"broker-a", 1, 11}) || m.ID() != "id-b" || string(m.Body) != "b" || m.Flag != 3 {
+	if m := all[1]; m.Place() != (topicadmin.Place{Broker: "broker-a", QueueID: 1, Offset: 11}) || m.ID() != "id-b" || string(m.Body) != "b" || m.Flag != 3 {
 		t.Errorf("%+v", m)
 	}
 	record.Body = record.Body[:len(record.Body)-3]
