@@ -14,7 +14,7 @@ func ChangesKeys(before, after json.RawMessage) bool {
 	var users [2]User
 	for i, value := range []json.RawMessage{before, after} {
 		if len(value) > 0 && json.Unmarshal(value, &users[i]) != nil {
-			return true
+			users[i] = User{} // the directory takes it for a disabled user without keys
 		}
 	}
 	return len(users[0].Keys)+len(users[1].Keys) > 0 && !reflect.DeepEqual(users[0], users[1])
