@@ -29,13 +29,24 @@ type progress struct {
 	// searchFrom is the physical offset from which on the log has the messages in delivered, until all of them were skipped. The next master
 	// has to know them, too. Else it is math.MaxInt64.
 	searchFrom atomic.Int64
-	settled    atomic.Bool // the schedulers run: see State.Tasks
+	// savedFrom is searchFrom of the last run of this broker, until this broker or another one leads. nil: there was nothing to skip.
+	savedFrom atomic.Pointer[int64]
+	settled   atomic.Bool // the schedulers run: see State.Tasks
 }
 
 func (p *progress) setTimers(timers *timer.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timers = timers
+}
+
+// unskipped returns where the next run of this broker has to search for the deliveries of an earlier master, or nil.
+func (p *progress) unskipped() *int64 {
+	saved := p.savedFrom.Load() // first: findDelivered clears it last
+	if from := p.searchFrom.Load(); from < math.MaxInt64 {
+		return &from
+	}
+	return saved
 }
 
 // TimerProgress returns how far the master has delivered timed messages. It is nil at the master.
@@ -51,6 +62,7 @@ func (s *State) applyTimerProgress(change []byte) error {
 		return fmt.Errorf("decode the progress of timed messages: %w", err)
 	}
 	s.progress.setTimers(p)
+	s.progress.savedFrom.Store(nil)
 	return nil
 }
 
@@ -86,7 +98,11 @@ func (s *State) findDelivered() error {
 	if p := s.TimerProgress(); p != nil {
 		from = min(from, p.LogOffset)
 	}
+	if saved := s.progress.savedFrom.Load(); saved != nil {
+		from = min(from, *saved)
+	}
 	s.progress.searchFrom.Store(from)
+	s.progress.savedFrom.Store(nil)
 	s.progress.delivered = sync.OnceValue(func() redelivery.Delivered {
 		found, err := redelivery.FindDelivered(s.store, from, end)
 		if err != nil {

@@ -241,6 +241,8 @@ func (s *State) copyOffsets(ctx context.Context, m Master) error {
 type snapshot struct {
 	Locks  []group.LockChange `json:"locks"`
 	Timers *timer.Progress    `json:"timers"` // nil if this broker delivers timed messages itself
+	// SearchFrom is only in the file, while a new master has not yet skipped what the last one has delivered.
+	SearchFrom *int64 `json:"searchFrom"`
 }
 
 func (s *State) recordLock(c group.LockChange) {
@@ -283,6 +285,7 @@ func (s *State) restoreLocks(pages [][]byte) error {
 func (s *State) restoreSnapshot(c *snapshot) {
 	s.d.Locks.Restore(c.Locks, time.Now())
 	s.progress.setTimers(c.Timers)
+	s.progress.savedFrom.Store(c.SearchFrom)
 }
 
 const snapshotFile = "groupState.json"
@@ -290,7 +293,7 @@ const snapshotFile = "groupState.json"
 func (s *State) snapshotPath() string { return filepath.Join(s.d.Dir, snapshotFile) }
 
 func (s *State) saveSnapshot() error {
-	c := snapshot{Locks: s.d.Locks.All(time.Now()), Timers: s.TimerProgress()}
+	c := snapshot{Locks: s.d.Locks.All(time.Now()), Timers: s.TimerProgress(), SearchFrom: s.progress.unskipped()}
 	if err := statefile.Write(s.d.FS, s.snapshotPath(), javajson.Marshal(&c, javajson.Bare)); err != nil {
 		return fmt.Errorf("save queue locks and the progress of timed messages: %w", err)
 	}

@@ -29,6 +29,7 @@ var fixedRuns = []struct {
 	{1, "two-replicas,rebalance,idle,expiry,full-disk"},
 	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
 	{1, "three-groups,grpc,lite,cut,kill"},
+	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"}, // a new master restarts at once
 }
 
 // TestFixedRuns runs the fixed runs, and one for each feature that they lack. With -short, it runs only the first ones.
