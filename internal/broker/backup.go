@@ -6,8 +6,6 @@ package broker
 // BEGIN_BACKUP (900400), READ_BACKUP (900401): Goddard only. They return all messages and secret keys, so they need the rights of a server.
 
 import (
-	"context"
-
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/snapshot"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -22,13 +20,13 @@ type backupHandler struct {
 	gate   router.Gate
 }
 
-func (b *Broker) createSnapshots(_ context.Context, d *Deps) error {
-	b.snapshots = snapshot.New(snapshot.Deps{
+func (b *Broker) backupRoutes(d *Deps) []router.Route {
+	snapshots := snapshot.New(snapshot.Deps{
 		FS: d.FS, Root: b.cfg.Load().Store.Root, Store: b.store, State: b.state, Topics: b.topics, Metadata: d.Metadata, Tier: b.tier,
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 		Describe: func(s *protocol.BackupSnapshot) (err error) {
 			cfg := b.cfg.Load()
-			s.Version, s.Format, s.FileBytes, s.Settings = b.version, b.format.Stored(), cfg.Store.LogFileBytes, map[string]string{}
+			s.Version, s.Format, s.FileBytes, s.Settings = d.Version, b.format.Stored(), cfg.Store.LogFileBytes, map[string]string{}
 			for _, key := range protocol.BackupSettings {
 				s.Settings[key], _ = config.Get(cfg, key)
 			}
@@ -36,11 +34,7 @@ func (b *Broker) createSnapshots(_ context.Context, d *Deps) error {
 			return err
 		},
 	})
-	return nil
-}
-
-func (b *Broker) backupRoutes() []router.Route {
-	h, access := backupHandler{b.snapshots, b.Gate()}, router.Internal.On(router.Cluster)
+	h, access := backupHandler{snapshots, b.Gate()}, router.Internal.On(router.Cluster)
 	return []router.Route{
 		{Code: protocol.BeginBackup, Name: "begin backup", Access: access, Handle: h.begin, Lane: b.lanes.backup},
 		{Code: protocol.ReadBackup, Name: "read backup", Access: access, Handle: h.read, Lane: b.lanes.backup},

@@ -39,7 +39,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/broker/snapshot"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
@@ -108,8 +107,6 @@ type Broker struct {
 	log     *slog.Logger
 	metrics *metrics
 	ip      netip.Addr // advertised to clients, part of message ids
-	version string     // of the binary
-	started time.Time  // see Deps
 
 	// Files in the data directory, see storage.go.
 	lock         io.Closer
@@ -127,9 +124,8 @@ type Broker struct {
 	tier         *tier.Tier
 	state        *state.State
 
-	role  *role.Role
-	gate  router.Gate
-	users *auth.Directory
+	role *role.Role
+	gate router.Gate
 
 	// Connected clients.
 	members      *group.Members
@@ -155,7 +151,6 @@ type Broker struct {
 	stats       *stats.Set
 	view        *groupview.View
 	checker     *groupcheck.Checker
-	snapshots   *snapshot.Source
 	settings    *settingsHandler
 	sharing     *sharing
 
@@ -176,9 +171,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if d.Metrics == nil {
 		d.Metrics = prometheus.NewRegistry()
 	}
-	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: background.NewGroup(), version: d.Version,
-		started: cmp.Or(d.started, time.Now())}
-	b.gate, b.users = d.Gate, d.Users
+	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: background.NewGroup()}
+	b.gate = d.Gate
 	b.gate.Key = d.Key
 	var warning string
 	var err error
@@ -219,7 +213,6 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createLite,
 		b.startRole, // after all tables were added
 		b.createParts,
-		b.createSnapshots,
 		b.createServers,
 	} {
 		if err := step(ctx, &d); err != nil {
@@ -344,7 +337,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
-	main, fast := b.routes()
+	main, fast := b.routes(d)
 	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
 	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })

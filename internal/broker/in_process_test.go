@@ -119,7 +119,7 @@ func TestPullWithoutConnection(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	topic, g, s := r.topic(), r.group(), newStream()
-	reader := r.newHandlers().pull.reader
+	reader := r.newPullHandler().reader
 	pull := func(topic string) {
 		t.Helper()
 		if err := reader.Pull(&consume.Request{Peer: s, Arrived: time.Now(), PullRequest: protocol.PullRequest{

@@ -75,7 +75,7 @@ func TestNamesInAllRequests(t *testing.T) {
 			r.send(topic, "kept", nil)
 			before := tree(t, outer, root)
 
-			routes, _ := r.Broker.routes()
+			routes, _ := r.Broker.routes(&Deps{})
 			for _, hostile := range hostile {
 				e := ext{}
 				for k, v := range otherFields {

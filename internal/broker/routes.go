@@ -4,6 +4,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -44,7 +45,7 @@ type handlers struct {
 	assign       *assignHandler
 }
 
-func (b *Broker) newHandlers() *handlers {
+func (b *Broker) newHandlers(d *Deps) *handlers {
 	send := &sendHandler{sender: b.sender}
 	return &handlers{
 		send:         send,
@@ -74,7 +75,7 @@ func (b *Broker) newHandlers() *handlers {
 		config: b.settings,
 		runtime: &runtimeHandler{
 			format: b.format, role: b.role, state: b.state, tier: b.tier, access: b.gate.Guard.Mode(),
-			cfg: b.cfg, store: b.store, stats: b.stats, delay: b.delay, levels: b.levels.current, lanes: b.lanes, started: b.started, version: b.version,
+			cfg: b.cfg, store: b.store, stats: b.stats, delay: b.delay, levels: b.levels.current, lanes: b.lanes, started: cmp.Or(d.started, time.Now()), version: d.Version,
 		},
 		assign: &assignHandler{
 			cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, modes: b.modes,
@@ -105,8 +106,8 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 
 // routes returns the routes of the main port and of the fast port. Inline handlers, and handlers without a lane, run on the goroutine
 // that reads the connection. They must not block.
-func (b *Broker) routes() (main, fast []router.Route) {
-	h, l, pops := b.newHandlers(), b.lanes, popHandler{b.Pop(), b.newLiteHandler()}
+func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
+	h, l, pops := b.newHandlers(d), b.lanes, popHandler{b.Pop(), b.newLiteHandler()}
 	sendV1 := router.Rights{Find: needSend(b.topics, "topic", "properties", "batch")}
 	sendV2 := router.Rights{Find: needSend(b.topics, "b", "i", "m")}
 
@@ -142,8 +143,8 @@ func (b *Broker) routes() (main, fast []router.Route) {
 		{Code: protocol.GetEarliestMsgStoreTime, Name: "earliest time", Access: router.Sub.On(router.Topic), Handle: h.offsets.earliest, Lane: l.offset},
 		{Code: protocol.QueryAssignment, Name: "query assignment", Access: router.Sub.On(router.Topic | router.Group), Handle: h.assign.query, Lane: l.rebalance},
 	}
-	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(), b.adminRoutes(h))
-	both = append(both, useradmin.Routes(b.users, b.gate, b.storeHost().String())...)
+	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d), b.adminRoutes(h))
+	both = append(both, useradmin.Routes(d.Users, b.gate, b.storeHost().String())...)
 	main = append(both[:len(both):len(both)],
 		router.Route{Code: protocol.PullMessage, Name: "pull", Access: router.Sub.On(router.Topic | router.Group), Inline: h.pull.serveInline, Handle: h.pull.serveOnLane, Lane: l.pull},
 		router.Route{Code: protocol.PopMessage, Name: "pop", Access: popAccess, Handle: pops.pop, Lane: l.pull},
