@@ -126,7 +126,7 @@ func TestChanges(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	for _, c := range []Change{
-		{Subject: Subject{"group", "g"}}, {Subject: Subject{User, ""}}, {Subject: Subject{Topic, "orders*"}}, {Subject: Subject{Topic, "a b"}},
+		{Subject: Subject{"queue", "q"}}, {Subject: Subject{Group, Default}}, {Subject: Subject{Group, "g"}, Bytes: new(int64(1))}, {Subject: Subject{User, ""}}, {Subject: Subject{Topic, "orders*"}}, {Subject: Subject{Topic, "a b"}},
 		{Subject: orders, Connections: new(int64(1))}, {Subject: alice, Messages: new(int64(-1))}, {Subject: alice, Bytes: new(int64(1 << 62))},
 	} {
 		if _, err := l.Change(t.Context(), &c); !errors.Is(err, ErrInvalid) {

@@ -212,6 +212,7 @@ const (
 	ListRefusals                         int32 = 900253 // admin to broker; Goddard only
 	ListQuotas                           int32 = 900300 // admin to broker; Goddard only
 	ChangeQuota                          int32 = 900301 // admin to broker; Goddard only
+	GetGroupDemand                       int32 = 900302 // broker to master of another group; Goddard only
 	ReadAuditLog                         int32 = 900310 // admin to broker or name server; Goddard only
 	RelayConsumers                       int32 = 900020 // proxy to broker; Goddard only
 )

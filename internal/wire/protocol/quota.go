@@ -5,6 +5,3 @@ package protocol
 
 // QuotaRemark begins the remark of a request that a quota has refused. Goddard only.
 const QuotaRemark = "[QUOTA]"
-
-// GetGroupDemand asks a master how many messages the consumer groups with a rate could get from it. Goddard only.
-const GetGroupDemand int32 = 900302
