@@ -91,3 +91,32 @@ func TestPassedMessagesSurviveChangeOfOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesBehindFailingOneAreNoDeadLetters(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	for _, c := range []struct {
+		orderBy string
+		retries int32
+		batches []string // none is acknowledged
+	}{
+		{protocol.OrderByKey, 2, []string{"a1 a2", "a1", "a1", "a2", "a2"}},
+		{protocol.OrderByKey, 0, []string{"a1", "a2"}},
+		{protocol.OrderByQueue, 2, []string{"a1 a2", "a1 a2", "a1", "a2"}},
+	} {
+		p := r.popper(func(g *protocol.SubscriptionGroupConfig) {
+			g.RetryMaxTimes, g.Attributes = c.retries, map[string]string{"+" + protocol.AttrOrderBy: c.orderBy}
+		})
+		p.options["order"] = true
+		p.sends("a1 a2")
+		for i, want := range c.batches {
+			batch := p.take(ext{"pollTime": testTimeout.Milliseconds() / 2})
+			if got := poppedBodies(batch); got != want {
+				t.Fatalf("by %s with %d retries: batch %d is %q, want %q", c.orderBy, c.retries, i, got, want)
+			}
+			for _, m := range batch {
+				p.hide(m, 0)
+			}
+		}
+	}
+}

@@ -222,7 +222,7 @@ func TestPopHandleAfterChange(t *testing.T) {
 
 func TestPopInOrder(t *testing.T) {
 	t.Parallel()
-	p := start(t).popper(func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 1 })
+	p := start(t).popper(func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 2 })
 	p.options = ext{"order": true, "attemptId": "x"}
 	p.sends("a b c d")
 	lost := p.gets("a b c")
@@ -242,10 +242,13 @@ func TestPopInOrder(t *testing.T) {
 	for i := range list {
 		list[i].Handle.PopTime, _ = strconv.ParseInt(a.ext("popTime"), 10, 64)
 	}
-	p.hide(list[0], 0) // its last attempt
+	p.hide(list[0], 0)
+	p.hide(list[2], 0)
+	p.hide(p.gets("a")[0], 0) // its last attempt
 	p.readable(protocol.DeadLetterTopic(p.groupName), 0, 1)
+	last := p.gets("c")
 	waiting = p.later()
-	p.ack(list[2])
+	p.ack(last...)
 	if got := (<-waiting).bodies(); got != "d" {
 		t.Fatalf("after the ack: %q", got)
 	}

@@ -141,11 +141,20 @@ func (t *table) freeKeys(q *queue, attempt string, retries int32, now int64) (fr
 }
 
 // firstLeases returns up to limit leases, sorted by offset. It uses as few keys as possible, so that the others are left for other consumers.
-func (q *queue) firstLeases(lines []*keyLine, limit int) (list []lease) {
+//
+// A retry or a last attempt is the only message of its key. A consumer leaves the messages behind a failed one, which would otherwise use up
+// their attempts without being processed.
+func (q *queue) firstLeases(lines []*keyLine, limit int, retries int32, now int64) (list []lease) {
 	for _, line := range lines {
-		for _, offset := range line.offsets[:min(len(line.offsets), limit-len(list))] {
+		for i, offset := range line.offsets[:min(len(line.offsets), limit-len(list))] {
 			l, _ := q.leases.get(offset)
-			list = append(list, l)
+			alone := l.nextRedeliveries(now) > 0 || retries <= 0
+			if i == 0 || !alone {
+				list = append(list, l)
+			}
+			if alone {
+				break
+			}
 		}
 	}
 	slices.SortFunc(list, func(a, b lease) int { return cmp.Compare(a.offset, b.offset) })

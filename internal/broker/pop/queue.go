@@ -52,6 +52,14 @@ type demand struct {
 // exhausted reports whether an ordered message has had its last attempt when its lease ends.
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
+// nextRedeliveries returns lease.redeliveries after a delivery at the time now.
+func (l *lease) nextRedeliveries(now int64) int32 {
+	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
+		return l.redeliveries + 1
+	}
+	return l.redeliveries
+}
+
 // locked reports whether an ordered pop has to wait: for a consumer, or until a message is moved to the dead-letter topic.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
@@ -81,6 +89,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, false
 	}
 	for l := range q.leases.from(0) {
+		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
+			break // a consumer leaves the messages behind a failed one, so this one keeps its last attempt until it is the first
+		}
 		if again = append(again, l); len(again) == limit {
 			break
 		}
@@ -109,9 +120,7 @@ func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	t.setOrder(q, d)
 	for i := range again {
 		l := &again[i]
-		if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
-			l.redeliveries++
-		}
+		l.redeliveries = l.nextRedeliveries(now)
 		l.popTime, l.visibleAt, l.uncounted = d.popTime, d.visibleAt, false
 		t.do(q, change{op: opLease, lease: *l})
 	}

@@ -88,7 +88,7 @@ func (t *taking) planKeysLocked(q *queue) []lease {
 	if t.oneKey && len(free) > 1 {
 		free = free[:1]
 	}
-	return q.firstLeases(free, t.room())
+	return q.firstLeases(free, t.room(), t.demand.retries, t.d.Now())
 }
 
 // readKeys delivers the messages of planned leases, and notes which pop holds their keys.
