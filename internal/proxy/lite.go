@@ -9,11 +9,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,7 +37,8 @@ func (s *service) syncLite(ctx context.Context, req *pb.SyncLiteSubscriptionRequ
 	if n := len(req.LiteTopicSet); n > maxLiteTopics {
 		return refuse(pb.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED, "the request has %d lite topics, at most %d are allowed", n, maxLiteTopics)
 	}
-	for _, name := range req.LiteTopicSet {
+	names := liteTopicsOf(ctx, req)
+	for _, name := range names {
 		if err := checkLiteTopic(name); err != nil {
 			return err
 		}
@@ -45,8 +48,19 @@ func (s *service) syncLite(ctx context.Context, req *pb.SyncLiteSubscriptionRequ
 	}
 	return s.tellMasters(ctx, protocol.LiteSubscription{
 		Action: protocol.LiteAction(action), ClientID: from.id, Group: req.Group.Name, Topic: req.Topic.Name,
-		LiteTopics: req.LiteTopicSet, Start: startOf(req.OffsetOption), Version: req.GetVersion(),
+		LiteTopics: names, Start: startOf(req.OffsetOption), Version: req.GetVersion(),
 	})
+}
+
+// liteTopicsOf returns the lite topics that a request means. Python 5.1.2 adds one lite topic at a time, but sends each character of its
+// name as a name. The subscriber of "12" would get the messages of "1" and "2", until the client repeats its subscriptions.
+func liteTopicsOf(ctx context.Context, req *pb.SyncLiteSubscriptionRequest) []string {
+	names := req.LiteTopicSet
+	if len(names) > 1 && req.Action == pb.LiteSubscriptionAction_PARTIAL_ADD && languageOf(ctx) == remoting.LanguagePython &&
+		!slices.ContainsFunc(names, func(name string) bool { return len(name) != 1 }) {
+		return []string{strings.Join(names, "")}
+	}
+	return names
 }
 
 func startOf(option *pb.OffsetOption) *protocol.LiteStart {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -218,5 +219,18 @@ func TestToolsShowLiteTopics(t *testing.T) {
 		if got := run(line); !strings.Contains(got, want) {
 			t.Errorf("%s printed %q, want %q in it", line, got, want)
 		}
+	}
+}
+
+func TestLiteTopicThatPythonSendsAsCharacters(t *testing.T) {
+	t.Parallel()
+	for language, want := range map[string][]string{"PYTHON": {"12"}, "GO": {"1", "2"}} {
+		c, _ := liteRig(t, options{broker: withLMQs}).liteConsumer()
+		c.ctx = metadata.NewOutgoingContext(c.ctx, metadata.Pairs("x-mq-client-id", c.id, "x-mq-language", language))
+		c.send(inLite("1", "1"), inLite("2", "2"), inLite("12", "12"), inLite("a", "a"), inLite("b", "b"))
+		expect(t, pb.Code_OK, c.sync(add, nil, "1", "2"))
+		c.consume(want...)
+		expect(t, pb.Code_OK, c.sync(replace, nil, "a", "b"))
+		c.consume("a", "b")
 	}
 }
