@@ -234,7 +234,7 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s
 	if s.Unknown {
 		what += "; it is unknown whether the one at " + s.Next[0].String() + " was resent"
 	}
-	if len(s.Next) == 0 {
+	if len(s.Next) == 0 || s.Sent == 0 && errors.Is(err, admin.ErrInvalid) { // the same command would be refused again
 		return errors.New(what)
 	}
 	next := goOn(job, s.Next)

@@ -63,10 +63,11 @@ func (s *groupSettings) apply(flags *pflag.FlagSet, cfg *protocol.SubscriptionGr
 		cfg.RetryQueueNums = s.retryQueues
 	}
 	attributes := s.attributes
+	byKey := s.orderBy == protocol.OrderByKey || slices.Contains(attributes, protocol.AttrOrderBy+"="+protocol.OrderByKey)
 	switch {
 	case s.orderBy != protocol.OrderByQueue && s.orderBy != protocol.OrderByKey:
 		return usagef("--order-by=%.40q: want queue or key", s.orderBy)
-	case s.orderBy == protocol.OrderByKey && !cfg.ConsumeMessageOrderly:
+	case byKey && !cfg.ConsumeMessageOrderly:
 		return usagef("--order-by key needs an orderly group: add --orderly")
 	case flags.Changed("order-by"):
 		attributes = append(slices.Clip(attributes), protocol.AttrOrderBy+"="+s.orderBy)

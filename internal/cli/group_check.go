@@ -28,6 +28,10 @@ func newGroupCheck() *cobra.Command {
   unconsumed_queue       a queue has messages, but no member pulls it (unconsumedQueueTimeout, 30 seconds)
   stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
                          its handler hangs or runs for long, it is paused, or it does not commit
+  offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
+  not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
+
+The progress of POP and gRPC consumers is not checked: see their lag in 'goddard group list --long'.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the offsets, and only the
 first two faults are detected. The exit code is 1 if there are faults.`,

@@ -48,7 +48,7 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 		r.hasStatus("a", "dead-letter")
 		r.lags(0, 0)
 		if r.kind == "lite" {
-			r.shows("dlq resend G --all --to-group", "lite group .*--to-topic")
+			r.shows("dlq resend G --all --to-group", `lite group .*\(--to-topic\)\n`)
 			r.run("dlq resend G --all --to-topic")
 		} else {
 			r.run("dlq resend G --all --to-group")
@@ -201,4 +201,12 @@ func TestListOfLiteTopics(t *testing.T) {
 	} {
 		r.shows(line, want)
 	}
+}
+
+func TestOrderByKeyNeedsOrderlyGroup(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "pop", false)
+	r.shows("group update G --order-by key", "add --orderly")
+	r.shows("group update G --attribute order.by=key", "add --orderly")
+	r.run("group update G --orderly --attribute order.by=key")
 }
