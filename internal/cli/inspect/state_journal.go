@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -52,6 +53,9 @@ func (s *StateFile) apply(c Table) (counts bool, fault string) {
 		return s.applyMetadata(c), ""
 	}
 	version, ok := c["version"].(Table)
+	if filepath.Base(s.Path) == "deletions.json" {
+		version, ok = c["dataVersion"].(Table)
+	}
 	if !ok {
 		return false, "change without a version"
 	}
@@ -70,6 +74,8 @@ func (s *StateFile) apply(c Table) (counts bool, fault string) {
 		fault = change(s.Table, c, "topicConfigTable", "topic", "topicName")
 	case "subscriptionGroup.json":
 		fault = s.changeGroup(c)
+	case "deletions.json":
+		s.changeDeletions(c)
 	default:
 		fault = "unknown kind of journal"
 	}
@@ -125,6 +131,26 @@ func (s *StateFile) changeGroup(c Table) (fault string) {
 		delete(below(s.Table, "forbiddenTable"), group)
 	}
 	return ""
+}
+
+// changeDeletions applies a change to the pending deletions and the tombstones.
+func (s *StateFile) changeDeletions(c Table) {
+	if c["replace"] == true {
+		s.Table = Table{"replace": true}
+	}
+	pending, _ := s.Table["begun"].([]any)
+	idOf := func(deletion any) string {
+		t, _ := deletion.(Table)
+		return textOf(t, "id")
+	}
+	without := func(id string) []any { return slices.DeleteFunc(pending, func(d any) bool { return idOf(d) == id }) }
+	begun, _ := c["begun"].([]any)
+	for _, d := range begun {
+		pending = append(without(idOf(d)), d)
+	}
+	s.Table["begun"] = without(textOf(c, "ended"))
+	tombstones, _ := c["tombstones"].(Table)
+	maps.Copy(below(s.Table, "tombstones"), tombstones)
 }
 
 // below returns a table within a table. It creates it if it does not exist.
