@@ -141,9 +141,9 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 // openOffsets opens the progress of consumers in the config directory.
 func (b *Broker) openOffsets(fsys vfs.FS, dir string) (err error) {
 	lmq := b.cfg.Load().Store.LMQ.Enable
-	path, before := filepath.Join(dir, "consumerOffset.json"), ""
+	path, before := filepath.Join(dir, "consumerOffset.json"), filepath.Join(dir, "lmqConsumerOffset.json")
 	if lmq { // like a Java broker
-		path, before = filepath.Join(dir, "lmqConsumerOffset.json"), path
+		path, before = before, path
 	}
 	if b.offsets, err = offset.Open(offset.Options{
 		FS: fsys, Path: path, Before: before, LMQ: lmq, Logger: b.log,

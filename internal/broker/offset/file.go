@@ -56,11 +56,14 @@ func Open(o Options) (*Table, error) {
 	complete := func(c *file) bool { return c.OffsetTable != nil }
 	f := versioned.File{FS: o.FS, Path: o.Path, Logger: o.Logger, Content: "consumer offsets"}
 	content, err := versioned.Read(f, complete)
-	if content == nil && err == nil && o.Before != "" {
+	if content != nil && o.Before != "" {
+		t.setAsideOtherFile()
+	} else if err == nil && o.Before != "" {
 		f.Path = o.Before
 		if content, err = versioned.Read(f, complete); content != nil {
 			o.Logger.Info("consumer offsets are stored in another file from now on", "file", o.Path, "before", o.Before)
 			t.touch()
+			err = moveFile(o.FS, o.Before, o.Path)
 		}
 	}
 	if err != nil {

@@ -24,7 +24,7 @@ const separator = '@'
 type Options struct {
 	FS     vfs.FS // nil: vfs.OS
 	Path   string // of consumerOffset.json, or lmqConsumerOffset.json; its directory exists
-	Before string // previous location, which is read if there is no file at Path; "": none
+	Before string // the other of these two files, which is moved to Path if there is none; "": none
 	LMQ    bool   // LMQ topics are enabled: see file
 	Logger *slog.Logger
 
