@@ -49,9 +49,13 @@ func SaveChanges(fsys vfs.FS, path string, changes []KV) error {
 		fsys = vfs.PrivateFiles
 		_ = os.Chmod(path, 0o600) // the file becomes the backup
 	}
-	if err := statefile.Write(fsys, path, []byte(changesHeader+FormatProperties(all))); err != nil {
+	content := []byte(changesHeader + FormatProperties(all))
+	if err := statefile.Write(fsys, path, content); err != nil {
 		return fmt.Errorf("save changed settings: %w", err)
 	}
+	// The second write puts the change into the backup, too. There is no journal, and a lost file must not undo, for example, a longer
+	// retention time. The change is saved even if this fails.
+	_ = statefile.Write(fsys, path, content)
 	return nil
 }
 

@@ -41,7 +41,7 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// A crash while the file was written leaves the generation before.
+// A damaged or lost file costs no change.
 func TestKeptFallsBack(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "broker.properties")
@@ -54,7 +54,7 @@ func TestKeptFallsBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	layer, err := LoadChanges(vfs.OS, path)
-	if err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "1" || !strings.Contains(layer.Settings[0].Where, ".bak") {
+	if err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "2" || !strings.Contains(layer.Settings[0].Where, ".bak") {
 		t.Errorf("got %+v, %v", layer, err)
 	}
 	if b, err := os.ReadFile(path); err != nil || len(b) != 40 {
@@ -67,8 +67,8 @@ func TestKeptFallsBack(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if layer, err := LoadChanges(vfs.OS, path); err != nil || len(layer.Settings) != 1 || layer.Settings[0].Value != "1" {
-		t.Errorf("generation before: %+v, %v", layer, err)
+	if layer, err := LoadChanges(vfs.OS, path); err != nil || len(layer.Settings) != 2 || layer.Settings[1].Value != "2" {
+		t.Errorf("without the file: %+v, %v", layer, err)
 	}
 }
 
