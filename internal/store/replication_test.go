@@ -715,3 +715,29 @@ func crashWhileRemoving(t *testing.T, cfg Config, disk *faultfs.Disk, n, records
 	}
 	return err != nil
 }
+
+func TestRemovedQueuesDoNotReturnAtAStart(t *testing.T) {
+	t.Parallel()
+	for _, index := range queueIndexes {
+		cfg := small(t.TempDir())
+		cfg.QueueIndex = index
+		s := open(t, cfg)
+		restart := func() {
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			s = open(t, cfg)
+		}
+		put(t, s, msg("gone", 0, "old"), msg("T", 0, "old"))
+		end := s.LogEnd()
+		put(t, s, msg("T", 1, "new"))
+		restart()
+		if err := s.RemoveOldQueues(map[string]int64{"gone": end, "T": end}); err != nil {
+			t.Fatal(err)
+		}
+		restart()
+		if got := s.Queues(); !slices.Equal(got, []QueueName{{"T", 1}}) {
+			t.Errorf("%s: queues %v, want only queue 1 of T", index, got)
+		}
+	}
+}

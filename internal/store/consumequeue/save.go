@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -207,7 +208,19 @@ func (q *Queue) RemoveFiles() error {
 	if err := q.files.SyncDirs(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
 	}
+	q.removeDirs()
 	return nil
+}
+
+// removeDirs removes the empty directories of a queue and its topic, which the next start would take for a queue without messages. Errors
+// are ignored: a directory may not exist, or contain other queues.
+func (q *Queue) removeDirs() {
+	for _, root := range []string{q.set.dir, q.set.extDir} {
+		if dir, err := TopicDir(root, q.name.Topic); root != "" && err == nil {
+			_ = q.set.handles.FS().Remove(filepath.Join(dir, strconv.Itoa(int(q.name.ID))))
+			_ = q.set.handles.FS().Remove(dir)
+		}
+	}
 }
 
 // Removed reports whether Remove was called.
