@@ -113,6 +113,9 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 	if _, _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 4); err == nil {
 		t.Error("expanded to the same number again")
 	}
+	if _, _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", protocol.MaxQueues+1); err == nil {
+		t.Error("planned more queues than a broker accepts")
+	}
 
 	if changes, _, err = clusteradmin.PlanShrink(ctx, f.Conn, admin.Target{}, "T", 1); err != nil {
 		t.Fatal(err)

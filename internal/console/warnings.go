@@ -8,6 +8,7 @@ import (
 	"context"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
@@ -49,6 +50,9 @@ func planTopic(ctx context.Context, c *call, in *topicChange) (*warned, error) {
 func (in *topicChange) plan(ctx context.Context, c *call, configs safety.Configs) (*warned, error) {
 	if _, known := accesses[in.Permission]; !known {
 		return nil, invalid("permission=%d: want 2, 4 or 6", in.Permission)
+	}
+	if err := clusteradmin.CheckQueueCount(in.Queues); err != nil {
+		return nil, err
 	}
 	changed := safety.Configs{}
 	for _, broker := range admin.SortedKeys(configs) {

@@ -5,6 +5,7 @@ package console
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -18,5 +19,16 @@ func TestExpandingOrderedTopicWarns(t *testing.T) {
 	r.must("GET", "/topics/orders/plan?queues=2", nil, &again)
 	if len(plan.Warnings) != 1 || plan.Warnings[0].Kind != "order" || !slices.Equal(plan.Warnings, result.Warnings) || len(again.Warnings) > 0 {
 		t.Errorf("warnings before, with and after the change: %v, %v, %v", plan, result, again)
+	}
+}
+
+func TestPlanRefusesImpossibleQueueCounts(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
+	for _, queues := range []string{"-1", "65537"} {
+		if status, text := r.call("GET", "/topics/orders/plan?queues="+queues, nil, nil); status != 400 || !strings.Contains(text, "1 to 65536") {
+			t.Errorf("%s queues: %d %s", queues, status, text)
+		}
 	}
 }

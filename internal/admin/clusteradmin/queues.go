@@ -19,10 +19,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// CheckQueueCount returns an error if no topic can be expanded to a number of queues. 0 stands for the present number.
+func CheckQueueCount(queues int32) error {
+	if queues < 0 || queues > protocol.MaxQueues {
+		return admin.Invalid("%d queues: a topic can have 1 to %d per broker", queues, protocol.MaxQueues)
+	}
+	return nil
+}
+
 // PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
 // get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
 // brokers only with 0, or if the target names one.
 func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
+	if err := CheckQueueCount(queues); err != nil {
+		return nil, nil, err
+	}
 	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
 		return nil, nil, err
 	}
