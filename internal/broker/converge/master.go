@@ -105,10 +105,15 @@ func (m *Master) Remove(kind metadata.Kind, name string, remove func() error) er
 		removed.Since = c.Since
 	}
 	m.rounds.Lock()
+	before := m.d.Agreements.get(i.key())
 	m.setAgreement(i.key(), removed)
 	err := m.d.Save()
 	if err == nil {
 		err = remove()
+	}
+	if c, unknown := m.compare(i); err != nil && unknown == nil && c.local != nil {
+		// Otherwise a deletion for the whole cluster would count as applied, and the next round would report the item as created again.
+		m.setAgreement(i.key(), before)
 	}
 	m.rounds.Unlock()
 	m.Changed(kind, name)

@@ -40,6 +40,9 @@ func (d deletedTopics) add(topic, group string, queues int32) {
 	if strings.IndexByte(group, separator) >= 0 || protocol.IsPredefinedGroup(group) {
 		return // the progress of all members in broadcasting mode (BroadcastGroup), or of tools, which read anywhere
 	}
+	if protocol.IsRetryTopic(topic) && topic != protocol.RetryTopic(group) {
+		return // POP consumers keep no offsets, and the next topic of this name may belong to another group
+	}
 	t, known := d[topic]
 	if !known {
 		for other := range d {

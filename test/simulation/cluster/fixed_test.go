@@ -29,7 +29,8 @@ var fixedRuns = []struct {
 	{1, "two-replicas,rebalance,idle,expiry,full-disk"},
 	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
 	{1, "three-groups,grpc,lite,cut,kill"},
-	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"}, // a new master restarts at once
+	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
+	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
 }
 
 // TestFixedRuns runs the fixed runs, and one for each feature that they lack. With -short, it runs only the first ones.
