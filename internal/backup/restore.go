@@ -239,6 +239,12 @@ func (o *RestoreOptions) stage(ctx context.Context, staging string, groups []Gro
 		}
 		names = append(names, name)
 	}
+	if slices.ContainsFunc(entries, largeKeyValue) {
+		if err := writeKeyValues(staging, entries); err != nil {
+			return nil, fmt.Errorf("restore the key-value settings: %w", err)
+		}
+		names, entries = append(names, nameServerDir), slices.DeleteFunc(entries, largeKeyValue)
+	}
 	if len(entries) > 0 {
 		if err := writeMetadata(ctx, filepath.Join(staging, "metadata"), entries); err != nil {
 			return nil, fmt.Errorf("restore the metadata: %w", err)
@@ -249,7 +255,9 @@ func (o *RestoreOptions) stage(ctx context.Context, staging string, groups []Gro
 		if err := writeNameServer(staging, s.Settings); err != nil {
 			return nil, fmt.Errorf("restore the settings of the name server: %w", err)
 		}
-		names = append(names, nameServerDir)
+		if !slices.Contains(names, nameServerDir) {
+			names = append(names, nameServerDir)
+		}
 	}
 	text := "# Written by 'goddard backup restore'. These values replace the defaults of the server.\n" + config.FormatProperties(settings)
 	return append(names, SettingsFile), vfs.ReplaceFile(vfs.OS, filepath.Join(staging, SettingsFile), []byte(text))

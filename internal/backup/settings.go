@@ -7,6 +7,8 @@ package backup
 // its manifest. A restore adds those to the metadata, so that a restored server gets them in one way, alone or in a cluster.
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -36,20 +38,50 @@ func (s entrySet) addSettings(m *Manifest) {
 	}
 }
 
-// addKeyValues replaces the key-value settings by those in a manifest, if it has them. It leaves out those that no entry can hold.
+// addKeyValues adds the key-value settings in a manifest. Unless the name server has followed the metadata, they replace all others.
 func (s entrySet) addKeyValues(m *Manifest) {
-	if m.NameServer == nil || m.NameServer.Shared {
+	if m.NameServer == nil {
 		return
 	}
-	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool { return e.Kind == metadata.KeyValues })
+	if !m.NameServer.Shared {
+		maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool { return e.Kind == metadata.KeyValues })
+	}
 	for namespace, table := range m.NameServer.KeyValues {
 		for key, value := range table {
 			s.put(metadata.KeyValues, metadata.KeyValueKey(namespace, key), value)
 		}
 	}
-	maps.DeleteFunc(s, func(_ [2]string, e metadata.Entry) bool {
-		return len(e.Key) > metadata.MaxKey || len(e.Value) > metadata.MaxValue
-	})
+}
+
+// largeKeyValue reports whether e is a key-value setting that a name server can hold, but not the metadata.
+func largeKeyValue(e metadata.Entry) bool {
+	return e.Kind == metadata.KeyValues && (len(e.Key) > metadata.MaxKey || len(e.Value) > metadata.MaxValue)
+}
+
+// writeKeyValues writes the file of the name server below a directory. It has all key-value settings, because a name server that has the file
+// takes none from restored metadata.
+func writeKeyValues(data string, entries []metadata.Entry) error {
+	tables := map[string]map[string]string{}
+	for _, e := range entries {
+		if e.Kind != metadata.KeyValues {
+			continue
+		}
+		var value string
+		namespace, key, err := metadata.SplitKeyValueKey(e.Key)
+		if err = errors.Join(err, e.Decode(&value)); err != nil {
+			return err
+		}
+		if tables[namespace] == nil {
+			tables[namespace] = map[string]string{}
+		}
+		tables[namespace][key] = value
+	}
+	dir := filepath.Join(data, nameServerDir)
+	content, err := json.Marshal(map[string]any{"configTable": tables})
+	if err = errors.Join(err, vfs.CreateDir(vfs.OS, dir)); err != nil {
+		return err
+	}
+	return vfs.ReplaceFile(vfs.OS, filepath.Join(dir, "kvConfig.json"), content)
 }
 
 // nameServerDir is the directory of the name server in a data directory.

@@ -14,8 +14,8 @@ import (
 
 func (s *Server) backup(*remoting.Exchange) (*remoting.Command, error) {
 	state := protocol.NameServerState{Settings: map[string]string{}, Shared: s.sharedKV.store.Shared()}
-	if !state.Shared {
-		state.KeyValues = s.kv.now.Load().tables
+	if state.KeyValues = s.kv.now.Load().tables; state.Shared {
+		state.KeyValues = tooLargeToShare(state.KeyValues)
 	}
 	if path := s.config.Load().Files.Settings; path != "" {
 		changes, err := config.LoadChanges(s.fs, path)
@@ -27,6 +27,23 @@ func (s *Server) backup(*remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	return jsonBody(&state), nil
+}
+
+// tooLargeToShare returns the key-value settings that no entry of the metadata can hold.
+func tooLargeToShare(all kvTables) kvTables {
+	large := kvTables{}
+	for namespace, table := range all {
+		for key, value := range table {
+			if fitsMetadata(metadata.Put(metadata.KeyValues, metadata.KeyValueKey(namespace, key), value)) {
+				continue
+			}
+			if large[namespace] == nil {
+				large[namespace] = map[string]string{}
+			}
+			large[namespace][key] = value
+		}
+	}
+	return large
 }
 
 // restore gives a name server that has never stored key-value settings those in the metadata, which a restore has put there.

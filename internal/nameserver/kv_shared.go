@@ -98,6 +98,10 @@ func (s *sharedKV) follow(entries []metadata.Entry, report bool) error {
 	})
 }
 
+func fitsMetadata(op metadata.Op) bool {
+	return len(op.Key) <= metadata.MaxKey && len(op.Value) <= metadata.MaxValue
+}
+
 // offer adds the settings that the metadata has neither a value nor a deletion for.
 func (s *sharedKV) offer(ctx context.Context) error {
 	if err := s.store.WaitCurrent(ctx); err != nil {
@@ -107,7 +111,7 @@ func (s *sharedKV) offer(ctx context.Context) error {
 	for namespace, table := range s.kv.now.Load().tables {
 		for key, value := range table {
 			op := metadata.Put(metadata.KeyValues, metadata.KeyValueKey(namespace, key), value).If(0)
-			if e, _ := s.store.Get(op.Kind, op.Key); e.Revision == 0 && len(op.Key) <= metadata.MaxKey && len(op.Value) <= metadata.MaxValue {
+			if e, _ := s.store.Get(op.Kind, op.Key); e.Revision == 0 && fitsMetadata(op) {
 				ops = append(ops, op)
 			}
 		}

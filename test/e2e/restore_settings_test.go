@@ -17,6 +17,7 @@ func TestRestoreOnOneServerKeepsChangedSettings(t *testing.T) {
 		c.servers[0].routable("TBW102")
 		return c
 	}
+	longKey := strings.Repeat("k", 2000) // too long for the metadata
 	set := func(c *cluster, value string) {
 		c.admin("config set --yes maxMessageSize=" + value)
 		c.admin("config set --of-nameservers waitSecondsForService=" + value)
@@ -47,6 +48,7 @@ func TestRestoreOnOneServerKeepsChangedSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, url := original(t), "file://"+t.TempDir()
+			c.admin("mqadmin updateKvConfig -s space -k " + longKey + " -v long")
 			for _, value := range []string{"100000", "200000"} { // the second backup is that of a restored server
 				set(c, value)
 				c.admin("group create deleted")
@@ -54,6 +56,13 @@ func TestRestoreOnOneServerKeepsChangedSettings(t *testing.T) {
 				createBackup(t, c.clients(), url)
 				c = single(t, restoreBackup(t, url))
 				want(c, value)
+				if value == "100000" { // the second backup has only settings that fit
+					w := dial(t, c.servers[0].nameServer)
+					if got := w.must(protocol.GetKVConfig, protocol.GetKVConfigRequest{Namespace: "space", Key: longKey}, nil).Fields.Text("value"); got != "long" {
+						t.Errorf("the long key has the value %q", got)
+					}
+					c.admin("mqadmin deleteKvConfig -s space -k " + longKey)
+				}
 			}
 			set(c, "300000")
 			c.servers[0].restart()
