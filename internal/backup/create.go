@@ -180,7 +180,10 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	}
 	s := c.snapshot
 	c.complete = false
-	c.group = Group{Name: c.master.Name, Version: s.Version, Format: s.Format, Settings: s.Settings, Changed: s.Changed, LogBegin: s.LogBegin, LogEnd: s.LogEnd, FileBytes: s.FileBytes}
+	c.group = Group{
+		Name: c.master.Name, Origin: s.Origin, Version: s.Version, Format: s.Format, Settings: s.Settings, Changed: s.Changed,
+		LogBegin: s.LogBegin, LogEnd: s.LogEnd, FileBytes: s.FileBytes,
+	}
 	if err := c.group.check(); err != nil {
 		return err
 	}

@@ -47,6 +47,8 @@ type Group struct {
 	Chunks    []Chunk           `json:"chunks"`             // in the order of the log
 	Archived  []archive.Ref     `json:"archived,omitempty"` // copies of the objects of tiered topics
 	Lost      []string          `json:"lost,omitempty"`     // describes what was damaged at the broker, and is missing
+
+	Origin protocol.BackupOrigin `json:"origin,omitzero"` // of its master
 }
 
 // Chunk is an object with the records that begin between two physical offsets, in one file of the log.

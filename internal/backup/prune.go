@@ -16,6 +16,8 @@ import (
 type Pruning struct {
 	Backups []Listed      // the oldest first
 	Objects []archive.Ref // that no remaining backup needs
+	// Spared is the number of backups that stay only because newer ones with their cluster name are not known to be of the same cluster.
+	Spared int
 	// Postponed is set by Apply if the objects stay until the next pruning, because a backup is running.
 	Postponed bool
 }
@@ -23,24 +25,49 @@ type Pruning struct {
 // PlanPruning returns what can be deleted if the newest backups of each cluster are kept, and the newest one that lacks no messages.
 // That includes the objects of interrupted backups.
 func PlanPruning(ctx context.Context, a *archive.Archive, keep int) (*Pruning, error) {
+	return planPruning(ctx, a, keep, Identity.Owns)
+}
+
+// PlanPruningByName is like PlanPruning, but treats all clusters with the same name as one.
+func PlanPruningByName(ctx context.Context, a *archive.Archive, keep int) (*Pruning, error) {
+	return planPruning(ctx, a, keep, sameName)
+}
+
+func sameName(id Identity, m *Manifest) bool { return id.name == m.Cluster }
+
+// replaced reports whether the cluster of a backup has enough newer ones. Only a complete backup replaces a complete one.
+func replaced(m *Manifest, newer []Listed, keep int, owns func(Identity, *Manifest) bool) bool {
+	id, lastComplete := m.Identity(), m.Complete()
+	for _, l := range newer {
+		if !owns(id, l.Manifest) {
+			continue
+		}
+		keep--
+		if lastComplete = lastComplete && !l.Manifest.Complete(); keep <= 0 && !lastComplete {
+			return true
+		}
+	}
+	return false
+}
+
+func planPruning(ctx context.Context, a *archive.Archive, keep int, owns func(Identity, *Manifest) bool) (*Pruning, error) {
 	list, err := List(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	left, lastComplete := map[string]int{}, map[string]*Manifest{}
 	for _, l := range list {
 		if l.Err != nil {
 			return nil, fmt.Errorf("nothing is deleted, because it is not known what backup %s needs: %w. Delete that object first", l.ID, l.Err)
 		}
-		if left[l.Manifest.Cluster]++; l.Manifest.Complete() {
-			lastComplete[l.Manifest.Cluster] = l.Manifest
-		}
 	}
 	p, needed := new(Pruning), map[string]bool{}
-	for _, l := range list {
-		if left[l.Manifest.Cluster]--; left[l.Manifest.Cluster] >= keep && l.Manifest != lastComplete[l.Manifest.Cluster] {
+	for i, l := range list {
+		if replaced(l.Manifest, list[i+1:], keep, owns) {
 			p.Backups = append(p.Backups, l)
 			continue
+		}
+		if replaced(l.Manifest, list[i+1:], keep, sameName) {
+			p.Spared++
 		}
 		for _, o := range l.Manifest.objects() {
 			needed[o.Name] = true

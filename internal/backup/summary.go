@@ -24,7 +24,8 @@ func (m *Manifest) Summary() protocol.BackupSummary {
 }
 
 // Newest describes at most limit backups of a cluster, the newest first. It skips manifests that are damaged or in a cold storage class.
-func Newest(ctx context.Context, a *archive.Archive, cluster string, limit int) (newest []protocol.BackupSummary, err error) {
+// Backups without ids count by their name: during an upgrade, the masters may be of an older version.
+func Newest(ctx context.Context, a *archive.Archive, cluster Identity, limit int) (newest []protocol.BackupSummary, err error) {
 	list, err := names(ctx, a)
 	if err != nil && !errors.Is(err, archive.ErrNoArchive) {
 		return nil, err
@@ -36,8 +37,8 @@ func Newest(ctx context.Context, a *archive.Archive, cluster string, limit int) 
 		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
 			return nil, err
 		}
-		if l.Manifest != nil && l.Manifest.Cluster == cluster {
-			newest = append(newest, l.Manifest.Summary())
+		if m := l.Manifest; m != nil && (cluster.Owns(m) || m.Cluster == cluster.name && !m.Identity().known()) {
+			newest = append(newest, m.Summary())
 		}
 	}
 	return newest, nil

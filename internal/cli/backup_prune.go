@@ -14,7 +14,7 @@ import (
 
 func newBackupPrune() *cobra.Command {
 	var confirm confirmation
-	var dryRun bool
+	var dryRun, byName bool
 	var keep int
 	cmd := &cobra.Command{
 		Use:   "prune URL --keep NUMBER",
@@ -34,7 +34,11 @@ func newBackupPrune() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			plan, err := backup.PlanPruning(cmd.Context(), a, keep)
+			planPruning := backup.PlanPruning
+			if byName {
+				planPruning = backup.PlanPruningByName
+			}
+			plan, err := planPruning(cmd.Context(), a, keep)
 			if err != nil {
 				return err
 			}
@@ -54,6 +58,9 @@ func newBackupPrune() *cobra.Command {
 			if plan.Postponed {
 				cmd.PrintErrln("goddard: a backup is running, or was killed in the last minutes: unused objects stay until the next pruning")
 			}
+			if plan.Spared > 0 {
+				cmd.PrintErrf("goddard: %d older backups stay, because they may be of another cluster with the same name: --by-name deletes them, too\n", plan.Spared)
+			}
 			text := ""
 			for _, l := range plan.Backups {
 				text += fmt.Sprintf("%s backup %s\n", did, l.ID)
@@ -63,6 +70,7 @@ func newBackupPrune() *cobra.Command {
 		},
 	}
 	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of backups of each cluster that stay")
+	cmd.Flags().BoolVar(&byName, "by-name", false, "treat clusters with the same name as one, whatever their ids")
 	confirm.addTo(cmd)
 	dryRunFlag(cmd, &dryRun)
 	return cmd

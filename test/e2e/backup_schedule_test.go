@@ -89,3 +89,27 @@ func TestSingleServerBacksUpItsSecretKeys(t *testing.T) {
 		t.Errorf("doctor without --auth: %s", out)
 	}
 }
+
+func TestClustersWithOneNameShareAnArchive(t *testing.T) {
+	t.Parallel()
+	url := "file://" + t.TempDir()
+	scheduled := func(data, interval string, backups int) {
+		t.Helper()
+		s := start(t, setup{command: "server", data: data, set: []string{"backupURL=" + url, "backupInterval=" + interval, "backupKeep=1"}})
+		eventually(t, "the server makes backups", func() bool { return strings.Count(s.log.String(), "scheduled backup created") >= backups })
+		s.kill()
+	}
+	list := func() string { return mustRun(t, "", "backup", "list", url, "-o", "json") }
+	scheduled("", "3600000", 1)
+	original, restored := list(), restoreBackup(t, url)
+	scheduled(restored, "3600000", 1) // the recent backup of the original does not count
+	scheduled(restored, "1000", 2)
+	mustRun(t, "", "backup", "prune", url, "--keep", "1")
+	if got := list(); !strings.HasPrefix(got, original) || strings.Count(got, "DefaultCluster") != 2 {
+		t.Fatalf("want %sand one backup of the restored server, got\n%s", original, got)
+	}
+	mustRun(t, "", "backup", "prune", url, "--keep", "1", "--by-name")
+	if got := list(); strings.Contains(got, original) || strings.Count(got, "DefaultCluster") != 1 {
+		t.Errorf("after pruning by name:\n%s", got)
+	}
+}

@@ -122,7 +122,12 @@ func (s *Scheduler) round(ctx context.Context, a *admin.Conn) error {
 	case nextWorker(servers) != st.Process:
 		return nil
 	}
-	if err := s.list(ctx); err != nil {
+	asking, cancel = context.WithTimeout(ctx, peerTimeout)
+	cluster, err := backup.Identify(asking, a, s.cfg.Cluster)
+	if cancel(); err != nil {
+		return err
+	}
+	if err := s.list(ctx, cluster); err != nil {
 		return err
 	}
 	if isDue(s.Status().Backups, s.cfg.Interval, time.Now()) { // the archive may have a backup that no running server knows
@@ -150,10 +155,10 @@ func nextWorker(servers []clusteradmin.ServerSchedule) string {
 }
 
 // list reads the newest backups from the archive.
-func (s *Scheduler) list(ctx context.Context) error {
+func (s *Scheduler) list(ctx context.Context, cluster backup.Identity) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	newest, err := backup.Newest(ctx, s.cfg.Archive, s.cfg.Cluster, maxListed)
+	newest, err := backup.Newest(ctx, s.cfg.Archive, cluster, maxListed)
 	if err == nil {
 		s.update(func(st *protocol.BackupSchedule) { st.Backups, st.ListedAt = newest, time.Now() })
 	}
@@ -177,16 +182,16 @@ func (s *Scheduler) backUp(ctx context.Context, a *admin.Conn) error {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	s.cfg.Logger.Info("scheduled backup created", "id", m.ID(), "bytes", m.Bytes(), "uploaded", progress.Copied.Load(), "secret_keys", m.Summary().SecretKeys)
-	if err = s.prune(ctx); err != nil {
+	if err = s.prune(ctx, m.Identity()); err != nil {
 		err = fmt.Errorf("backup %s was created, but old backups were not deleted: %w", m.ID(), err)
 	}
 	if !m.Complete() {
 		err = errors.Join(err, fmt.Errorf("backup %s lacks messages that are damaged in the cluster: 'goddard backup list -o json' names them", m.ID()))
 	}
-	return errors.Join(err, s.list(ctx))
+	return errors.Join(err, s.list(ctx, m.Identity()))
 }
 
-func (s *Scheduler) prune(ctx context.Context) error {
+func (s *Scheduler) prune(ctx context.Context, cluster backup.Identity) error {
 	if s.cfg.Keep == 0 {
 		return nil
 	}
@@ -195,7 +200,7 @@ func (s *Scheduler) prune(ctx context.Context) error {
 		return err
 	}
 	// Other clusters in the archive have their own backupKeep. Apply spares the objects of backups that stay.
-	plan.Backups = slices.DeleteFunc(plan.Backups, func(l backup.Listed) bool { return l.Manifest.Cluster != s.cfg.Cluster })
+	plan.Backups = slices.DeleteFunc(plan.Backups, func(l backup.Listed) bool { return !cluster.Owns(l.Manifest) })
 	return plan.Apply(ctx, s.cfg.Archive)
 }
 

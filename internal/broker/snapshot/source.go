@@ -6,6 +6,7 @@ package snapshot
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,6 +50,8 @@ type Source struct {
 	d  Deps
 	id string // begins the ids of its snapshots. After a restart the log may differ
 
+	storeID storeID
+
 	mu     sync.Mutex
 	states map[string][]byte // of the snapshots whose state files were not read to the end, by id
 }
@@ -74,7 +77,7 @@ func (s *Source) Begin(ctx context.Context) (*protocol.BackupSnapshot, error) {
 	if !s.d.Leads() {
 		return nil, errNoMaster
 	}
-	snapshot := &protocol.BackupSnapshot{ID: s.id + rand.Text()}
+	snapshot := &protocol.BackupSnapshot{ID: s.id + rand.Text(), Origin: s.origin()}
 	snapshot.LogBegin, _ = s.d.Store.LogRange() // first: the catalog and the queues must reach up to it
 	files, contents, err := s.files()
 	if err != nil {
@@ -134,6 +137,9 @@ func (s *Source) forget(id string) {
 // Read returns a part of a snapshot, and where it continues.
 func (s *Source) Read(ctx context.Context, req *protocol.ReadBackupHeader) (data []byte, next int64, err error) {
 	switch {
+	case req.Part == protocol.BackupIDs:
+		data, err = json.Marshal(s.origin())
+		return data, int64(len(data)), err
 	case !strings.HasPrefix(req.Snapshot, s.id):
 		return nil, 0, unavailable("the broker has restarted since the backup began")
 	case req.Offset < 0 || req.End < req.Offset:

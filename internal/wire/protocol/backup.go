@@ -21,6 +21,13 @@ type BackupSnapshot struct {
 	StateBytes int64             `json:"stateBytes"`        // of the part BackupState
 	Settings   map[string]string `json:"settings"`          // those in BackupSettings
 	Changed    map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
+	Origin     BackupOrigin      `json:"origin,omitzero"`
+}
+
+// BackupOrigin has the ids that tell clusters of the same name apart. A restored cluster has new ids. Older versions have none.
+type BackupOrigin struct {
+	Cluster string `json:"cluster,omitempty"` // "": the broker has no shared metadata
+	Store   string `json:"store,omitempty"`
 }
 
 // BackupNameServer is the request of 'goddard backup create' to a name server. The body of the response is NameServerState.
@@ -29,7 +36,7 @@ const BackupNameServer int32 = 900600
 // NameServerState is what requests have changed at a name server.
 type NameServerState struct {
 	Settings map[string]string `json:"settings,omitempty"`
-	// Shared is set if the metadata has the key-value settings. Otherwise they are in KeyValues, by namespace and key.
+	// Shared is set if the metadata has the key-value settings. KeyValues has those that it lacks, by namespace and key.
 	Shared    bool                         `json:"shared,omitempty"`
 	KeyValues map[string]map[string]string `json:"keyValues,omitempty"`
 }
@@ -48,6 +55,7 @@ const (
 	BackupMetadata  = "metadata"  // the metadata of the cluster without secrets, as a JSON array of entries
 	BackupSecrets   = "secrets"   // likewise, the entries with secrets
 	BackupPasswords = "passwords" // like BackupSecrets, without the secret keys of users
+	BackupIDs       = "ids"       // BackupOrigin as JSON. It needs no snapshot, and slaves have it, too
 )
 
 // ReadBackupHeader is the header of READ_BACKUP (900401). The body of the response is the part from Offset on, up to End. It may be shorter.

@@ -56,13 +56,17 @@ func (w *world) backUp(rng *rand.Rand) (taken period) {
 	})
 	w.do("verify the backups", func() error {
 		list, err := backup.List(w.ctx, a)
-		if err != nil || len(list) == 0 || len(list) > keep {
+		if err != nil || len(list) == 0 {
 			return errors.Join(err, fmt.Errorf("%d are listed", len(list)))
 		}
 		var manifests []*backup.Manifest
 		for _, l := range list {
 			w.must(l.Err)
 			manifests = append(manifests, l.Manifest)
+		}
+		cluster := manifests[len(manifests)-1].Identity() // a restore or recovery changes it
+		if own := slices.DeleteFunc(list, func(l backup.Listed) bool { return !cluster.Owns(l.Manifest) }); len(own) == 0 || len(own) > keep {
+			return fmt.Errorf("the cluster has %d backups", len(own))
 		}
 		damage, err := backup.Verify(w.ctx, a, manifests, nil, new(backup.Progress))
 		return errors.Join(append(slices.Concat(damage...), err)...)
