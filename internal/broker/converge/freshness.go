@@ -9,8 +9,8 @@ package converge
 //	log   ──── stored while the metadata was current ────┬──── possibly for a new topic of the same name ────
 //	                                          the end of the log before the last answered question
 //
-// While the controllers answer, this position is only in memory, so that an idle master writes nothing. When they do not, and when a broker
-// becomes the master, it is stored in a marker for the next master.
+// A master may crash before it notices that it is cut off. So it stores this position in a marker whenever the position passes a message, and
+// the next master continues from there. An idle master writes nothing.
 
 import (
 	"context"
@@ -22,10 +22,13 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Keys of markers in Agreements.
 const (
+	currentKey   = "current" // until here, the metadata is known to have been current
 	staleKey     = "stale"   // from here on, the metadata is not known to have been current
 	formerPrefix = "former/" // and an agreement.Source: likewise, for the metadata of earlier controllers
 	startPrefix  = "start/"  // and a topic: its messages before were deleted
@@ -58,10 +61,14 @@ func (m *Master) Lead() error {
 		}
 		return old
 	}, m.d.Record)
+	position, follows := end, m.d.Controlled && m.d.Agreements.get(importedKey) != nil
+	if follows {
+		position, _ = m.d.Agreements.marker(currentKey) // without a marker, nothing is known
+	}
 	m.fresh.mu.Lock()
-	m.fresh.position = end
+	m.fresh.position, m.fresh.asked = position, time.Time{}
 	m.fresh.mu.Unlock()
-	if m.d.Controlled && m.d.Agreements.get(importedKey) != nil {
+	if follows {
 		m.markIfStale()
 	}
 	return nil
@@ -87,6 +94,23 @@ func (m *Master) markIfStale() {
 	if position, stale := m.currentUntil(); stale {
 		m.mark(staleKey, position)
 	}
+}
+
+// markCurrent is called when freshness.position has advanced. State records alone do not move the marker, which is a state record itself.
+func (m *Master) markCurrent(from, to int64) {
+	begin, _ := m.d.Log.LogRange()
+	if position, marked := m.d.Agreements.marker(currentKey); !marked || position < begin || from < to && m.mayHaveMessages(from) {
+		m.mark(currentKey, to)
+	}
+}
+
+// mayHaveMessages returns false if the log has only state records from a physical offset on.
+func (m *Master) mayHaveMessages(from int64) (found bool) {
+	err := m.d.Log.EachRecord(from, func(r *message.Record) bool {
+		found = string(r.Topic) != store.StateTopic
+		return !found
+	})
+	return found || err != nil
 }
 
 func (m *Master) mark(key string, position int64) {
@@ -133,11 +157,13 @@ func (m *Master) confirm(ctx context.Context) error {
 		})
 		applied := len(deletions) == 0 && !m.importing()
 		m.fresh.mu.Lock()
+		before := m.fresh.position
 		if m.fresh.asked = asked; applied {
 			m.fresh.position = end
 		}
 		m.fresh.mu.Unlock()
 		if applied {
+			m.markCurrent(before, end)
 			m.setAgreement(staleKey, nil)
 		}
 	}

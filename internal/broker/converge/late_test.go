@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -228,7 +229,10 @@ func TestDeletionRemovesOnlyWhatWasStoredWithCurrentMetadata(t *testing.T) {
 		"nothing was sent during the cut":    {"cut wait delete create heal", ""},
 		"a message arrives as the cut ends":  {"cut wait delete create racing heal", "racing"},
 		"the next master learns of it":       {"cut wait delete create new stop heal start", "new"},
-		"a new master is cut off":            {"last stop delete create cut start new wait heal", "new"},
+		"a new master is cut off":            {"last wait stop delete create cut start new wait heal", "new"},
+		"a crash right after the cut":        {"cut delete create new stop heal start", "new"},
+		"two crashes right after the cut":    {"cut delete create new stop start newer stop heal start", "new newer"},
+		"a crash before the next answer":     {"last stop delete create start", "last"},
 		"the group was stopped":              {"last stop delete start", gone},
 		"deleted during a cut":               {"last cut wait delete heal", gone},
 		"deleted during a cut, and used":     {"cut wait delete new heal", "new"},
@@ -261,4 +265,20 @@ func TestDeletionRemovesOnlyWhatWasStoredWithCurrentMetadata(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestIdleMasterWritesNoMarkers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.stop()
+		r.deps.Record = func(change []byte) { r.log.store(store.StateTopic, string(change)) }
+		for step := range strings.FieldsSeq("start create wait message wait") {
+			r.do(step)
+		}
+		end := r.log.LogEnd()
+		if r.do("wait"); r.log.LogEnd() != end {
+			t.Errorf("%d further records", r.log.LogEnd()-end)
+		}
+	})
 }
