@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -110,4 +113,42 @@ func TestReplicaFetchesALostFileBeforeItLeads(t *testing.T) {
 	g.elect(next.id, next.id)
 	next.until("the replica is master", func() bool { return next.server.Broker().role.Leads() })
 	next.hasKeyed(g.topic, 1, 200)
+}
+
+// loseJournal leaves the files of a stopped broker as if it had been killed after a change, and had then lost the journal.
+func (r *running) loseJournal(file string) {
+	r.Helper()
+	inv, err := inventory.Open(vfs.OS, r.cfg.Store.Root)
+	r.noError(err)
+	path := filepath.Join(r.cfg.Store.Root, "config", file)
+	j, err := statefile.OpenJournal(inv, path, func([]byte) error { return nil })
+	r.noError(err)
+	j.Append([]byte("{}"))
+	r.noError(j.Close())
+	r.noError(os.Remove(path + inventory.JournalSuffix))
+}
+
+func TestSingleServerNamesALostJournal(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	for _, file := range []string{"topics.json", "subscriptionGroup.json", "deletions.json"} {
+		r.stop()
+		r.loseJournal(file)
+		r = startWith(t, r.cfg)
+		r.untilLogged(file + ".journal is missing")
+		if n := strings.Count(r.log.String(), ".journal is"); n != 1 {
+			t.Errorf("%d warnings about journals", n)
+		}
+	}
+}
+
+func TestReplicaWithALostJournalCopiesTheTables(t *testing.T) {
+	t.Parallel()
+	g := startReplicas(t, 2)
+	next := g.replicas[1]
+	next.stop()
+	next.loseJournal("topics.json")
+	next = startReplica(t, g.testController, next.cfg)
+	g.registersAs(next, protocol.SuspectDamage+", or topics.json.journal is missing")
+	next.until("the replica is in sync", func() bool { return len(g.members()) == 2 && next.server.Broker().state.Complete() })
 }

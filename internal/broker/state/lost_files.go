@@ -35,12 +35,22 @@ func OpenInventory(fsys vfs.FS, root string, log *slog.Logger) (*inventory.Inven
 	return inv, nil
 }
 
+func (t *Table) filesAndJournals() []string {
+	names := slices.Clone(t.Files)
+	if t.Journaled {
+		for _, name := range t.Files {
+			names = append(names, name+inventory.JournalSuffix)
+		}
+	}
+	return names
+}
+
 // trackFiles gives the files of all tables to the inventory.
 func (s *State) trackFiles() {
 	var names []string
 	for _, t := range s.tables() {
 		if !t.Derived {
-			names = append(names, t.Files...)
+			names = append(names, t.filesAndJournals()...)
 		}
 	}
 	if err := s.d.Inventory.Track(names); err != nil { // a broker with a full disk must start, so that it can remove messages
@@ -65,7 +75,7 @@ func (s *State) lostFiles() []inventory.Fault {
 // lostFile returns the first of lostFiles that belongs to a table, or nil.
 func (s *State) lostFile(t *Table) error {
 	for _, fault := range s.lostFiles() {
-		if slices.Contains(t.Files, filepath.Base(fault.Path)) {
+		if slices.Contains(t.filesAndJournals(), filepath.Base(fault.Path)) {
 			return fault
 		}
 	}

@@ -44,6 +44,8 @@ type Table struct {
 
 	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.
 	Files []string
+	// Journaled is set if its Files have journals, see statefile.Journal. A journal that lacks changes counts as a lost file.
+	Journaled bool
 	// Derived is set if the table does not need its Files, because it builds them again from the log. Otherwise a broker with a lost or stale
 	// file copies all tables before it is elected.
 	Derived bool

@@ -31,7 +31,7 @@ func (s *State) builtIn() []Table {
 	d := &s.d
 	const topicsFile, groupsFile = "topics.json", "subscriptionGroup.json"
 	return []Table{{
-		Name: "topics", SavedAtOnce: true,
+		Name: "topics", SavedAtOnce: true, Journaled: true,
 		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
 		Arrived: func(a store.Arrival) {
@@ -40,7 +40,7 @@ func (s *State) builtIn() []Table {
 			}
 		},
 	}, {
-		Name: "consumer groups", SavedAtOnce: true,
+		Name: "consumer groups", SavedAtOnce: true, Journaled: true,
 		Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
 		Backup: func(b *Backup) { b.Files[groupsFile] = d.Groups.File() },
 	}, {

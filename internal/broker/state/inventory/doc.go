@@ -18,5 +18,7 @@
 // A line that is torn or missing accepts any content, too. So a crash never makes a file look lost. Earlier releases replace files without
 // updating the inventory. They are recognized by retention.json, which they write in each run: then all lines are ignored.
 //
+// Journals have lines, too: see journal.go.
+//
 // RocketMQ has no counterpart, and ignores the file.
 package inventory

@@ -4,6 +4,7 @@
 package inventory
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -29,8 +30,8 @@ const (
 	changing = "changing"
 )
 
-// Inventory is a file system that keeps the checksums of some files. These must be replaced by Rename and SyncDir, not written in place. Its
-// methods may be called concurrently.
+// Inventory is a file system that keeps the checksums of some files. Except for journals, these must be replaced by Rename and SyncDir, not
+// written in place. Its methods may be called concurrently.
 type Inventory struct {
 	vfs.FS
 	root string
@@ -43,6 +44,8 @@ type entry struct {
 	name  string // relative to the store, with slashes
 	sum   string
 	fault *Fault // until Accept; the line is not changed meanwhile
+
+	written string // of a journal: its sum once it has no fault and is not changing; "": none
 }
 
 // Fault is a file that is not as the broker has left it.
@@ -67,6 +70,10 @@ func Open(fsys vfs.FS, root string) (*Inventory, error) {
 	}
 	inv.entries = decode(content)
 	for _, e := range inv.entries {
+		if isJournal(e.name) {
+			inv.checkJournal(e)
+			continue
+		}
 		sum, err := inv.sumOf(e)
 		if err != nil || sum == e.sum || e.sum == changing { // the table reports a file that cannot be read
 			continue
@@ -109,6 +116,9 @@ func (inv *Inventory) pathOf(e *entry) string {
 }
 
 func (inv *Inventory) sumOf(e *entry) (string, error) {
+	if isJournal(e.name) { // its end may not be synced
+		return cmp.Or(e.written, none), nil
+	}
 	content, err := vfs.ReadFile(inv.FS, inv.pathOf(e))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -173,14 +183,16 @@ func (inv *Inventory) takeLocked() error {
 }
 
 // writeLocked writes all lines in place, which needs no further space on a full disk.
-func (inv *Inventory) writeLocked() error {
+func (inv *Inventory) writeLocked() error { return inv.writeLinesLocked(true) }
+
+func (inv *Inventory) writeLinesLocked(durable bool) error {
 	var content []byte
 	for _, e := range inv.entries {
 		content = append(content, e.line()...)
 	}
 	f, err := inv.Open(inv.Path(), os.O_RDWR|os.O_CREATE)
 	if err == nil {
-		if _, err = f.WriteAt(content, 0); err == nil {
+		if _, err = f.WriteAt(content, 0); err == nil && durable {
 			err = errors.Join(f.Truncate(int64(len(content))), f.Sync())
 		}
 		err = errors.Join(err, f.Close())
@@ -205,7 +217,7 @@ func (inv *Inventory) change(do func() error, paths ...string) error {
 	defer inv.mu.Unlock()
 	for _, e := range inv.entries {
 		if e.fault == nil && slices.Contains(paths, inv.pathOf(e)) {
-			e.sum = changing
+			e.sum, e.written = changing, ""
 			if err := inv.writeLocked(); err != nil {
 				return err
 			}
@@ -216,7 +228,13 @@ func (inv *Inventory) change(do func() error, paths ...string) error {
 
 // Rename implements vfs.FS.
 func (inv *Inventory) Rename(from, to string) error {
-	return inv.change(func() error { return inv.FS.Rename(from, to) }, from, to)
+	return inv.change(func() error {
+		err := inv.FS.Rename(from, to)
+		if err == nil && inv.coversJournal(to) {
+			inv.journalReplacedLocked(to)
+		}
+		return err
+	}, from, to)
 }
 
 // Remove implements vfs.FS.
@@ -237,7 +255,7 @@ func (inv *Inventory) SyncDir(dir string) error {
 	for _, e := range inv.entries {
 		if e.sum == changing && filepath.Dir(inv.pathOf(e)) == dir {
 			e.sum, _ = inv.sumOf(e)
-			_ = inv.writeLocked() // the state file is safe, and the old line accepts it
+			_ = inv.writeLinesLocked(!isJournal(e.name)) // the state file is safe, and the old line accepts it
 		}
 	}
 	return nil

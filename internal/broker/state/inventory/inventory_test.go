@@ -28,7 +28,7 @@ func start(t *testing.T, disk vfs.FS) *Inventory {
 	must(t, vfs.CreateDir(disk, filepath.Dir(table)))
 	inv, err := Open(disk, "/store")
 	must(t, err)
-	must(t, inv.Track([]string{"table.json"}))
+	must(t, inv.Track([]string{"table.json", "table.json" + JournalSuffix}))
 	return inv
 }
 
