@@ -110,6 +110,27 @@ func TestPopWithDamagedState(t *testing.T) {
 	}
 }
 
+func TestPopWithLostState(t *testing.T) {
+	t.Parallel()
+	p := start(t).popper()
+	p.sends("a b c d")
+	list := p.gets("a b c")
+	p.ack(list[0], list[2])
+	p.stop()
+	p.noError(os.Remove(filepath.Join(p.cfg.Store.Root, "config", "popState.bin")))
+	p = p.at(startWith(t, p.cfg))
+	p.untilLogged("popState.bin is missing")
+	list = p.gets("b c d")
+	p.stop()
+	p = p.at(startWith(t, p.cfg))
+	p.gets("")
+	p.ack(list...)
+	p.hasOffset(4)
+	if strings.Contains(p.log.String(), "popState.bin") {
+		t.Error("the loss is reported again")
+	}
+}
+
 // After a power cut at any moment, acknowledged messages stay away, and each other one comes once.
 func TestPopSurvivesPowerCuts(t *testing.T) {
 	t.Parallel()
