@@ -186,7 +186,10 @@ func TestBackupsShareAndCheckTheirObjects(t *testing.T) {
 	other := slices.Concat(bodies[:300], dial(t, branch.broker).sendNumbered("t", "c", 100))
 	createBackup(t, branch, url)
 	wantRestored(other)
-	if out := mustRun(t, "", "backup", "prune", url, "--keep", "2"); !strings.Contains(out, "deleted backup "+first.ID) {
+	if r := run(t, "", "backup", "prune", url, "--keep", "2"); !strings.Contains(r.out, "deleted 0 backups") || !strings.Contains(r.err, "--by-name") {
+		t.Errorf("the backup of the restored server counts for the original: %s%s", r.out, r.err)
+	}
+	if out := mustRun(t, "", "backup", "prune", url, "--keep", "2", "--by-name"); !strings.Contains(out, "deleted backup "+first.ID) {
 		t.Errorf("prune: %s", out)
 	}
 	if out := mustRun(t, "", "backup", "verify", url); strings.Count(out, ": ok") != 2 {

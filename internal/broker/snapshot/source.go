@@ -6,7 +6,6 @@ package snapshot
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -138,8 +138,8 @@ func (s *Source) forget(id string) {
 func (s *Source) Read(ctx context.Context, req *protocol.ReadBackupHeader) (data []byte, next int64, err error) {
 	switch {
 	case req.Part == protocol.BackupIDs:
-		data, err = json.Marshal(s.origin())
-		return data, int64(len(data)), err
+		data = javajson.Marshal(new(s.origin()), javajson.Standard)
+		return data, int64(len(data)), nil
 	case !strings.HasPrefix(req.Snapshot, s.id):
 		return nil, 0, unavailable("the broker has restarted since the backup began")
 	case req.Offset < 0 || req.End < req.Offset:
