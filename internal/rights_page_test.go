@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/access/audit/auditroute"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/controller"
@@ -20,9 +21,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// To update the page after a change: go test ./internal -run TestRightsPage -update
-func TestRightsPage(t *testing.T) {
-	t.Parallel()
+// serverRoutes returns the routes of a broker, and of a name server with a controller.
+func serverRoutes(t *testing.T) (ofBroker, ofNameServer []router.Route) {
+	t.Helper()
 	cfg := node.Defaults(true, true)
 	cfg.Broker.Store.Root, cfg.Broker.Identity.IP, cfg.NameServer.Files.KV = t.TempDir(), "127.0.0.1", ""
 	b, err := broker.New(t.Context(), *cfg.Broker, broker.Deps{})
@@ -37,7 +38,27 @@ func TestRightsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = s.Close()
+	return b.Routes(), s.Routes()
+}
 
+// A request that servers send periodically would displace the changes from the audit log.
+func TestAuditLogLeavesOutPeriodicRequests(t *testing.T) {
+	t.Parallel()
+	rare := []int32{
+		protocol.ActAsMaster, protocol.BeginBackup, protocol.ReadBackup, protocol.CleanBrokerData,
+		protocol.ControllerElectMaster, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement,
+	}
+	for _, r := range slices.Concat(serverRoutes(t)) {
+		if r.Access.Action == router.Internal && auditroute.Records(&r) != slices.Contains(rare, r.Code) {
+			t.Errorf("%s must be either in betweenServers of package auditroute, or among the rare requests here", protocol.CodeName(r.Code))
+		}
+	}
+}
+
+// To update the page after a change: go test ./internal -run TestRightsPage -update
+func TestRightsPage(t *testing.T) {
+	t.Parallel()
+	ofBroker, ofNameServer := serverRoutes(t)
 	var page strings.Builder
 	section := func(title string, requests map[string][]string) {
 		fmt.Fprintf(&page, "### %s\n\n| Needs | Requests |\n|---|---|\n", title)
@@ -53,8 +74,8 @@ func TestRightsPage(t *testing.T) {
 		}
 		return requests
 	}
-	section("Broker", byNeeds(b.Routes()))
-	section("Name server and controller", byNeeds(s.Routes()))
+	section("Broker", byNeeds(ofBroker))
+	section("Name server and controller", byNeeds(ofNameServer))
 	calls, needs := map[string][]string{}, proxy.Needs()
 	for _, name := range slices.Sorted(maps.Keys(needs)) {
 		calls[needs[name]] = append(calls[needs[name]], "`"+name+"`")
