@@ -83,7 +83,9 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 	switch {
 	case len(c.Entries) > MaxEntries:
 		return Invalid("a user has at most %d entries: use prefixes such as Topic:orders*", MaxEntries)
-	case c.Grace < 0 || c.Grace > maxGrace:
+	case c.Grace < 0:
+		return Invalid("the time for which an old key stays valid must not be negative: 0s ends the key at once")
+	case c.Grace > maxGrace:
 		return Invalid("an old key can stay valid for at most %d days", maxGrace/(24*time.Hour))
 	case !exists && !creates:
 		return NoUser(c.Name)

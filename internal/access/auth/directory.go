@@ -157,7 +157,17 @@ func (d *Directory) Update(ctx context.Context, c Change, change func(u *User, e
 	if err := d.checkNotInFile(c.Name); err != nil {
 		return err
 	}
-	return d.update(ctx, c, change)
+	return d.update(ctx, c, withNameCheck(c, change))
+}
+
+// withNameCheck returns change, preceded by a check that applies only to the names of new users.
+func withNameCheck(c Change, change func(u *User, exists bool) error) func(u *User, exists bool) error {
+	return func(u *User, exists bool) error {
+		if !exists && (c.Name == "." || c.Name == "..") { // CheckName accepts these names, because stored and imported users may have them
+			return Invalid("invalid user name %q: it cannot be part of a URL of the console", c.Name)
+		}
+		return change(u, exists)
+	}
 }
 
 func (d *Directory) update(ctx context.Context, c Change, change func(u *User, exists bool) error) error {

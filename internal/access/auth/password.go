@@ -60,7 +60,7 @@ func (d *Directory) withoutPasswords(name string) (ops []metadata.Op) {
 func (d *Directory) SetPassword(ctx context.Context, c Change, p Password, change func(u *User, exists bool) error) error {
 	return d.apply(ctx, c, func(u *User, exists bool) ([]metadata.Op, error) {
 		others := slices.DeleteFunc(d.withoutPasswords(c.Name), func(op metadata.Op) bool { return op.Key == p.key() })
-		return append(others, metadata.Put(Passwords, p.key(), p)), change(u, exists)
+		return append(others, metadata.Put(Passwords, p.key(), p)), withNameCheck(c, change)(u, exists)
 	})
 }
 
