@@ -4,7 +4,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -14,11 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
-	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -67,27 +63,10 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	if err == nil && len(listing.Quotas) == 0 {
 		return listing, fmt.Errorf("%s has no quota: see 'goddard quota list'", c.Subject)
 	}
-	if err == nil && !c.Delete && isUnknown(cmd.Context(), a, f.target, c.Subject) {
+	if err == nil && !c.Delete && accessadmin.LacksSubject(cmd.Context(), a, f.target, c.Subject) {
 		cmd.PrintErrf("goddard: there is no %s: the quota has no effect until it is created\n", c.Subject)
 	}
 	return listing, f.explain(err)
-}
-
-// isUnknown reports whether the cluster says that it does not have the subject of a quota. Only administrators learn that of a user.
-func isUnknown(ctx context.Context, a *admin.Conn, t admin.Target, s quota.Subject) bool {
-	if s.Name == "*" {
-		return false
-	}
-	if s.Kind == quota.Group {
-		_, err := groupadmin.Group(ctx, a, t, s.Name)
-		return errors.Is(err, groupadmin.ErrNoGroup)
-	}
-	if s.Kind == quota.Topic {
-		_, err := a.TopicRoute(ctx, s.Name)
-		return errors.Is(err, admin.ErrNoTopic)
-	}
-	listing, err := accessadmin.Users(ctx, a, t)
-	return err == nil && !slices.ContainsFunc(listing.Users, func(u auth.User) bool { return u.Name == s.Name })
 }
 
 func newQuotaSet() *cobra.Command {

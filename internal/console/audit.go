@@ -65,6 +65,9 @@ func readAudit(ctx context.Context, c *call, in *auditQuery) (page *auditPage, e
 		page.Entries, page.More, err = c.clusterAudit(ctx, in.Filter, skip+pageSize)
 		page.Entries = page.Entries[min(skip, len(page.Entries)):]
 	}
+	if page.Entries == nil {
+		page.Entries = []auditRow{}
+	}
 	return page, err
 }
 

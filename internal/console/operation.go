@@ -111,6 +111,7 @@ type call struct {
 	snap     *snapshot      // state of the selected cluster
 	target   admin.Target   // the selected cluster
 	clusters []string       // all clusters
+	fault    error          // why the name servers have not listed the clusters
 	zone     *time.Location
 	lang     string
 	forPage  bool     // the result is shown as a page, and is no response of the API

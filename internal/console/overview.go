@@ -214,7 +214,13 @@ func (c *call) problems() []problem {
 	if open := accessadmin.Unprotected(s.Nodes); len(open) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", ")), "/brokers"})
 	}
-	if len(s.Known) == 0 && !refusing {
+	switch {
+	case protocol.CodeOf(c.fault) == protocol.NoPermission:
+		errs = append(errs, problem{Level: levelError, Text: c.say("The name servers refuse this console. Start its server with --auth like the others, or give a console that runs alone the keys of an administrator.")})
+	case len(s.Known) > 0 || refusing:
+	case c.fault != nil:
+		errs = append(errs, problem{Level: levelError, Text: c.say("The state of the brokers is unknown, because the name servers do not respond.")})
+	default:
 		errs = append(errs, problem{levelError, c.say("No broker is registered at the name servers."), "/brokers"})
 	}
 	for i := range s.Nodes {

@@ -44,6 +44,9 @@ func setQuota(ctx context.Context, c *call, in *quotaInput) (*done, error) {
 	}
 	change := quota.Change{Subject: quota.Subject(in.quotaSubject), Messages: in.Messages, Bytes: in.Bytes, ReadBytes: in.ReadBytes, Connections: in.Connections}
 	_, err := accessadmin.ChangeQuota(ctx, c.admin, c.target, change)
+	if err == nil && accessadmin.LacksSubject(ctx, c.admin, c.target, change.Subject) {
+		return &done{c.say("The quota was set, but has no effect until %s is created.", in.Name), "/quotas"}, nil
+	}
 	return &done{c.say("The quota of %s was set.", in.Name), "/quotas"}, err
 }
 

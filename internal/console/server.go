@@ -20,6 +20,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const apiPath = "/api/v1"
@@ -178,7 +179,9 @@ func (c *Console) newCall(r *http.Request, u user) (*call, error) {
 		x.zone = zone
 	}
 	snaps, fault := c.watcher.snapshots(r.Context())
-	if fault != nil {
+	if x.fault = fault; admin.IsCode(fault, protocol.NoPermission) {
+		x.warnings = append(x.warnings, "the name servers "+strings.Join(c.cfg.NameServers, ", ")+" refuse this console: "+fault.Error())
+	} else if fault != nil {
 		x.warnings = append(x.warnings, "the name servers "+strings.Join(c.cfg.NameServers, ", ")+" do not respond: "+fault.Error())
 	}
 	wanted, chosen := r.URL.Query().Get("cluster"), cookie("cluster")
