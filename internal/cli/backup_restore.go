@@ -105,6 +105,13 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file, or give each user a new key")
 	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)
+	if m.SecretCount > 0 {
+		flags := "--auth"
+		if len(o.Manifest.Groups) > 1 {
+			flags += " --cluster-key-file FILE"
+		}
+		text += fmt.Sprintf("If the original had access control, add %s: otherwise the server serves everybody.\n", flags)
+	}
 	defaults, others := node.Defaults(false, true).Broker, ""
 	for _, kv := range settings {
 		if value, _ := config.Get(defaults, kv.Key); value != kv.Value && kv.Key != "brokerName" {

@@ -78,10 +78,3 @@ func (n *node) backupRoute() router.Route {
 		},
 	}
 }
-
-// checkBackups adds a finding only if the server would refuse the settings of scheduled backups.
-func (d *diagnosis) checkBackups() {
-	if _, err := d.cfg.newScheduler(nil); err != nil {
-		d.add("backups", Failure, "see docs/operate/backup.md", "%v", err)
-	}
-}

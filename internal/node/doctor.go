@@ -54,7 +54,7 @@ func (d *diagnosis) add(check string, s Severity, remedy, format string, args ..
 
 // Diagnose checks whether a node with this configuration can start on this machine, and what could go wrong later. If a server is
 // running with the data directory, it is asked whether it is ready. Diagnose changes nothing, except that it writes and removes a
-// file of 4 KiB in the data directory to measure the disk.
+// file of 4 KiB in the data directory to measure the disk, and an empty file in the directory of scheduled backups.
 func Diagnose(ctx context.Context, cfg Config) []Finding {
 	d := &diagnosis{cfg: &cfg}
 	if !d.checkReady(ctx) {
@@ -281,8 +281,10 @@ func (d *diagnosis) checkNameServers(ctx context.Context) {
 }
 
 // dataDir returns the data directory of the broker, or its first parent that exists.
-func (d *diagnosis) dataDir() string {
-	dir := d.cfg.Broker.Store.Root
+func (d *diagnosis) dataDir() string { return nearestExisting(d.cfg.Broker.Store.Root) }
+
+// nearestExisting returns dir, or its closest parent that exists.
+func nearestExisting(dir string) string {
 	for {
 		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
 			return dir
