@@ -86,7 +86,7 @@ func (w *world) env(process *sockets) environ.Env {
 // load returns the settings of a broker and a name server, with the layers that 'goddard server' uses.
 func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	c := node.Defaults(true, true)
-	c.Env, c.Broker.Replication.Controller, c.Broker.Identity.Name = env, len(s.join) > 0, "broker-a"
+	c.Env, c.Broker.Identity.Name = env, "broker-a"
 	file, flags := config.Layer{Source: config.FromDefault, Only: c.Broker}, config.Layer{Source: config.FromFlag, Only: c.Broker}
 	if text, err := vfs.ReadFile(env.FS(), filepath.Join(dataDir, backup.SettingsFile)); err == nil {
 		restored, err := config.ParseProperties(text)
