@@ -63,7 +63,7 @@ func (w *world) crashAt(rng *rand.Rand, kind faultfs.OpKind, armed func()) {
 				reached <- op
 			}
 		}
-		if left == 0 {
+		if left == 0 && op.Kind != faultfs.OpSync { // a failed sync loses data for good, which a kill does not
 			return faultfs.ErrPowerCut
 		}
 		return nil

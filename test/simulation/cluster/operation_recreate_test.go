@@ -140,6 +140,9 @@ func (w *world) recreate(t *topic, between func()) {
 		late := clustered(w.shape) && !t.paused && !w.model.calmLocked(began.Add(-faultTime), time.Now())
 		if m.excused = "deleted"; !m.acked.IsZero() && m.acked.Before(began) && !late {
 			m.ban("deleted at " + clock(began))
+			if !t.paused && !w.model.calmLocked(began, time.Now()) {
+				m.bannedAt = m.bannedAt.Add(2 * faultTime) // a cut may hold back a response from before the deletion
+			}
 		}
 	})
 }
