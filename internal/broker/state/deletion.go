@@ -70,6 +70,9 @@ func (s *State) RemoveTopics(names ...string) error { return s.delete(&Deletion{
 
 // RemoveGroup is like RemoveTopics for a consumer group. With progress, it also deletes its offsets.
 func (s *State) RemoveGroup(name string, progress bool) error {
+	if protocol.CheckGroup(name) != nil && !s.d.Groups.Exists(name) && len(s.d.Offsets.TopicsOf(name)) == 0 {
+		return nil // there is nothing to delete, and an invalid name must not reach the disk
+	}
 	return s.delete(&Deletion{Group: name, Progress: progress})
 }
 
