@@ -26,7 +26,7 @@ func TestArgumentErrorsNameArgumentAndUsage(t *testing.T) {
 		"verify":                "missing directory: goddard verify DIRECTORY",
 		"bench produce a b":     `unexpected argument "b": goddard bench produce [TOPIC]`,
 		"server start":          `unexpected argument "start": goddard server`,
-		"topic lst":             `unknown command "lst" for "goddard topic": did you mean list?`,
+		"topic lst":             `unknown command "lst" for "goddard topic": did you mean list or lite?`,
 		"dlq purge":             `unknown command "purge" for "goddard dlq"`,
 		"message get --nothing": "unknown flag: --nothing",
 	} {

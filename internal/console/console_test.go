@@ -574,6 +574,14 @@ func TestPages(t *testing.T) {
 			continue // members, jobs and transactions have tests in test/console
 		}
 		path = strings.Replace(path, "/overview", "/", 1)
+		if path == "/topics/orders/lite" {
+			parent := protocol.NewTopicConfig("chats")
+			parent.Attributes = map[string]string{"+message.type": "LITE"}
+			if _, err := topicadmin.CreateTopic(t.Context(), r.console.admin, admin.Target{}, parent); err != nil {
+				t.Fatal(err)
+			}
+			path = "/topics/chats/lite"
+		}
 		if o.page == "reset" {
 			path += "?topic=orders&to=beginning"
 		}
