@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -118,7 +119,10 @@ func TestOpenAPI(t *testing.T) {
 			t.Fatal("the group is not in the list")
 		}
 	}
-	values := strings.NewReplacer("{topic}", "orders", "{place}", url.PathEscape(sent.Place), "{group}", "billing", "{broker}", "broker-a")
+	if out, err := exec.Command(binary(), "topic", "create", "chats", "-a", "message.type=LITE", "-n", s.nameServer).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	values := strings.NewReplacer("{topic}/lite", "chats/lite", "{topic}", "orders", "{place}", url.PathEscape(sent.Place), "{group}", "billing", "{broker}", "broker-a")
 	checked := 0
 	for path, item := range document.Paths.Map() {
 		if item.Get == nil || strings.HasSuffix(path, "/tail") || strings.HasSuffix(path, "/body") || strings.HasSuffix(path, "/export") {

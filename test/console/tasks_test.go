@@ -79,7 +79,7 @@ func TestTasks(t *testing.T) {
 		b.follow(".messages td a", ":")
 		b.find("pre", `"orderId": 4711`)
 		b.find(".timeline", "Consumed by group billing")
-		b.find("td", "not consumed yet") // by analytics
+		b.find("td", "in flight") // analytics has pulled it, and is slow
 		b.press("[role=tab]", "Hex")
 		b.find("pre", "7b 22 6f 72")
 		b.press("button", "Send again")
