@@ -18,7 +18,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -326,7 +325,7 @@ func FuzzApplyStateRecord(f *testing.F) {
 		}); err != nil {
 			f.Fatal(err)
 		}
-		return len(kinds) >= 7 && kinds[deletions.Kind]
+		return len(kinds) == 7
 	})
 	f.Fuzz(func(_ *testing.T, content []byte) {
 		_ = r.state.Probe().Apply(content, 1<<40)
