@@ -182,7 +182,7 @@ func (s *Store) reportLMQArrivals(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
 		s.deps.State.Arrived(Arrival{
-			Topic: q.name.Topic, QueueID: q.name.QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
+			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
 		})
 	}

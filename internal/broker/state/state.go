@@ -244,7 +244,7 @@ func (s *State) removeUnknownQueues() error {
 
 // addUnknownTopics sets a physical offset for each topic that has queues, but no settings.
 func (s *State) addUnknownTopics(physicalOffsets map[string]int64, at int64) {
-	for _, q := range s.store.Queues() {
+	for _, q := range s.store.OrdinaryQueues() {
 		if t := s.d.Topics; t.Get(q.Topic) == nil && !t.IsSystem(q.Topic) && !protocol.IsLMQ(q.Topic) {
 			physicalOffsets[q.Topic] = at
 		}
