@@ -45,8 +45,9 @@ type Config struct {
 	Patience time.Duration
 
 	// Tests set lower values.
-	passwordRounds int   // of PBKDF2; 0: defaultRounds
-	maxRead        int64 // messages that one search reads; 0: defaultMaxRead
+	passwordRounds int           // of PBKDF2; 0: defaultRounds
+	roundWait      time.Duration // see watcher.roundWait; 0: 3 s
+	maxRead        int64         // messages that one search reads; 0: defaultMaxRead
 }
 
 const (
@@ -117,7 +118,7 @@ func New(cfg Config) (c *Console, err error) {
 	c.receivers = newReceivers(servers)
 	c.known = openKnownBrokers(cfg.Dir, cfg.Logger)
 	c.watcher = newWatcher(c.admin, c.history, c.known, cfg.Interval, cfg.Logger)
-	c.watcher.jobs = c.jobs
+	c.watcher.jobs, c.watcher.roundWait = c.jobs, cmp.Or(cfg.roundWait, 3*time.Second)
 	c.handler = c.routes()
 	return c, nil
 }

@@ -34,6 +34,8 @@ type watcher struct {
 	resets   *resets
 	jobs     *jobs // learns which dead letters were resent; may be nil
 
+	roundWait time.Duration // how long a request waits for the round after a change
+
 	mu      sync.Mutex // guards the following fields
 	snaps   []*snapshot
 	fault   error         // why the clusters are unknown
@@ -270,11 +272,11 @@ func (w *watcher) forgetRemoved(ctx context.Context, s *snapshot) {
 // snapshots returns the newest state of all clusters, and why it is not up to date. It waits a moment for the first round, and for the
 // one after a change, so that lists contain what was just created.
 func (w *watcher) snapshots(ctx context.Context) ([]*snapshot, error) {
-	timeout := time.After(3 * time.Second)
+	timeout := time.After(w.roundWait)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.read = time.Now()
-	for waiting := true; waiting && w.seen < w.changes; {
+	for waiting, changes := true, w.changes; waiting && w.seen < changes; {
 		round := w.round
 		w.mu.Unlock()
 		select {
