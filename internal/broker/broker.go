@@ -290,7 +290,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	}
 	tables := &groupcheck.Tables{
 		Broker: b.cfg.Load().Identity.Name, Master: b.role.IsMaster, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Offsets: b.offsets, Store: b.store,
-		Pops: b.view.Pops, Unordered: b.pop.Unordered,
+		Pops: b.view.Pops, Unordered: b.pop.Unordered, RateLimited: b.rates.Limits,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
 		Logger: b.log, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
