@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -119,14 +120,15 @@ func (inv *Inventory) sumOf(e *entry) (string, error) {
 	if isJournal(e.name) { // its end may not be synced
 		return cmp.Or(e.written, none), nil
 	}
-	content, err := vfs.ReadFile(inv.FS, inv.pathOf(e))
+	sum := crc32.NewIEEE()
+	size, err := statefile.CopyTo(sum, inv.FS, inv.pathOf(e))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return none, nil
 	case err != nil:
 		return changing, err
 	}
-	return fmt.Sprintf("%d-%08x", len(content), crc32.ChecksumIEEE(content)), nil
+	return fmt.Sprintf("%d-%08x", size, sum.Sum32()), nil
 }
 
 // Faults returns what Open has found, without the files that were accepted since.
@@ -260,3 +262,6 @@ func (inv *Inventory) SyncDir(dir string) error {
 	}
 	return nil
 }
+
+// SmallStateBytes passes on the limit of the underlying file system, see statefile.SmallBytes.
+func (inv *Inventory) SmallStateBytes() int64 { return statefile.SmallBytes(inv.FS) }
