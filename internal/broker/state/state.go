@@ -83,6 +83,8 @@ type State struct {
 	kept     *keptOffsets
 	commits  commits
 
+	journalWanted chan struct{} // has an element if AllowJournal has refused
+
 	deletions *deletions.Table
 	deleting  sync.Map         // ids of the deletions on which requests work
 	resume    chan struct{}    // has an element after a deletion has failed
@@ -101,6 +103,7 @@ func New(d Deps) *State {
 	s.list.Store(new([]*Table))
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
+	s.Add(s.journalFormatTable())
 	return s
 }
 
