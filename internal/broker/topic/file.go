@@ -4,6 +4,7 @@
 package topic
 
 import (
+	"bufio"
 	"errors"
 	"maps"
 	"slices"
@@ -94,10 +95,10 @@ func (t *Table) loadTopic(c *storedTopic, invalid *nametable.Names) {
 	t.names.Put(c.TopicName, c.config())
 }
 
-// encode returns the content of the file.
-func (t *Table) encode() []byte {
+// encode writes the content of the file.
+func (t *Table) encode(w *bufio.Writer) error {
 	version, all := t.All()
-	return versioned.AppendTable(versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
+	return versioned.WriteTable(w, versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
 		for _, c := range all {
 			if !yield(c.TopicName, stored(c)) {
 				return
@@ -107,4 +108,4 @@ func (t *Table) encode() []byte {
 }
 
 // File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return t.encode() }
+func (t *Table) File() []byte { return statefile.Encoded(t.encode) }

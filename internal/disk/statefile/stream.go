@@ -5,6 +5,7 @@ package statefile
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -15,6 +16,16 @@ import (
 
 // streamBytes is the size of the buffer through which a file is written.
 const streamBytes = 64 << 10
+
+// Encoder writes the content of a state file. It need not check the errors of w. A write to w can wait for the disk.
+type Encoder = func(w *bufio.Writer) error
+
+// Encoded returns what an Encoder writes that has no errors of its own.
+func Encoded(encode Encoder) []byte {
+	var content bytes.Buffer
+	_ = buffered(&content, encode) // a write to memory does not fail
+	return content.Bytes()
+}
 
 // fingerprint identifies the content of a file.
 type fingerprint struct {
@@ -28,7 +39,7 @@ func fingerprintOf(fsys vfs.FS, path string) (fingerprint, error) {
 	return fingerprint{size, [sha256.Size]byte(sum.Sum(nil))}, err
 }
 
-func buffered(to io.Writer, encode func(*bufio.Writer) error) error {
+func buffered(to io.Writer, encode Encoder) error {
 	w := bufio.NewWriterSize(to, streamBytes)
 	if err := encode(w); err != nil {
 		return err
@@ -37,7 +48,7 @@ func buffered(to io.Writer, encode func(*bufio.Writer) error) error {
 }
 
 // writeStream is like vfs.WriteFile for the content that encode writes.
-func writeStream(fsys vfs.FS, path string, encode func(*bufio.Writer) error) (written fingerprint, err error) {
+func writeStream(fsys vfs.FS, path string, encode Encoder) (written fingerprint, err error) {
 	f, err := fsys.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return written, err

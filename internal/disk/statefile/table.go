@@ -4,7 +4,6 @@
 package statefile
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -25,8 +24,8 @@ type TableOptions struct {
 	Logger *slog.Logger
 	// Strict is set if an older state must never pass for the newest. The file then has no backup, and Load fails on a damaged journal.
 	Strict bool
-	// Encode writes the whole table, which may change meanwhile. It need not check the errors of w. A write to w can wait for the disk.
-	Encode func(w *bufio.Writer) error
+	// Encode writes the whole table, which may change meanwhile.
+	Encode Encoder
 	// BeforeSave is called when changes or a snapshot have been collected, and before a start could find them. It may be nil.
 	BeforeSave func() error
 	// AllowJournal is called before a journal is begun. After an error the file is written whole instead. It may be nil.
@@ -45,6 +44,7 @@ type Table struct {
 	saving       sleep.Mutex // held during I/O; before mu
 	snapshot     fingerprint // of the state file
 	appendable   bool        // the files are known to have all changes up to the last Flush
+	staleJournal bool        // Load has ignored the journal
 	journalBytes int64       // 0: there is no journal
 	snapshotAt   int64       // the value of journalBytes at which the next snapshot is due
 
@@ -150,6 +150,10 @@ func (t *Table) writeSnapshot() error {
 	t.appendable = false
 	if err := install(fsys, path, !t.o.Strict); err != nil {
 		return err
+	}
+	if t.staleJournal {
+		t.staleJournal = false
+		_ = fsys.Rename(path+journalSuffix, path+journalSuffix+staleSuffix) // or it is removed below
 	}
 	if mayHaveJournal {
 		if err := removeDurably(fsys, path+journalSuffix); err != nil {

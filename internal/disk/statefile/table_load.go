@@ -46,8 +46,9 @@ func (t *Table) Load(decode, apply func([]byte) error) (found bool, err error) {
 	case j.Damaged != nil:
 		t.o.Logger.Error("journal is damaged: changes are lost", "file", path, "err", j.Damaged)
 		t.Replaced()
-	case j.Stale:
-		t.setJournalAside(found)
+	case j.Stale: // the journal stays until the first change, because the operator may put its file back
+		t.o.Logger.Warn("journal is ignored: its state file was replaced, by another program or just before a crash", "file", path+journalSuffix)
+		t.staleJournal = true
 	case j.End > 0:
 		// A killed process may have left a batch that is not durable. The batch counts from now on.
 		err := syncedChange(fsys, path+journalSuffix, func(f vfs.File) error { return f.Truncate(j.End) })
@@ -63,24 +64,6 @@ func (t *Table) Load(decode, apply func([]byte) error) (found bool, err error) {
 		t.appendable = err == nil && backup == t.snapshot // see writeSnapshot
 	}
 	return found, nil
-}
-
-// setJournalAside renames a stale journal. Without a state file the journal stays until the first change, because the operator may put the
-// file back.
-func (t *Table) setJournalAside(hasFile bool) {
-	journal := t.o.Path + journalSuffix
-	t.o.Logger.Warn("journal is ignored: its state file was replaced, by another program or just before a crash", "file", journal)
-	if !hasFile {
-		return
-	}
-	dir := filepath.Dir(journal)
-	err := t.o.FS.SyncDir(dir) // or a power cut could bring back the old file without its journal
-	if err == nil {
-		err = errors.Join(t.o.FS.Rename(journal, journal+staleSuffix), t.o.FS.SyncDir(dir))
-	}
-	if err != nil {
-		t.Replaced()
-	}
 }
 
 // PeekChanges passes the records in the journal of the Table at path to apply, with the position of their batch. from is the result of Peek. It

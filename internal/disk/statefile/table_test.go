@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-const pairsPath = "/pairs"
+const pairsPath = "/config/pairs"
 
 // pairs is a table whose file has lines KEY=VALUE and ends with a dot. A record is such a line.
 type pairs struct {
@@ -86,7 +86,7 @@ func TestTableCostFollowsTheChanges(t *testing.T) {
 	t.Parallel()
 	value := strings.Repeat("v", 1000)
 	for _, size := range []int{100, 1000} {
-		disk := faultfs.NewDisk()
+		disk := diskWithDir(t)
 		p, err := loadPairs(disk, TableOptions{})
 		succeed(t, err)
 		for i := range size {
@@ -116,7 +116,7 @@ func TestTableWithoutJournal(t *testing.T) {
 		allow error
 		stop  bool
 	}{"small": {small: defaultSmallBytes}, "not allowed": {allow: errors.New("older format")}, "clean stop": {stop: true}} {
-		disk := faultfs.NewDisk()
+		disk := diskWithDir(t)
 		p, err := loadPairs(WithSmallBytes(disk, row.small), TableOptions{AllowJournal: func() error { return row.allow }})
 		succeed(t, errors.Join(err, p.set("1", "a"), p.set("2", "b")))
 		if row.stop {
@@ -133,7 +133,7 @@ func TestTableSurvivesEachFailure(t *testing.T) {
 	t.Parallel()
 	for _, failure := range []string{"power cut", "kill", "full disk", "I/O error"} {
 		for at, reached := 0, true; reached; at++ {
-			disk, ops := faultfs.NewDisk(), 0
+			disk, ops := diskWithDir(t), 0
 			p := openPairs(t, disk)
 			disk.FailWrites(func(faultfs.Op) error {
 				switch ops++; {
@@ -145,7 +145,7 @@ func TestTableSurvivesEachFailure(t *testing.T) {
 				return nil
 			})
 			if failure == "power cut" || failure == "kill" {
-				disk.CutPowerAt(at)
+				disk.CutPowerAt(disk.Ops() + at)
 			}
 			allowed := []string{""}
 			for i := 0; i < 12 && ops < at+25; i++ {
@@ -188,7 +188,7 @@ func TestTableAfterOthersChangedItsFiles(t *testing.T) {
 		"damaged journal": {journalSuffix, "b=2", "b=7", "1", true},
 		"damaged header":  {journalSuffix, "goddard", "gaddard", "1", true},
 	} {
-		disk := faultfs.NewDisk()
+		disk := diskWithDir(t)
 		p := openPairs(t, disk)
 		succeed(t, errors.Join(p.set("1", "a"), p.set("2", "b"), p.set("3", "c")))
 		content, err := vfs.ReadFile(disk, pairsPath+row.suffix)
@@ -205,7 +205,7 @@ func TestTableAfterOthersChangedItsFiles(t *testing.T) {
 
 func TestTableContinuesWithoutSpaceForASnapshot(t *testing.T) {
 	t.Parallel()
-	disk := faultfs.NewDisk()
+	disk := diskWithDir(t)
 	p := openPairs(t, disk)
 	succeed(t, p.set(strings.Repeat("v", 100_000), "large"))
 	disk.SetCapacity(disk.UsedBytes() + 150_000)
@@ -223,7 +223,7 @@ func TestTableContinuesWithoutSpaceForASnapshot(t *testing.T) {
 func FuzzTableJournal(f *testing.F) {
 	f.Add([]byte("\x03a=1\x00"), []byte("\x00\x00\x00\x01torn tail"))
 	f.Fuzz(func(t *testing.T, batch, tail []byte) {
-		disk := faultfs.NewDisk()
+		disk := diskWithDir(t)
 		content := append(appendRecord(appendRecord(nil, journalHeader(fingerprint{})), batch), tail...)
 		succeed(t, vfs.WriteFile(disk, pairsPath+journalSuffix, content))
 		applied := 0
@@ -232,4 +232,11 @@ func FuzzTableJournal(f *testing.F) {
 			t.Errorf("%+v after %d bytes of changes", j, applied)
 		}
 	})
+}
+
+func diskWithDir(t testing.TB) *faultfs.Disk {
+	t.Helper()
+	disk := faultfs.NewDisk()
+	succeed(t, vfs.CreateDir(disk, "/config"))
+	return disk
 }

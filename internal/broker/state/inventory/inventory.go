@@ -177,7 +177,7 @@ func (inv *Inventory) takeLocked() error {
 		return fmt.Errorf("sync the state files: %w", err)
 	}
 	for _, e := range inv.entries {
-		if e.fault == nil {
+		if !inv.frozenLocked(e) {
 			e.sum, _ = inv.sumOf(e)
 		}
 	}
@@ -218,8 +218,11 @@ func (inv *Inventory) change(do func() error, paths ...string) error {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	for _, e := range inv.entries {
-		if e.fault == nil && slices.Contains(paths, inv.pathOf(e)) {
-			e.sum, e.written = changing, ""
+		if !slices.Contains(paths, inv.pathOf(e)) {
+			continue
+		}
+		if e.written = ""; !inv.frozenLocked(e) {
+			e.sum = changing
 			if err := inv.writeLocked(); err != nil {
 				return err
 			}
