@@ -99,7 +99,7 @@ func (a *account) hasSecret(text string) bool {
 
 // lookUp returns an account that may log in, or nil.
 func (k *Check) lookUp(name []byte) *account {
-	switch a := k.rules.accounts[string(name)]; {
+	switch a := k.rules.accounts.get(name); {
 	case a == nil:
 		k.failure = fmt.Sprintf("User:%s is not found.", shown(name))
 	case a.Disabled:
