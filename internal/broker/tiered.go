@@ -31,7 +31,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	}
 	t, err := tier.Open(tier.Deps{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
-		Config: func() *tier.Config { return &b.cfg.Load().Tier },
+		Config: func() *tier.Config { return &b.cfg.Load().Tier }, AllowJournal: b.state.AllowJournal,
 	})
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	b.tier = t
 	file := path.Base(protocol.BackupCatalogFile)
 	b.state.Add(state.Table{
-		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true,
+		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true, Journaled: true,
 		Rebuild: func() error {
 			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
 		},
