@@ -29,6 +29,7 @@ var fixedRuns = []struct {
 	{1, "two-replicas,rebalance,idle,expiry,full-disk"},
 	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
 	{1, "three-groups,grpc,lite,cut,kill"},
+	{1, "one-group,journals,pop,tiered,definitions,power-loss,lost-file,stale-file"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
 }
