@@ -53,8 +53,8 @@ type Guard struct {
 
 	mu      sync.Mutex // held while the rules are replaced; guards their sources
 	stored  map[string]User
-	inFiles map[string]User
-	trusted []string // Plain.Trusted
+	inFiles map[string]User // the users of plain
+	plain   Plain
 }
 
 // NewGuard returns a guard that knows no users yet, except for servers.
@@ -110,7 +110,7 @@ func (g *Guard) SetUsers(users []User) { g.update(func() { g.stored = usersByNam
 
 // SetPlain is SetUsers for the content of RocketMQ's files.
 func (g *Guard) SetPlain(p Plain) {
-	g.update(func() { g.inFiles, g.trusted = usersByName(p.Users), p.Trusted })
+	g.update(func() { g.inFiles, g.plain = usersByName(p.Users), p })
 }
 
 // usersByName keeps the last of several users with the same name, unless that user has no key.
@@ -130,7 +130,7 @@ func (g *Guard) update(change func()) {
 	defer g.mu.Unlock()
 	change()
 	next := new(rules)
-	next.trusted, _ = parseAddresses(g.trusted...) // checked when the files were read
+	next.trusted, _ = parseAddresses(g.plain.Trusted...) // checked when the files were read
 	servers := []string{g.cfg.Inner.AccessKey, g.own.AccessKey}
 	g.publishLocked(next, slices.AppendSeq(slices.AppendSeq(servers, maps.Keys(g.inFiles)), maps.Keys(g.stored)))
 	g.reviewAll(func(*holder) bool { return true })

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -138,7 +139,7 @@ func TestLargeFileIsWrittenWhenItsJournalIsAsLarge(t *testing.T) {
 		change(90, 1)
 		change(20, 2)
 		disk.FailWrites(func(op faultfs.Op) error {
-			if op.Kind == faultfs.OpWrite && op.Path == "/config/n"+journalSuffix {
+			if op.Kind == faultfs.OpWrite && strings.Contains(op.Path, journalSuffix) {
 				return syscall.EIO
 			}
 			return nil
