@@ -33,6 +33,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
@@ -89,6 +90,7 @@ type Deps struct {
 	Quotas  *quota.Limiter   // for the rates of consumer groups
 	Users   *auth.Directory  // needed with Gate.Guard
 	Archive *archive.Archive // of tiered topics; nil: the one at tieredStoreURL
+	Mirror  *mirror.Site     // nil: the group was never mirrored. Needs controllers
 	Routes  []router.Route   // of the process, which the broker serves, too
 
 	Version string       // of the binary, for the runtime info
@@ -124,8 +126,9 @@ type Broker struct {
 	tier         *tier.Tier
 	state        *state.State
 
-	role *role.Role
-	gate router.Gate
+	role   *role.Role
+	mirror *mirror.Follower // nil without Deps.Mirror
+	gate   router.Gate
 
 	// Connected clients.
 	members      *group.Members
@@ -207,6 +210,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createRegistrar,
 		b.addLocalTables,
 		b.openTier,
+		b.createMirror,
 		b.openStore,
 		b.openAgreements,
 		b.openPop,
@@ -277,7 +281,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 			})
 		},
 		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use,
+		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use, Mirror: b.mirror,
 	}, forStore)
 	return err
 }
@@ -338,7 +342,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes(d)
-	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
+	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
 	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })
 	return nil

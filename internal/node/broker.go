@@ -115,12 +115,17 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 			return fmt.Errorf("start the %s: tieredStoreURL: %w", name, err)
 		}
 	}
+	site, err := n.mirrorFor(cfg)
+	if err != nil {
+		return fmt.Errorf("start the %s: %w", name, err)
+	}
 	var opened atomic.Bool
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
 		Logger:  n.log,
 		FS:      n.cfg.Env.FS(),
 		Boot:    n.cfg.Env.Boot,
 		Archive: tiered,
+		Mirror:  site,
 		Slaves:  p.slaves,
 		Server:  strconv.FormatInt(n.ownID, 36),
 		Groups:  groups,

@@ -46,6 +46,8 @@ type copier struct {
 	copied    atomic.Bool // at least once
 	completed atomic.Bool // and the log has reached the copy
 
+	fault atomic.Pointer[error] // see CopyFault
+
 	wake   chan struct{} // has an element if the tables must be copied now
 	failed chan struct{} // has an element after a record could not be applied
 }
@@ -125,7 +127,11 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 			return nil
 		}
 		if m.Copying() {
-			if err := s.updateTables(ctx, m); err == nil {
+			err := s.updateTables(ctx, m)
+			if ctx.Err() == nil {
+				s.copier.fault.Store(&err)
+			}
+			if err == nil {
 				failed.Resolved(s.log, "topics, groups and offsets of the master are copied again")
 			} else if wrong, ok := errors.AsType[*QueueTypeError](err); ok {
 				return wrong

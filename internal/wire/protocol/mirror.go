@@ -6,24 +6,39 @@ package protocol
 // Requests about mirrors, Goddard only. Their bodies are standard JSON.
 const (
 	// GetMirrorStatus returns a MirrorStatus, at the port of the name server or of any broker. A server that is no mirror has no groups in it.
-	GetMirrorStatus = 901600
+	GetMirrorStatus int32 = 901600
 	// LeadMirror, with a LeadMirrorHeader, makes a group of a mirror stop following and elect a master. Any server of the mirror serves it, at
 	// the same ports. The response, a MirrorStatus, follows the election. The request can be repeated.
-	LeadMirror = 901601
+	LeadMirror int32 = 901601
 	// FinishMirror, with a LeadMirrorHeader, is the first step of LeadMirror at each server. The response is a MirrorGroup.
-	FinishMirror = 901602
+	FinishMirror int32 = 901602
 	// ReadForMirror, with a ReadForMirrorHeader, is what a mirror sends to the master of its source.
-	ReadForMirror = 901603
+	ReadForMirror int32 = 901603
 )
 
 // Values of MirrorGroup.State.
 const (
 	MirrorConnecting = "connecting" // the source does not answer, see Reason. The mirror keeps trying
-	MirrorCopying    = "copying"    // the first copy is not complete
+	MirrorCopying    = "copying"    // the first copy is not complete, or tables or tiered objects are missing, see Reason
 	MirrorFollowing  = "following"
 	MirrorStopped    = "stopped" // until an operator acts, see Reason
 	MirrorPromoted   = "promoted"
 )
+
+// MirrorForwarding is the phase in which a mirror serves clients, and forwards their writes to the source.
+const MirrorForwarding = "forwarding"
+
+// MirrorEpoch is the epoch of the part of a log that a mirror has copied.
+const MirrorEpoch = 1
+
+// MirrorDecision is what the controllers of a mirror have decided about a group.
+type MirrorDecision struct {
+	Phase       string `json:"phase"`                 // MirrorFollowing, MirrorForwarding or MirrorPromoted. The other fields belong to the last
+	PromotionID string `json:"promotionId,omitempty"` // random
+	Forced      bool   `json:"forced,omitempty"`
+	First       string `json:"first,omitempty"` // id of the server whose broker becomes the first master
+	End         int64  `json:"end,omitempty"`   // its log had reached this physical offset
+}
 
 // MirrorStatus is what one server of a mirror has copied. Each server reads the source by itself.
 type MirrorStatus struct {
@@ -50,7 +65,10 @@ type MirrorGroup struct {
 	// CompleteUntil is the time up to which the mirror has all messages of the source.
 	CompleteUntil int64 `json:"completeUntil"`
 	// HasTables is true once topics, groups and offsets were copied, and the log has reached them.
-	HasTables bool `json:"hasTables"`
+	HasTables  bool `json:"hasTables"`
+	Forwarding bool `json:"forwarding"` // see MirrorForwarding
+	Forced     bool `json:"forced"`     // the promotion was
+	Leads      bool `json:"leads"`      // this broker is the master of the promoted group
 }
 
 // MirrorOfGoddard is the MirrorGroup.SourceKind of a Goddard broker.
@@ -60,7 +78,9 @@ const MirrorOfGoddard = "goddard"
 type LeadMirrorHeader struct {
 	Group string `header:"brokerName,required"`
 	// Force leads with what the mirror has. Otherwise the source must be fenced, and the mirror first copies the rest of its log and its tables.
-	Force bool `header:"force"`
+	Force   bool   `header:"force"`
+	Phase   string `header:"phase,omitempty"` // see MirrorDecision; "": MirrorPromoted
+	Relayed bool   `header:"relayed"`         // by a server, to the leader of the controllers
 }
 
 // Values of ReadForMirrorHeader.Part.
