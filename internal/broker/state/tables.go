@@ -207,7 +207,7 @@ func (s *State) copyModes(ctx context.Context, m Master) error {
 	pages, err := fetchPages(ctx, m, func(after string) *remoting.Command {
 		return &remoting.Command{Code: protocol.GetAllMessageRequestMode, Header: header.Of(&protocol.AllModesHeader{After: &after})}
 	}, nil)
-	if err != nil {
+	if err != nil && !protocol.HasCode(err, protocol.RequestCodeNotSupported) { // RocketMQ 4 has no request modes
 		return err
 	}
 	all := map[string]map[string]*protocol.MessageRequestMode{}
