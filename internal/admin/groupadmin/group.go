@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -115,7 +116,15 @@ func SetGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 
 func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
 	done, _, err := a.ChangeAll(ctx, "set group "+cfg.GroupName, masters, all, GroupRequest(cfg))
-	return done, err
+	if len(done) > 0 && attr.Group.MayBeIneffective(cfg.Attributes) {
+		groups, _ := GroupsAt(ctx, a, done[0].Addr) // the user may lack the right
+		if now := groups[cfg.GroupName]; now != nil {
+			for _, reason := range attr.Group.Ineffective(now.Attributes) {
+				a.Notice("group %s: %s", cfg.GroupName, reason)
+			}
+		}
+	}
+	return done, attr.Group.Explain(err, cfg.Attributes)
 }
 
 // GroupRequest returns the request that creates or changes a group.
