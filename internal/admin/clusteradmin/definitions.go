@@ -96,7 +96,7 @@ type brokerTables struct {
 
 func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTables, err error) {
 	t = new(brokerTables)
-	if t.topics, err = topicsAt(ctx, a, b.Addr); err != nil {
+	if t.topics, _, err = topicsAt(ctx, a, b.Addr); err != nil {
 		return nil, err
 	}
 	if t.groups, err = groupadmin.GroupsAt(ctx, a, b.Addr); err != nil {
@@ -115,22 +115,23 @@ func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTabl
 	return t, err
 }
 
-// topicsAt returns the settings of all topics at one broker. Goddard's brokers return them in parts.
-func topicsAt(ctx context.Context, a *admin.Conn, addr string) (map[string]*protocol.TopicConfig, error) {
-	topics := map[string]*protocol.TopicConfig{}
+// topicsAt returns the settings of all topics at one broker, and the names of its static topics. Goddard's brokers return them in parts.
+func topicsAt(ctx context.Context, a *admin.Conn, addr string) (topics map[string]*protocol.TopicConfig, static []string, err error) {
+	topics = map[string]*protocol.TopicConfig{}
 	for after := ""; ; {
 		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllTopicConfig, Header: header.Of(&protocol.AllTopicConfigHeader{After: &after})})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		part, err := admin.Read[protocol.TopicConfigWrapper](resp, "the topics")
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		maps.Copy(topics, part.TopicConfigTable)
+		static = append(static, admin.SortedKeys(part.TopicQueueMappingDetailMap)...)
 		next := resp.Fields.Text("next")
 		if next <= after {
-			return topics, nil
+			return topics, static, nil
 		}
 		after = next
 	}
