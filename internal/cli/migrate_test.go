@@ -50,7 +50,7 @@ func startReadOnly(t *testing.T, bodies map[int32]string) (addr string) {
 }
 
 // expectOutput runs a command, and checks its exit code and parts of what it prints.
-func expectOutput(t *testing.T, line string, wantCode int, want ...string) string {
+func expectOutput(t *testing.T, line string, wantCode int, want ...string) {
 	t.Helper()
 	code, out, errOut := command(t, nil, strings.Fields(line)...)
 	for _, part := range want {
@@ -58,7 +58,6 @@ func expectOutput(t *testing.T, line string, wantCode int, want ...string) strin
 			t.Errorf("%s: exit code %d, want %d and %q in:\n%s%s", line, code, wantCode, part, out, errOut)
 		}
 	}
-	return out + errOut
 }
 
 func TestMigrateCheckAndPromoteAgree(t *testing.T) {
