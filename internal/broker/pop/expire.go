@@ -31,7 +31,6 @@ const (
 
 // Run ends leases, and imports the checkpoints of a Java broker, until ctx ends. It is a task of the master.
 func (s *Service) Run(ctx context.Context) error {
-	s.warnOfRocksDB()
 	return background.RunAll(ctx, (&expirer{Service: s}).run, s.importCheckpoints, s.dropOrphans)
 }
 

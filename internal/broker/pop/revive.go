@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -165,15 +164,5 @@ func (t *table) adopt(q *queue, offsets []int64, popTime, visibleAt int64) {
 		if l, state := q.find(offset, popTime); state == finished || state == replaced && l.popTime < popTime {
 			t.do(q, change{op: opLease, lease: lease{offset: offset, popTime: popTime, visibleAt: visibleAt}})
 		}
-	}
-}
-
-// warnOfRocksDB logs an error if a Java broker has kept its leases in RocksDB.
-func (s *Service) warnOfRocksDB() {
-	dir := filepath.Join(s.d.Root, "kvStore")
-	if entries, err := s.d.FS.ReadDir(dir); err == nil && len(entries) > 0 {
-		s.d.Logger.Error("a Java broker has kept the state of POP consumers in RocksDB, which Goddard cannot read, so messages that were in flight are not delivered again: "+
-			"start the Java broker, run 'mqadmin exportPopRecord' and stop it, or reset the offsets of the POP groups to a time before the move; then remove the directory",
-			"dir", dir)
 	}
 }

@@ -50,13 +50,6 @@ func (t *Table) retentionTimes() *retentionTimes {
 	return r
 }
 
-func checkLocalTime(text string) error {
-	if hours, err := strconv.ParseInt(text, 10, 64); err != nil || hours < -1 || len(text) > maxDigits {
-		return fmt.Errorf("%s is %.64q: want a whole number of hours without a unit, or -1 for a topic that is not tiered", attrLocalTime, text)
-	}
-	return nil
-}
-
 // checkTieredTimes returns an error if messages would expire before their local time has passed.
 func checkTieredTimes(c *protocol.TopicConfig) error {
 	local, _ := strconv.ParseInt(attribute(c, attrLocalTime), 10, 64)
