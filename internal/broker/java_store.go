@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // checkJavaStore refuses the store of a Java broker from which something would be lost, before anything in it is changed.

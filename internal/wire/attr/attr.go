@@ -19,8 +19,9 @@ type Kind struct {
 	// Check returns an error for an invalid value. For RocketMQ's attributes it has RocketMQ's text, which does not name the attribute.
 	Check func(value string) error
 
-	needs   string // "key" or "key=value" of the attribute without which this one has no effect
-	ignored string // why it never has an effect
+	needs      string   // "key" or "key=value" of the attribute without which this one has no effect
+	understood []string // the values that mean the same as in RocketMQ; nil: all valid ones
+	ignored    string   // why it never has an effect
 }
 
 // Table has attributes by key.
@@ -79,6 +80,8 @@ func (t Table) Ineffective(values map[string]string) (reasons []string) {
 			why = "Goddard does not know it"
 		case kind.Check(values[key]) != nil:
 			why = kind.Check(values[key]).Error()
+		case kind.understood != nil && !slices.Contains(kind.understood, values[key]):
+			why = "only the value " + kind.understood[0] + " turns it on"
 		case needed != "" && (values[needed] == "" || exact && values[needed] != want):
 			why = "it needs " + kind.needs
 		default:

@@ -18,11 +18,11 @@ var Topic = Table{
 	"cleanup.policy": {Default: "DELETE", Fixed: true, Check: oneOf("DELETE", "COMPACTION")},
 	"message.type":   {Default: "NORMAL", Check: oneOf("UNSPECIFIED", "MIXED", "TRANSACTION", "PRIORITY", "FIFO", "DELAY", "LITE", "NORMAL")},
 
-	"reserve.time":          {Default: "-1", Check: number(-1, math.MaxInt64)}, // hours; -1 and 0: the broker's fileReservedTime
+	"reserve.time":          {Default: "-1", Check: number(-1, math.MaxInt64)},                             // hours; -1 and 0: the broker's fileReservedTime
 	"lite.topic.expiration": {Default: "-1", Check: number(-1, math.MaxInt64), needs: "message.type=LITE"}, // minutes
 
-	"trace":             {Own: true, Default: "false", Check: boolean},
-	"tiered.local.time": {Own: true, Default: "-1", Check: checkLocalTime},
+	"trace":                  {Own: true, Default: "false", Check: boolean},
+	"tiered.local.time":      {Own: true, Default: "-1", Check: checkLocalTime},
 	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
 	protocol.AttrDedupBy:     {Own: true, Check: oneOf(protocol.DedupByID, protocol.DedupByKey), needs: protocol.AttrDedupWindow},
 }
@@ -31,14 +31,14 @@ const liteParent = "lite.bind.topic"
 
 // Group has the attributes of consumer groups.
 var Group = Table{
-	"priority.factor": {Check: number(0, 100)},
-	liteParent: {Check: anyText},
-	"lite.sub.wildcard": {Check: anyText, needs: liteParent},
-	"lite.sub.model": {Check: oneOf("Shared", "Exclusive"), needs: liteParent},
-	"lite.sub.client.quota": {Check: number(-1, math.MaxInt64), needs: liteParent},
-	"lite.sub.client.max.event.cnt": {Check: number(10, math.MaxInt64), ignored: "Goddard has no queue of events for a client"},
-	"lite.sub.reset.offset.exclusive": {Check: anyCase(boolean), needs: "lite.sub.model=Exclusive"},
-	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), needs: liteParent},
+	"priority.factor":                   {Check: number(0, 100)},
+	liteParent:                          {Check: anyText},
+	"lite.sub.wildcard":                 {Check: anyText, understood: []string{"true"}, needs: liteParent},
+	"lite.sub.model":                    {Check: oneOf("Shared", "Exclusive"), needs: liteParent},
+	"lite.sub.client.quota":             {Check: number(-1, math.MaxInt64), needs: liteParent},
+	"lite.sub.client.max.event.cnt":     {Check: number(10, math.MaxInt64), ignored: "Goddard has no queue of events for a client"},
+	"lite.sub.reset.offset.exclusive":   {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: "lite.sub.model=Exclusive"},
+	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
 
 	protocol.AttrOrderBy: {Own: true, Check: checkOrder},
 }
