@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -126,9 +127,10 @@ type Broker struct {
 	tier         *tier.Tier
 	state        *state.State
 
-	role   *role.Role
-	mirror *mirror.Follower // nil without Deps.Mirror
-	gate   router.Gate
+	role    *role.Role
+	mirror  *mirror.Follower // nil without Deps.Mirror
+	cutover *cutover.Table
+	gate    router.Gate
 
 	// Connected clients.
 	members      *group.Members
@@ -212,6 +214,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openTier,
 		b.createMirror,
 		b.openStore,
+		b.openCutover,
 		b.openAgreements,
 		b.openPop,
 		b.createLite,
@@ -342,6 +345,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes(d)
+	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
 	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })
