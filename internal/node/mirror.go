@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/node/oldsite"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
@@ -56,6 +57,11 @@ const (
 
 // openMirror prepares the connections to the source, before the data directory is used.
 func (n *node) openMirror(ctx context.Context) error {
+	if dir := n.cfg.ControllerDir; dir != "" {
+		if err := oldsite.Resume(n.cfg.Env.FS(), filepath.Dir(dir)); err != nil {
+			return err
+		}
+	}
 	c := n.cfg.Mirror
 	if c == nil {
 		return nil
@@ -74,18 +80,6 @@ func (n *node) openMirror(ctx context.Context) error {
 	n.mirror.remote = mirror.Dial(c.NameServers, dial, c.Credentials)
 	n.stops = append(n.stops, n.mirror.remote.Close)
 	return n.checkMirrorDirectory(ctx)
-}
-
-// checkMirrorDirectory refuses a data directory that has served clients without ever being a mirror.
-func (n *node) checkMirrorDirectory(context.Context) error {
-	fsys, dir := n.cfg.Env.FS(), n.cfg.Cluster.Dir
-	if _, err := fsys.Stat(filepath.Join(dir, mirrorMarker)); err == nil {
-		return nil
-	}
-	if hasLog(fsys, logDirs(n.cfg.Broker, "")) || len(furtherGroupsWithLog(fsys, n.cfg.Broker)) > 0 {
-		return fmt.Errorf("--mirror: %s has the messages of a cluster that is no mirror: use an empty data directory", filepath.Dir(dir))
-	}
-	return nil
 }
 
 // startMirror is called when the server belongs to a cluster. If that is a new mirror, it blocks until the first group of the source is known.
