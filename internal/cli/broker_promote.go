@@ -16,9 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
-// smallLag is how many bytes a slave may be behind when clients are redirected to it.
-const smallLag = 16 << 20
-
 // readyTimeout is how long a slave that has the messages may need to copy the topics, groups and offsets.
 const readyTimeout = 2 * time.Minute
 
@@ -78,7 +75,7 @@ func newBrokerPromote() *cobra.Command {
 func takeOver(cmd *cobra.Command, t *clusteradmin.Takeover, settle time.Duration) error {
 	err := waitWhile(cmd, "waiting for ", func() error {
 		behind, err := t.Behind(cmd.Context())
-		if err == nil && behind > smallLag {
+		if err == nil && behind > clusteradmin.SmallLag {
 			return waiting{fmt.Errorf("%s to copy %s", t.New, textvalue.FormatBytes(behind))}
 		}
 		return err

@@ -195,13 +195,12 @@ func (t *Takeover) StopWrites(ctx context.Context) error {
 	if err := t.setOld(ctx, map[string]string{"brokerRole": "SLAVE"}); err != nil {
 		return err
 	}
-	end, since := int64(-1), time.Now()
+	if err := awaitQuiet(ctx, t.admin, t.Old); err != nil {
+		return err
+	}
 	return t.until(ctx, "copy the last messages", func() (bool, error) {
 		old, next, err := t.logEnds(ctx)
-		if old != end {
-			end, since = old, time.Now()
-		}
-		return old == next && time.Since(since) >= quietTime, err
+		return old == next, err
 	})
 }
 
