@@ -17,7 +17,7 @@ import (
 )
 
 // readOnlyBroker has the bodies of its responses by request code, and fails the test for a change. Like RocketMQ 4 after its start, it
-// fails the first request for its statistics.
+// fails the first request for its statistics. Like 5.5, it returns topics only in numbered parts.
 type readOnlyBroker struct {
 	t       *testing.T
 	bodies  map[int32]string
@@ -32,7 +32,8 @@ func (b *readOnlyBroker) ServeCommand(x *remoting.Exchange) {
 	}
 	if !known {
 		resp.Code = protocol.RequestCodeNotSupported
-	} else if x.Request.Code == protocol.GetBrokerRuntimeInfo && !b.started.Swap(true) {
+	} else if x.Request.Code == protocol.GetBrokerRuntimeInfo && !b.started.Swap(true) ||
+		x.Request.Code == protocol.GetAllTopicConfig && x.Request.Fields.Text("topicSeq") == "" {
 		resp = &remoting.Command{Code: protocol.SystemError, Remark: "java.lang.NullPointerException"}
 	}
 	x.ReplyTo().Send(resp)

@@ -116,17 +116,30 @@ func dledgerLog(d directory) string {
 	return ""
 }
 
-// indexedInRocksDB finds the database in which RocketMQ keeps transactions, timers and the key index, if a topic has had messages.
-func indexedInRocksDB(topic string) trace {
-	return func(d directory) string {
-		if len(d.names(filepath.Join("consumequeue", topic, "0"))) == 0 {
-			return ""
-		}
-		return database("rocksdbstore")(d)
-	}
+// messageDatabase is where RocketMQ 5.5 can keep transactions, timers and the key index. It always exists. After a kill it may be empty
+// although it was used, because RocketMQ rebuilds it from the log.
+const messageDatabase = "rocksdbstore"
+
+func (d directory) hadMessages(topic string) bool {
+	return len(d.names(filepath.Join("consumequeue", topic, "0"))) > 0
 }
 
-var storedTransactions, storedTimers = indexedInRocksDB(RocksDBHalfTopic), indexedInRocksDB(protocol.TopicWheelTimer)
+func storedTransactions(d directory) string {
+	if !d.hadMessages(RocksDBHalfTopic) {
+		return ""
+	}
+	return filled(messageDatabase)(d)
+}
+
+func storedTimers(d directory) string {
+	switch {
+	case !d.hadMessages(protocol.TopicWheelTimer):
+		return ""
+	case d.has("timerwheel") && !d.has("timerlog"): // no message has ever entered the wheel
+		return filled(messageDatabase)(d)
+	}
+	return database(messageDatabase)(d)
+}
 
 func storedMappings(d directory) string {
 	const name = "config/topicQueueMapping.json"
