@@ -85,6 +85,14 @@ groups:
           summary: "Broker group {{ $labels.node_id }} is late with its uploads to the tiered store"
           description: "Its log files cannot be removed, and messages are refused when the disk is full. The log of the master has the cause."
 
+      - alert: GoddardCompactionFailing
+        expr: max by (cluster, node_id) (max_over_time(goddard_compaction_failing[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Compaction fails in broker group {{ $labels.node_id }}"
+          description: "A file with compacted messages is damaged, or old log files cannot be removed. The log of the broker has cause and remedy."
+
       - alert: GoddardTierUnreadable
         expr: sum by (cluster, node_id) (rate(goddard_tier_download_failures_total[2m])) > 0
         for: 5m

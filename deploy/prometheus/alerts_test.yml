@@ -118,6 +118,17 @@ tests:
           - {labels: 'ALERTS{alertname="GoddardTierUploadLate", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardTierUnreadable", alertstate="firing", severity="warning", cluster="C", node_id="g"}', value: 1}
 
+  - name: compaction keeps failing in one group, and fails once in another
+    interval: 1m
+    input_series:
+      - {series: 'goddard_compaction_failing{cluster="C", node_id="g", instance="a"}', values: 1x20}
+      - {series: 'goddard_compaction_failing{cluster="C", node_id="h", instance="a"}', values: 0x3 1 0x15}
+    promql_expr_test:
+      - expr: ALERTS{alertname="GoddardCompactionFailing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardCompactionFailing", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
+
   - name: one cluster makes backups, one has stopped, and one has no schedule
     interval: 1m
     input_series:

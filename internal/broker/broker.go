@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
@@ -45,7 +46,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
@@ -124,7 +124,7 @@ type Broker struct {
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
 	store        *store.Store
-	tier         *tier.Tier
+	tier         compact.Tiers
 	state        *state.State
 
 	role    *role.Role
@@ -212,6 +212,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createRegistrar,
 		b.addLocalTables,
 		b.openTier,
+		b.createCompactor,
 		b.createMirror,
 		b.openStore,
 		b.openCutover,

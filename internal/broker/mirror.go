@@ -19,7 +19,7 @@ func (b *Broker) createMirror(_ context.Context, d *Deps) error {
 	if cfg := b.cfg.Load(); d.Mirror != nil {
 		b.mirror = mirror.New(mirror.Deps{
 			Site: *d.Mirror, Logger: b.log, FS: d.inventory.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, FileSize: cfg.Store.LogFileBytes,
-			TierURL: cfg.Tier.URL, Format: b.format, State: b.state, Tier: b.tier, Java: javasource.Open,
+			TierURL: cfg.Tier.URL, Format: b.format, State: b.state, Tier: b.tier.Tier, Java: javasource.Open,
 		})
 	}
 	return nil
@@ -38,7 +38,7 @@ func (b *Broker) MirrorStatus() protocol.MirrorGroup {
 // withMirror adds the route for mirrors of this broker, and restricts all routes if the broker is a mirror itself.
 func (b *Broker) withMirror(d *Deps, routes []router.Route) []router.Route {
 	provider := &mirror.Provider{
-		Store: b.store, Format: b.format, Tier: b.tier, Metadata: d.Metadata, Gate: b.gate, Unshared: b.sharing.settings.Unshared,
+		Store: b.store, Format: b.format, Tier: b.tier.Tier, Metadata: d.Metadata, Gate: b.gate, Unshared: b.sharing.settings.Unshared,
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 	}
 	routes = append(routes, router.Route{

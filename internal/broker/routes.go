@@ -61,7 +61,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		members:      &membersHandler{view: b.view, cfg: b.cfg, members: b.members, offsets: b.offsets},
 		locks:        &lockHandler{broker: b.cfg.Load().Identity.Name, topics: b.topics, locks: b.locks, state: b.state},
 		offsets:      &offsetHandler{cfg: b.cfg, tier: b.tier, topics: b.topics, groups: b.groups, offsets: b.offsets, store: b.store, state: b.state, role: b.role},
-		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
+		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier.Tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
 		topics:       b.newTopicHandler(),
 		groups:       b.newGroupHandler(),
 		definitions:  &definitionHandler{groups: b.groups, sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},
@@ -74,7 +74,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		},
 		config: b.settings,
 		runtime: &runtimeHandler{
-			format: b.format, role: b.role, state: b.state, tier: b.tier, access: b.gate.Guard.Mode(),
+			format: b.format, role: b.role, state: b.state, tier: b.tier.Tier, access: b.gate.Guard.Mode(),
 			cfg: b.cfg, store: b.store, stats: b.stats, delay: b.delay, levels: b.levels.current, lanes: b.lanes, started: cmp.Or(d.started, time.Now()), version: d.Version,
 		},
 		assign: &assignHandler{
@@ -199,6 +199,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{Code: protocol.CleanUnusedTopic, Name: "clean unused topics", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanUnused},
 		{Code: protocol.DeleteExpiredCommitLog, Name: "delete expired log", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanLog},
 
+		{Code: protocol.ReadCompacted, Name: "read compacted messages", Access: router.Internal.On(router.Cluster), Handle: compactedHandler{b.tier.Compactor}.read, Lane: b.lanes.backup},
 		{Code: protocol.GetTopicSize, Name: "topic size", Access: router.Get.On(router.Topic), Handle: h.stats.topicSize(b.tier), Lane: b.lanes.stats},
 		{Code: protocol.GetTopicStatsInfo, Name: "topic stats", Access: router.Get.On(router.Topic), Handle: h.stats.topic, Lane: b.lanes.stats},
 		{Code: protocol.GetConsumeStats, Name: "consume stats", Access: router.Get.On(router.Topic | router.Group), Handle: h.stats.consume, Lane: b.lanes.stats},

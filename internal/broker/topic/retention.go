@@ -20,6 +20,7 @@ const attrLocalTime = "tiered.local.time"
 type retentionTimes struct {
 	changes          uint64
 	reserved, tiered map[string]time.Duration
+	compacted        []string
 }
 
 // Reserved returns the topics that have their own retention time.
@@ -36,6 +37,9 @@ func (t *Table) retentionTimes() *retentionTimes {
 	}
 	r := &retentionTimes{changes: changes, reserved: map[string]time.Duration{}, tiered: map[string]time.Duration{}}
 	t.names.Each(func(name string, c *Config) bool {
+		if c.CleanupPolicy == Compaction {
+			r.compacted = append(r.compacted, name)
+		}
 		if c.Reserved > 0 {
 			r.reserved[name] = c.Reserved
 		}

@@ -258,7 +258,7 @@ func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes
 	}
 	next = c.Clone()
 	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err == nil {
-		err = checkTieredTimes(next)
+		err = cmp.Or(checkCompaction(attributesOf(before), next.Attributes), checkTieredTimes(next))
 	}
 	if err != nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}

@@ -27,7 +27,7 @@ func (r *round) hideExpired() {
 			}
 			return
 		}
-		if offset > max(start, c.log.Min()) {
+		if offset > max(start, c.log.Min()) && (c.o.Tier == nil || c.o.Tier.MayHide(topic, offset)) {
 			moved[topic] = offset
 		}
 	}

@@ -198,6 +198,7 @@ var requestNames = map[int32]string{
 	GetPromotedQueues:                    "GET_PROMOTED_QUEUES",
 	BeginBackup:                          "BEGIN_BACKUP",
 	BackupNameServer:                     "BACKUP_NAMESRV",
+	ReadCompacted:                        "READ_COMPACTED",
 	ReadBackup:                           "READ_BACKUP",
 	ListUsers:                            "LIST_USERS",
 	ChangeUser:                           "CHANGE_USER",

@@ -23,6 +23,7 @@ var fixedRuns = []struct {
 	{772394004, "single,small-disk"},
 	{1, "one-replica,recreate,cut"},
 	{1, "one-group,recover,normal"},
+	{1, "one-group,compacted,lost-disk,power-loss,restore"},
 	{3, "three-groups,restore,timed,pop"},
 	{1, "one-group,timed,transactions,ordered,dedup,kill,restart,power-loss,elect"},
 	{1, "one-group,pop,timed,transactions,tiered,lost-file,stale-file"},
