@@ -17,6 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -41,6 +43,8 @@ func TestCostOfDefinitions(t *testing.T) {
 			costs = append(costs, w.costOfDefinitions())
 			w.cancel()
 			runtime.Goexit()
+		}, configure: func(_ *server, c *node.Config) {
+			c.Env.Disk = statefile.WithSmallBytes(c.Env.Disk, 4<<10) // or the few would be written whole, which would hide a growth
 		}}}
 		if !t.Run(fmt.Sprint(count), p.simulate) {
 			return
