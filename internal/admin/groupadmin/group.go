@@ -116,6 +116,9 @@ func SetGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 
 func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
 	done, _, err := a.ChangeAll(ctx, "set group "+cfg.GroupName, masters, all, GroupRequest(cfg))
+	if parent := cfg.Attributes["+lite.bind.topic"]; len(done) > 0 && parent != "" {
+		checkParent(ctx, a, cfg.GroupName, parent)
+	}
 	if len(done) > 0 && attr.Group.MayBeIneffective(cfg.Attributes) {
 		groups, _ := GroupsAt(ctx, a, done[0].Addr) // the user may lack the right
 		if now := groups[cfg.GroupName]; now != nil {
