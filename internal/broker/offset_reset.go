@@ -130,8 +130,8 @@ func (h *resetHandler) moveLite(ctx context.Context, req *protocol.LiteMoveHeade
 	if err != nil {
 		return nil, err
 	}
+	h.state.NewGeneration(req.Topic, req.Group)
 	for queue, offset := range offsets {
-		h.state.NewGeneration(queue, req.Group)
 		h.offsets.Reset(queue, req.Group, 0, offset)
 	}
 	err = h.state.SaveOffsets()

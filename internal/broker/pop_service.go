@@ -55,7 +55,13 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	}
 	b.pop = s
 	b.state.Add(state.Table{
-		Name: "leases of POP consumers", Files: []string{"popState.bin"}, Arrived: func(a store.Arrival) { s.Arrived(a.Topic) },
+		Name: "leases of POP consumers", Files: []string{pop.FileName}, Journaled: true, Close: s.Complete,
+		Backup: func(b *state.Backup) {
+			if content := s.Backup(); content != nil {
+				b.Files[pop.FileName] = content
+			}
+		},
+		Arrived: func(a store.Arrival) { s.Arrived(a.Topic, a.QueueID) },
 		Rebuild: func() error { return s.Restore(nil) }, // each group continues at its first unacknowledged message
 		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})

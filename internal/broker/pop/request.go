@@ -34,6 +34,7 @@ type request struct {
 	ordered   bool
 	attempt   string
 	oneKey    bool // see protocol.PopHeader
+	takes     bool // it is a pop
 	filter    store.Filter
 }
 
@@ -112,7 +113,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, done func(*protocol
 	now := s.d.Now()
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
-		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey,
+		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey, takes: true,
 	}}
 	if p.limit == 0 { // no message could end its wait
 		p.deadline = min(p.deadline, now)

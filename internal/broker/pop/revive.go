@@ -147,6 +147,7 @@ func (s *Service) importRecord(r *message.Record) error {
 		now := s.d.Now()
 		ends := min(max(e.PopTime+e.Invisible, now), now+maxInvisible.Milliseconds())
 		s.table.adopt(q, e.unacknowledged(), e.PopTime, ends+ackWait.Milliseconds())
+		s.ready.forget(k.topic)
 	case "ack":
 		s.table.ack(q, e.Acked, e.PopTime)
 	case "bAck":

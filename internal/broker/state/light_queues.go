@@ -30,7 +30,7 @@ func (s *State) liteQueues(parents []string) []string {
 	if len(parents) == 0 {
 		return nil
 	}
-	names := slices.Clone(s.d.Offsets.Topics())
+	names := s.d.Offsets.Topics()
 	for _, q := range s.store.Queues() {
 		names = append(names, q.Topic)
 	}
@@ -64,7 +64,7 @@ func (s *State) removeDeletedLightQueues() error {
 		if !protocol.IsLMQ(q.Topic) {
 			continue
 		}
-		if at := s.since(q.Topic); at >= s.store.Local().PhysicalEnd(q.Topic, q.QueueID) {
+		if at := s.since(q.Topic); at > 0 && at >= s.store.Local().PhysicalEnd(q.Topic, q.QueueID) {
 			deleted[q.Topic] = at
 		}
 	}

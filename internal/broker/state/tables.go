@@ -49,7 +49,7 @@ func (s *State) builtIn() []Table {
 	}, s.deletionTable(), s.queueEndsTable(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
 		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
-		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"},
+		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"}, Journaled: true,
 		Lead: func() error {
 			s.CommitAllKept()
 			s.limitOffsets(d.Replica)
