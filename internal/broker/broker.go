@@ -94,6 +94,8 @@ type Deps struct {
 	Mirror  *mirror.Site     // nil: the group was never mirrored. Needs controllers
 	Routes  []router.Route   // of the process, which the broker serves, too
 
+	KeyValues func() map[string]map[string]string // see mirror.Provider
+
 	Version string       // of the binary, for the runtime info
 	Timings role.Timings // zero: role.DefaultTimings
 

@@ -38,7 +38,7 @@ func (b *Broker) MirrorStatus() protocol.MirrorGroup {
 // withMirror adds the route for mirrors of this broker, and restricts all routes if the broker is a mirror itself.
 func (b *Broker) withMirror(d *Deps, routes []router.Route) []router.Route {
 	provider := &mirror.Provider{
-		Store: b.store, Format: b.format, Tier: b.tier.Tier, Metadata: d.Metadata, Gate: b.gate, Unshared: b.sharing.settings.Unshared,
+		Store: b.store, Format: b.format, Tier: b.tier.Tier, Metadata: d.Metadata, Gate: b.gate, Unshared: b.sharing.settings.Unshared, KeyValues: d.KeyValues,
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 	}
 	routes = append(routes, router.Route{

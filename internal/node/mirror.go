@@ -105,6 +105,8 @@ func (n *node) startMirror(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+	n.cfg.Broker.Identity.Cluster = n.controller.Info().Cluster
+	n.users.Guard().SetCluster(n.cfg.Broker.Identity.Cluster)
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -59,6 +60,35 @@ func (n *node) mirrorRoutes() []router.Route {
 		step(protocol.LeadMirror, "lead mirror", leadTimeout, n.leadMirror),
 		step(protocol.FinishMirror, "finish mirror", finishTimeout, n.finishMirror),
 	}
+}
+
+// copiesMetadata reports whether the cluster is a mirror of which no group is promoted.
+func (n *node) copiesMetadata() bool {
+	c := n.mirror.controller.Load()
+	return c != nil && c.Mirror().Promoted() == 0
+}
+
+// restrictNameServer makes a mirror refuse the requests that change routes or key-value settings.
+func (n *node) restrictNameServer(r router.Route) router.Route {
+	switch handle := r.Handle; r.Code {
+	case protocol.PutKVConfig, protocol.DeleteKVConfig, protocol.WipeWritePermOfBroker, protocol.AddWritePermOfBroker, protocol.RegisterTopicInNameServer,
+		protocol.DeleteTopicInNameServer:
+		r.Handle = func(x *remoting.Exchange) (*remoting.Command, error) {
+			if n.copiesMetadata() {
+				return nil, mirror.ErrReadOnly
+			}
+			return handle(x)
+		}
+	}
+	return r
+}
+
+// usersFixed returns an error while the users are copies of those of a Goddard source.
+func (n *node) usersFixed() error {
+	if n.copiesMetadata() && slices.ContainsFunc(n.mirrorStatus().Groups, func(g protocol.MirrorGroup) bool { return g.SourceKind == protocol.MirrorOfGoddard }) {
+		return mirror.ErrReadOnly
+	}
+	return nil
 }
 
 func mirrorResponse(body any, err error) (*remoting.Command, error) {
@@ -177,7 +207,9 @@ type promotion struct {
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || p.request.Force && p.master() == "" {
 		if !p.request.Force {
-			if err := p.n.copyMetadata(ctx, p.controller); err != nil { // the source is fenced, and clients wait
+			short, cancel := context.WithTimeout(ctx, time.Second) // the source is fenced, and clients wait
+			defer cancel()
+			if err := p.n.copyMetadata(short, p.controller); err != nil {
 				p.n.log.Warn("the last changes of the source's users and settings may be missing", "err", err)
 			}
 		}

@@ -21,7 +21,7 @@ func (n *node) openQuotas() {
 
 // decorate adds the quotas and the audit log to a route.
 func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
-	r = quotaroute.Limit(n.quotas, gate, r)
+	r = quotaroute.Limit(n.quotas, gate, n.restrictNameServer(r))
 	if n.audit == nil {
 		return r
 	}

@@ -47,7 +47,7 @@ func (g *Guard) explain(q Question) (allowed bool, reason string) {
 	}
 	asked := need{kind: q.Resource.Kind, name: []byte(q.Resource.Name)}
 	if asked.kind == Cluster {
-		asked.name = g.cluster
+		asked.name = *g.cluster.Load()
 	}
 	r, about := g.decide(a, asked, nil, q.Actions, q.From)
 	switch {

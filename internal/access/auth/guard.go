@@ -42,7 +42,7 @@ type Config struct {
 type Guard struct {
 	cfg     Config
 	log     *slog.Logger
-	cluster []byte
+	cluster atomic.Pointer[[]byte]
 	own     signing.Credentials // see ServerUser
 
 	rules    atomic.Pointer[rules]
@@ -60,12 +60,20 @@ type Guard struct {
 // NewGuard returns a guard that knows no users yet, except for servers.
 func NewGuard(cfg Config) *Guard {
 	g := &Guard{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), cluster: []byte(cmp.Or(cfg.Cluster, "DefaultCluster")),
+		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
 	}
 	g.refusals.counts = map[Refusal]*RefusalCount{}
 	g.SetUsers(nil)
+	g.SetCluster(cfg.Cluster)
 	return g
+}
+
+// SetCluster replaces Config.Cluster. A mirror learns the name from its source. g may be nil.
+func (g *Guard) SetCluster(name string) {
+	if g != nil {
+		g.cluster.Store(new([]byte(cmp.Or(name, "DefaultCluster"))))
+	}
 }
 
 // LogOnly reports whether refused requests are served.

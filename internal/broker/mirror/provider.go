@@ -31,6 +31,8 @@ type Provider struct {
 	Gate     router.Gate
 	Leads    func() bool                       // reports whether the broker is the master, and all messages of earlier masters are readable
 	Unshared func() (map[string]string, error) // returns the changed settings that Metadata does not have
+	// KeyValues returns the settings of the name server in this process, by namespace. It may be nil.
+	KeyValues func() map[string]map[string]string
 }
 
 // logBuffers has *[]byte for the bodies of responses.

@@ -116,6 +116,7 @@ func (c *Copies) ForgetMissing(ctx context.Context) error {
 			if o.First >= begin && !c.has(ctx, next.place, o) {
 				next.topics[name], _ = a.cut(o.First, func(int32) (int64, bool) { return 0, false })
 				changed = true
+				t.d.Logger.Info("tiered messages that the mirror has not copied are uploaded from its log", "topic", name, "from_offset", o.First)
 				break
 			}
 		}

@@ -32,7 +32,7 @@ var fixedRuns = []struct {
 	{1, "three-groups,grpc,lite,cut,kill"},
 	{1, "one-group,journals,pop,tiered,definitions,power-loss,lost-file,stale-file"},
 	{1, "one-group,mirror,pop,timed,transactions,dedup,users,kill"},
-	{1, "single,lost-site,normal,pop,timed"},
+	{1, "single,lost-site,normal,pop,timed,settings,grpc"},
 	{1, "single,late-mirror,tiered,expiry,idle"},
 	{1, "single,overtaken-mirror"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once

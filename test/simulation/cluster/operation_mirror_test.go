@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/environ"
@@ -35,7 +37,7 @@ var _ = register(
 		name: "late-mirror", share: 0.08, only: append([]string{"tiered", "expiry", "compacted"}, withMirror...), configure: configureMirror,
 		disaster: func(w *world, rng *rand.Rand) {
 			startMirror(w, rng)
-			moveToMirror(w, rng)
+			pick(rng, []func(*world, *rand.Rand){moveToMirror, loseSite})(w, rng)
 		},
 	},
 	feature{name: "overtaken-mirror", share: 0.01, needs: []string{"expiry", "normal"}, only: []string{"pop"}, configure: configureMirror, start: startMirror, disaster: overtakeMirror},
@@ -162,6 +164,8 @@ func moveToMirror(w *world, rng *rand.Rand) {
 // loseSite loses all machines of the first site. The mirror must have what its best server has reported.
 func loseSite(w *world, rng *rand.Rand) {
 	w.awaitMirror()
+	w.sleep(3 * time.Second) // for users and settings
+	w.checkMirrorRefuses()
 	defer w.cutFromSource(w.standby[0])()
 	w.sleep(3 * time.Second)
 	for _, s := range w.servers() {
@@ -177,6 +181,31 @@ func loseSite(w *world, rng *rand.Rand) {
 	w.model.rollBack(period{time.UnixMilli(complete), time.Now()}, "newer than the mirror")
 	w.promoteMirror(rng, status.Groups, true)
 	w.useMirror(rng)
+}
+
+// checkMirrorRefuses checks that the name server and the gRPC endpoint of a mirror say why they change nothing.
+func (w *world) checkMirrorRefuses() {
+	refuses := func(what string, err error) {
+		if err == nil || !strings.Contains(err.Error(), "is a mirror") {
+			w.failf("the response of a mirror to %s: %v", what, err)
+		}
+	}
+	s := w.standby[0]
+	refuses("a request for its name server", errOf(w.askMirror(s, protocol.WipeWritePermOfBroker, protocol.LeadMirrorHeader{Group: "broker-a"})))
+	if !w.has("grpc") {
+		return
+	}
+	c, ctx := w.dialGRPCAt(s), asClient(w.ctx, "stray")
+	defer c.close()
+	refuses("a gRPC producer", statusError(c.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{
+		{Topic: resource("grpc"), Body: []byte("refused"), SystemProperties: &pb.SystemProperties{MessageId: fmt.Sprintf("01%032X", 0)}},
+	}})))
+	g := w.model.topics["grpc"].groups[0]
+	queues, err := c.subscribe(ctx, g)
+	w.must(err)
+	stream, err := c.ReceiveMessage(ctx, &pb.ReceiveMessageRequest{Group: resource(g.name), MessageQueue: queues[0], BatchSize: 1, AutoRenew: true})
+	w.must(err)
+	refuses("a gRPC consumer", statusError(stream.Recv()))
 }
 
 // overtakeMirror lets the source remove log files that a server of the mirror lacks. That server must stop, and say why.
