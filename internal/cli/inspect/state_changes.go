@@ -4,6 +4,7 @@
 package inspect
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -31,7 +32,7 @@ func (s *StateFile) readChanges(merge func(table, change Table)) error {
 	g := &s.Generations[i]
 	status, err := statefile.PeekChanges(vfs.OS, s.Path, s.Used, func(at int64, record []byte) error {
 		c := Change{Path: g.Path, At: at, Value: Table{}}
-		if err := javajson.Unmarshal(record, &c.Value); err != nil {
+		if err := decodeChange(record, c.Value, true); err != nil {
 			c.Fault = err.Error()
 		} else {
 			c.Counts = true
@@ -51,6 +52,19 @@ func (s *StateFile) readChanges(merge func(table, change Table)) error {
 		g.Fault = tornTail(status.End, status.Size)
 	}
 	return nil
+}
+
+// decodeChange decodes an object, and keeps the null members that javajson.Unmarshal omits: with nested, also those of its members.
+func decodeChange(object []byte, into Table, nested bool) error {
+	return javajson.EachMember(object, func(key, text []byte) error {
+		if nested && bytes.HasPrefix(text, []byte("{")) {
+			return decodeChange(text, below(into, string(key)), false)
+		}
+		var value any
+		err := javajson.Unmarshal(text, &value)
+		into[string(key)] = value
+		return err
+	})
 }
 
 func tornTail(end, size int64) string {
