@@ -33,7 +33,7 @@ var fixedRuns = []struct {
 	{1, "one-group,journals,pop,tiered,definitions,power-loss,lost-file,stale-file"},
 	{1, "one-group,mirror,pop,timed,transactions,dedup,users,kill"},
 	{1, "single,lost-site,normal,pop,timed,settings,grpc"},
-	{1, "single,late-mirror,tiered,expiry,idle"},
+	{2, "single,late-mirror,tiered,compacted,idle"},
 	{1, "single,overtaken-mirror"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
