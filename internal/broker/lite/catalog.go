@@ -4,8 +4,6 @@
 package lite
 
 import (
-	"iter"
-	"math/bits"
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -22,37 +20,6 @@ type catalog struct {
 	parents map[string]*family // nil until the first use
 }
 
-// family holds the lite topics of a parent topic.
-type family struct {
-	slots  map[string]int32 // by the name of the queue
-	blocks []*block
-	free   []int32
-	end    int64                // sum of the ends of the queues
-	groups map[string]*groupLag // those that somebody has asked for
-}
-
-const blockSlots = 64
-
-type block struct {
-	slots  *[blockSlots]slot
-	used   uint64 // a bit for each slot
-	oldest int64  // the lowest slot.stored, or less
-}
-
-type slot struct {
-	queue  string
-	end    int64
-	stored int64 // ms; store time of the last message, or 0 if expiry has to ask the store
-}
-
-// eachBit returns the positions of the bits that are set.
-func eachBit(set uint64) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for rest := set; rest != 0 && yield(bits.TrailingZeros64(rest)); rest &= rest - 1 {
-		}
-	}
-}
-
 // put adds a lite topic, or notes that its messages have changed. It ignores other queues.
 func (c *catalog) put(queue string, end, stored int64) {
 	parent, _, ok := protocol.SplitLiteQueue(queue)
@@ -66,10 +33,10 @@ func (c *catalog) put(queue string, end, stored int64) {
 	}
 	f := c.parents[parent]
 	if f == nil {
-		f = &family{slots: map[string]int32{}, groups: map[string]*groupLag{}}
+		f = newFamily()
 		c.parents[parent] = f
 	}
-	n, ok := f.slots[queue]
+	n, ok := f.find(queue)
 	if !ok {
 		n = f.allocate(queue)
 	}
@@ -77,21 +44,7 @@ func (c *catalog) put(queue string, end, stored int64) {
 	at := &b.slots[n%blockSlots]
 	f.end += max(end-at.end, 0)
 	at.end, at.stored, b.oldest = max(at.end, end), stored, min(b.oldest, stored)
-	for _, g := range f.groups {
-		g.markStale(n)
-	}
-}
-
-func (f *family) allocate(queue string) (n int32) {
-	if last := len(f.free) - 1; last >= 0 {
-		n, f.free = f.free[last], f.free[:last]
-	} else if n = int32(len(f.slots)); n%blockSlots == 0 {
-		f.blocks = append(f.blocks, &block{slots: new([blockSlots]slot)})
-	}
-	b := f.blocks[n/blockSlots]
-	b.used |= 1 << (n % blockSlots)
-	b.slots[n%blockSlots].queue, f.slots[queue] = queue, n
-	return n
+	f.markStale(n)
 }
 
 // with calls use with c.mu held, if the catalog has a queue.
@@ -100,7 +53,7 @@ func (c *catalog) with(queue string, use func(parent string, f *family, n int32)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if f := c.parents[parent]; f != nil {
-		if n, ok := f.slots[queue]; ok {
+		if n, ok := f.find(queue); ok {
 			use(parent, f, n)
 		}
 	}
@@ -108,14 +61,7 @@ func (c *catalog) with(queue string, use func(parent string, f *family, n int32)
 
 func (c *catalog) remove(queue string) {
 	c.with(queue, func(parent string, f *family, n int32) {
-		b := f.blocks[n/blockSlots]
-		f.end -= b.slots[n%blockSlots].end
-		b.used &^= 1 << (n % blockSlots)
-		b.slots[n%blockSlots], f.free = slot{}, append(f.free, n)
-		for _, g := range f.groups {
-			g.markStale(n)
-		}
-		if delete(f.slots, queue); len(f.slots) == 0 {
+		if f.release(n); f.count() == 0 {
 			delete(c.parents, parent)
 		}
 	})
@@ -156,7 +102,7 @@ func (c *catalog) unlocked(do func()) {
 // Queues returns the names of the queues that store the lite topics of a parent topic.
 func (s *Service) Queues(parent string) (names []string) {
 	s.read(parent, func(_ *catalog, f *family) {
-		names = make([]string, 0, len(f.slots))
+		names = make([]string, 0, f.count())
 		for _, b := range f.blocks {
 			for i := range eachBit(b.used) {
 				names = append(names, b.slots[i].queue)
@@ -188,9 +134,7 @@ func (s *Service) Expired(removals []store.Removal, _ store.Cause) {
 			if b := f.blocks[n/blockSlots]; r.To >= b.slots[n%blockSlots].end {
 				b.slots[n%blockSlots].stored, b.oldest = 0, 0
 			}
-			for _, g := range f.groups {
-				g.markStale(n)
-			}
+			f.markStale(n)
 		})
 	}
 }

@@ -123,7 +123,7 @@ func (s *Service) hasExpired(at slot, limit int64) bool {
 	}
 	last := s.d.Store.TimeOf(at.queue, 0, end-1)
 	s.catalog.with(at.queue, func(_ string, f *family, n int32) {
-		if known := &f.blocks[n/blockSlots].slots[n%blockSlots]; known.end == end {
+		if known := f.slot(n); known.end == end {
 			known.stored = max(last, 0)
 		}
 	})
