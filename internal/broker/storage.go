@@ -151,7 +151,7 @@ func (b *Broker) openOffsets(fsys vfs.FS, dir string) (err error) {
 		Sync:         func() error { return b.state.Sync() },
 		Recorded:     func() bool { return b.state.Recording() },
 		LogOffset:    func() int64 { return b.state.LogOffset() },
-		Exists:       func(topic, group string) bool { return b.topics.Get(topic) != nil && b.groups.Exists(group) },
+		Exists:       func(topic, group string) bool { return b.topics.Exists(topic) && b.groups.Exists(group) },
 		AllowJournal: func() error { return b.state.AllowJournal() },
 		ReadsLite: func(group string) bool {
 			g := b.groups.Get(group)

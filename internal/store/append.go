@@ -232,6 +232,7 @@ func (s *Store) tagsCode(topic, properties []byte) (code, delay int64, delayed b
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
+	ordered    message.PropertyMap // for lmqProperties
 }
 
 var drafts = sync.Pool{New: func() any { return new(draftList) }}

@@ -207,7 +207,7 @@ func (e *queueEnds) continueQueues() error {
 		if len(queues) < len(all) {
 			e.ends.replace(name, queues)
 		}
-		if e.s.d.Topics.Get(name) == nil {
+		if !e.s.d.Topics.Exists(name) {
 			continue
 		}
 		for _, end := range queues {

@@ -259,7 +259,7 @@ func (s *State) addUnknownTopics(physicalOffsets map[string]int64, at int64) {
 func (s *State) limitOffsets(newMaster bool) {
 	offsets, last := 0, ""
 	for _, name := range s.d.Offsets.Topics() {
-		if s.d.Topics.Get(name) == nil {
+		if !s.d.Topics.Exists(name) {
 			continue // an administrator may restore the settings of the topic
 		}
 		n := s.d.Offsets.TruncateTopic(name, newMaster, func(queue int32) int64 {
