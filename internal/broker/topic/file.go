@@ -47,6 +47,7 @@ func (c change) MadeVersion() protocol.DataVersion { return c.Version }
 
 // load reads the file and the journal. found reports whether there was a file, replayed whether the journal had newer changes.
 func (t *Table) load() (j *statefile.Journal, found, replayed bool, err error) {
+	t.names.Select(hasOwnRetention)
 	f := versioned.File{FS: t.o.FS, Path: t.o.Path, Logger: t.o.Logger, Content: "topics"}
 	content, err := versioned.Read(f, func(c *file) bool { return c.TopicConfigTable != nil })
 	if err != nil {

@@ -29,14 +29,19 @@ func (t *Table) Reserved() map[string]time.Duration { return maps.Clone(t.retent
 // Tiered returns the tiered topics with their local retention time. That includes the deduplication window, which is read from the log.
 func (t *Table) Tiered() map[string]time.Duration { return maps.Clone(t.retentionTimes().tiered) }
 
-// retentionTimes reads all topics only after a change, because periodic tasks call it.
+// hasOwnRetention reports whether retentionTimes may have to list a topic.
+func hasOwnRetention(c *Config) bool {
+	return c.CleanupPolicy == Compaction || c.Reserved > 0 || c.Attributes[attrLocalTime] != ""
+}
+
+// retentionTimes reads the topics with their own retention only after one of them has changed, because periodic tasks call it.
 func (t *Table) retentionTimes() *retentionTimes {
-	changes := t.names.Changes()
+	changes := t.names.Selected().Changes()
 	if r := t.retention.Load(); r != nil && r.changes == changes {
 		return r
 	}
 	r := &retentionTimes{changes: changes, reserved: map[string]time.Duration{}, tiered: map[string]time.Duration{}}
-	t.names.Each(func(name string, c *Config) bool {
+	t.names.Selected().Each(func(name string, c *Config) bool {
 		if c.CleanupPolicy == Compaction {
 			r.compacted = append(r.compacted, name)
 		}
