@@ -111,6 +111,29 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has had no complete backup for two intervals"
           description: "'goddard backup status' shows why the attempts have failed."
 
+      - alert: GoddardMirrorStopped
+        expr: max by (cluster, node_id, instance) (goddard_mirror_state{state="stopped"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror of {{ $labels.node_id }} at {{ $labels.instance }} has stopped"
+          description: "It does not continue by itself. 'goddard mirror status' shows the reason and the remedy."
+
+      - alert: GoddardMirrorBehind
+        expr: max by (cluster, node_id, instance) (goddard_mirror_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.node_id }} at {{ $labels.instance }} is more than a minute behind"
+          description: "If the source is lost now, so are its newer messages. See 'goddard mirror status'."
+
+      - alert: GoddardMirrorCannotReadSource
+        expr: max by (instance) (goddard_mirror_state{state="connecting"} or goddard_mirror_fault) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror at {{ $labels.instance }} cannot read its source"
+          description: "'goddard mirror status' shows the reason. Check the source, the network and the credentials."
+
       - alert: GoddardConsumerStuck
         expr: sum by (cluster, node_id, consumer_group, topic, kind) (goddard_broker_stuck_queues) > 0
         for: 1m

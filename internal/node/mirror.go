@@ -96,6 +96,7 @@ func (n *node) startMirror(ctx context.Context) error {
 		}
 	}
 	n.mirror.controller.Store(n.controller)
+	n.registry.MustRegister(MirrorMetrics(n.mirrorStatus))
 	if n.mirror.remote != nil {
 		n.background("mirror", n.watchSource)
 	}
