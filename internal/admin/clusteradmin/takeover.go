@@ -104,7 +104,7 @@ func logEndAt(ctx context.Context, a *admin.Conn, n admin.Node) (int64, error) {
 }
 
 // runtimeInfoAt returns the statistics of a broker. It repeats the request for up to takeoverTimeout while the broker fails it: RocketMQ 4
-// does so in the first seconds after its start.
+// does so in the first seconds after its start, and the first response of any Java broker can take seconds.
 func runtimeInfoAt(ctx context.Context, a *admin.Conn, addr string) (map[string]string, error) {
 	for began := time.Now(); ; {
 		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
@@ -115,7 +115,8 @@ func runtimeInfoAt(ctx context.Context, a *admin.Conn, addr string) (map[string]
 			}
 			return info.Table, nil
 		}
-		if !protocol.HasCode(err, protocol.SystemError, protocol.SystemBusy) || time.Since(began) > takeoverTimeout {
+		starting := protocol.HasCode(err, protocol.SystemError, protocol.SystemBusy) || errors.Is(err, context.DeadlineExceeded)
+		if !starting || time.Since(began) > takeoverTimeout {
 			return nil, err
 		}
 		select {
