@@ -31,7 +31,7 @@ func TestCheckStore(t *testing.T) {
 		{"POP", files{"kvStore/CURRENT": "x"}, "loss rocksdb-pop"},
 		{"opened by an earlier release", files{"kvStore/CURRENT": "x", "retention.json": "{}"}, "warning rocksdb-pop"},
 		{"DLedger", files{"dledger-n0/data/0": "x"}, "impossible dledger"},
-		{"tables", files{"config/topics/4.log": "x"}, "impossible rocksdb-tables"},
+		{"tables", files{"config/topics/4.log": ""}, "impossible rocksdb-tables"},
 		{"no static topic", files{"config/topicQueueMapping.json": `{"topicQueueMappingInfoMap":{}}`}, ""},
 		{"static topic", files{"config/topicQueueMapping.json": `{"topicQueueMappingInfoMap":{"t":{}}}`}, "loss static-topics"},
 		{"attribute", files{"config/subscriptionGroup.json": `{"subscriptionGroupTable":{"g":{"attributes":{"new":"1"}}}}`}, "warning attributes"},

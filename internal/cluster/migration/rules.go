@@ -37,7 +37,7 @@ var rules = []rule{{
 	func(s *Source) string {
 		return cmp.Or(otherThan("storeType", "default")(s), otherThan("configManagerVersion", "v1")(s))
 	},
-	database("config/topics", "config/subscriptionGroups", "config/consumerOffsets", "config/metadata", "config/rdb"),
+	filled("config/topics", "config/subscriptionGroups", "config/consumerOffsets", "config/metadata", "config/rdb"),
 }, {
 	Finding{"rocksdb-pop", Loss, allWays, "the state of POP consumers is in RocksDB, so their unacknowledged messages would be lost", []string{
 		set("popConsumerKVServiceEnable", "false"),

@@ -80,31 +80,24 @@ func (d directory) decode(name string, table any) {
 // trace returns the name of the file or directory which shows that a rule applies to a store, or "".
 type trace func(directory) string
 
-// filled finds a directory that is not empty.
-func filled(dir string) trace {
-	return func(d directory) string {
-		if len(d.names(dir)) == 0 {
-			return ""
-		}
-		return dir
-	}
-}
-
-// database finds the first of some RocksDB directories to which something was written. RocketMQ also creates databases that it does not use.
-func database(dirs ...string) trace {
+// filled finds the first of some directories that is not empty.
+func filled(dirs ...string) trace {
 	return func(d directory) string {
 		for _, dir := range dirs {
-			for _, name := range d.names(dir) {
-				if ext := filepath.Ext(name); ext != ".sst" && ext != ".log" {
-					continue
-				}
-				if info, err := d.fs.Stat(filepath.Join(d.root, dir, name)); err == nil && info.Size() > 0 {
-					return dir
-				}
+			if len(d.names(dir)) > 0 {
+				return dir
 			}
 		}
 		return ""
 	}
+}
+
+// hasRecords reports whether something was written to the RocksDB database in dir.
+func (d directory) hasRecords(dir string) bool {
+	return slices.ContainsFunc(d.names(dir), func(name string) bool {
+		info, err := d.fs.Stat(filepath.Join(d.root, dir, name))
+		return err == nil && info.Size() > 0 && (filepath.Ext(name) == ".sst" || filepath.Ext(name) == ".log")
+	})
 }
 
 func dledgerLog(d directory) string {
@@ -132,13 +125,11 @@ func storedTransactions(d directory) string {
 }
 
 func storedTimers(d directory) string {
-	switch {
-	case !d.hadMessages(protocol.TopicWheelTimer):
-		return ""
-	case d.has("timerwheel") && !d.has("timerlog"): // no message has ever entered the wheel
+	wheelUnused := d.has("timerwheel") && !d.has("timerlog")
+	if d.hadMessages(protocol.TopicWheelTimer) && (wheelUnused || d.hasRecords(messageDatabase)) {
 		return filled(messageDatabase)(d)
 	}
-	return database(messageDatabase)(d)
+	return ""
 }
 
 func storedMappings(d directory) string {
