@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node/oldsite"
 )
@@ -58,7 +59,7 @@ func (n *node) oldSite() *oldsite.Server {
 		Dirs: []string{n.cfg.Cluster.Dir, n.cfg.MetadataDir}, Files: nameserver.SiteFiles(n.cfg.NameServer),
 	}
 	if dirs := logDirs(b, ""); hasLog(fsys, dirs) {
-		s.Stores = append(s.Stores, oldsite.Store{Group: firstGroupOf(fsys, b, false), Root: b.Store.Root, LogDirs: dirs})
+		s.Stores = append(s.Stores, oldsite.Store{Group: replication.StoredName(fsys, b.Store.Root), Root: b.Store.Root, LogDirs: dirs})
 	}
 	for _, group := range furtherGroupsWithLog(fsys, b) {
 		s.Stores = append(s.Stores, oldsite.Store{Group: group, Root: b.Store.Root + "-" + group, LogDirs: logDirs(b, "-"+group)})

@@ -76,6 +76,12 @@ func (c *Cutover) Run(ctx context.Context) error {
 		return errors.New("this mirror leads already, but the name servers of its old source do not name it: stop that site, unless it runs as the mirror")
 	}
 	if !c.redirect.Settled {
+		// Storing the present redirect again tests the rights. A missing right must show before the mirror accepts clients.
+		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
+			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
+		} else if err != nil {
+			return err
+		}
 		if err := c.checkSource(ctx); err != nil {
 			return err
 		}

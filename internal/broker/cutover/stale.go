@@ -33,11 +33,15 @@ const (
 
 // forced returns the first forced promotion of the last staleTime, or nil.
 func (t *Table) forced() *protocol.Promotion {
+	next, pending := t.pending()
 	all := t.now.Load().Promotions
 	for i := range all {
 		if p := &all[i]; p.Forced && time.Since(time.UnixMilli(p.Time)) < staleTime {
 			return p
 		}
+	}
+	if pending && next.Forced { // clients are served from the decision on
+		return new(next)
 	}
 	return nil
 }
@@ -120,7 +124,8 @@ func (t *Table) checkPull(x *remoting.Exchange, inline bool) (*remoting.Command,
 	}, nil
 }
 
-var errStaleCommit = protocol.Errorf(protocol.IllegalOperation,
+// errStaleCommit has a code after which a replica drops an offset that it has kept for the master.
+var errStaleCommit = protocol.Errorf(protocol.InvalidParameter,
 	"the offset may be from the site that this mirror has replaced, and would skip messages: query the offset of the group first")
 
 func (t *Table) checkCommit(x *remoting.Exchange, _ bool) (*remoting.Command, error) {

@@ -54,6 +54,7 @@ type Table struct {
 	d        Deps
 	now      atomic.Pointer[protocol.CutoverState] // never modified
 	refusal  atomic.Pointer[protocol.Error]        // of a fenced master
+	leads    atomic.Bool                           // no promotion is pending
 	informed informed
 
 	fencing sleep.Mutex // held until a change of the fence is committed
@@ -127,15 +128,25 @@ func (t *Table) flush() error {
 	return nil
 }
 
+// pending returns the promotion of this site, and whether the table lacks it.
+func (t *Table) pending() (protocol.Promotion, bool) {
+	if t.leads.Load() {
+		return protocol.Promotion{}, false
+	}
+	p := t.d.Promoted()
+	return p, p.ID != "" && !slices.ContainsFunc(t.now.Load().Promotions, func(k protocol.Promotion) bool { return k.ID == p.ID })
+}
+
 // lead adds the promotion of the site, if this is the first master since then. The record precedes all new messages, so a later master that
 // has any of them has the promotion, too.
 func (t *Table) lead() error {
-	known, p := t.now.Load().Promotions, t.d.Promoted()
-	if p.ID != "" && !slices.ContainsFunc(known, func(k protocol.Promotion) bool { return k.ID == p.ID }) {
+	if p, pending := t.pending(); pending {
+		known := t.now.Load().Promotions
 		p.Time = time.Now().UnixMilli()
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
 		t.d.State.OptionalRecorder(kind)(t.encode())
 	}
+	t.leads.Store(true)
 	t.enforce()
 	return t.flush()
 }

@@ -28,8 +28,9 @@ import (
 
 // Store is the closed store of a broker.
 type Store struct {
-	Group, Root string
-	LogDirs     []string
+	Group   string // "": not known. A single server has the name only in its settings, where a mirror must not have it
+	Root    string
+	LogDirs []string
 }
 
 // Server is a server that has not opened its data directory yet.
@@ -46,7 +47,7 @@ type Server struct {
 // ErrNotReplaced is returned by FindTails if the source is not a promoted mirror of this server.
 var ErrNotReplaced = errors.New("the source is not a promoted mirror of this cluster")
 
-// FindTails returns the physical offset at which the tail of each store begins. It changes nothing.
+// FindTails returns the physical offset at which the tail of each store begins. It changes no file.
 func (s *Server) FindTails(ctx context.Context) ([]int64, error) {
 	masters, err := s.Source.Masters(ctx)
 	if err != nil {
@@ -54,12 +55,15 @@ func (s *Server) FindTails(ctx context.Context) ([]int64, error) {
 	}
 	tails, result := make([]int64, len(s.Stores)), ErrNotReplaced
 	for i, st := range s.Stores {
+		if st.Group == "" {
+			if st.Group, err = s.findGroup(ctx, st, masters); err != nil {
+				return nil, err
+			}
+			s.Stores[i] = st
+		}
 		master, known := masters[st.Group]
 		if !known {
 			continue // the mirror never saw the group, so all of its log is the tail
-		}
-		if master.Addr == "" {
-			return nil, fmt.Errorf("group %s of the source has no master", st.Group)
 		}
 		if tails[i], err = s.findTail(ctx, st, master.Addr); err != nil {
 			return nil, fmt.Errorf("group %s: %w", st.Group, err)
@@ -69,7 +73,26 @@ func (s *Server) FindTails(ctx context.Context) ([]int64, error) {
 	return tails, result
 }
 
+// findGroup returns the one group of the source that continues the log of a store.
+func (s *Server) findGroup(ctx context.Context, st Store, masters map[string]mirror.Master) (string, error) {
+	var groups []string
+	for name, master := range masters {
+		if _, err := s.findTail(ctx, st, master.Addr); err == nil {
+			groups = append(groups, name)
+		} else if !errors.Is(err, ErrNotReplaced) {
+			return "", fmt.Errorf("group %s: %w", name, err)
+		}
+	}
+	if len(groups) != 1 {
+		return "", ErrNotReplaced
+	}
+	return groups[0], nil
+}
+
 func (s *Server) findTail(ctx context.Context, st Store, master string) (int64, error) {
+	if master == "" {
+		return 0, errors.New("it has no master at the source")
+	}
 	own, err := cutover.Read(s.FS, st.Root)
 	if err != nil {
 		return 0, err
