@@ -206,3 +206,29 @@ func TestFullDiskLosesNoLastValue(t *testing.T) {
 	r.noError(os.Remove(obstacle))
 	r.hasValues("T", "b1@1 a2@2")
 }
+
+// RocketMQ 5.5.0 has written the files, with a small compactionMappedFileSize. It has compacted these messages: the key "once", then 120
+// values of 17 other keys, and then one message that was still in its log.
+func TestImportOfJavaCompactionLog(t *testing.T) {
+	t.Parallel()
+	r := start(t, expiringAtOnce)
+	r.setAttributes("state", compaction).is(protocol.Success, "")
+	r.sendValues("state", strings.Repeat("x1 ", 121))
+	r.expireAll()
+	r.sendValues("state", "y1")
+	r.stop()
+	root := r.cfg.Store.Root
+	for _, name := range []string{"compacted", "config/compacted.json", "inventory"} {
+		r.noError(os.RemoveAll(filepath.Join(root, name)))
+	}
+	r.noError(os.CopyFS(filepath.Join(root, "compaction", "compactionLog", "state", "0"), os.DirFS("testdata/compaction-5.5.0")))
+
+	r = startWith(t, r.cfg)
+	r.until("each key has one message", func() bool { return len(r.readRecords("state", 0, nil)) == 19 })
+	first := r.first("state", 0)
+	r.sendBack(&first, r.group(), 18, protocol.CurrentVersion, nil).is(protocol.Success, "")
+	found := r.query("state", "once", ext{"beginTimestamp": 0, "endTimestamp": first.StoreTimestamp}).records()
+	if retry := r.staged(18); string(retry.Body) != "first" || len(found) != 1 {
+		t.Errorf("the retry has the body %q, and %d messages are found by key", retry.Body, len(found))
+	}
+}

@@ -193,6 +193,9 @@ func (c *Compactor) round(ctx context.Context, r *request, all bool) (first erro
 			c.catalog.replace(name, q, nil)
 		}
 	}
+	if c.accepted.Load() && c.Incomplete() != nil { // otherwise the first Fetch is still to come
+		c.d.CopyAgain()
+	}
 	return errors.Join(first, c.save())
 }
 

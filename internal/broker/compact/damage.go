@@ -60,9 +60,6 @@ func (c *Compactor) repair(name store.QueueName) (damage error) {
 			return err
 		}
 	}
-	if damage != nil && !c.leads.Load() {
-		c.d.CopyAgain()
-	}
 	return damage
 }
 
