@@ -25,13 +25,12 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 		Config: func() *compact.Config { return &b.cfg.Load().Compaction },
 	})
 	b.tier.Compactor = c
-	b.state.CheckComplete(c.Incomplete)
 	b.state.Add(state.Table{
 		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
 		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic,
-		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) },
-		Pending:  c.Messages, // they never expire, so the removal of the group would lose them
-		Rebuild:  func() error { return errors.New("the compacted messages that this catalog lacks would be deleted") },
+		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
+		Pending: c.Messages, // they never expire, so the removal of the group would lose them
+		Rebuild: func() error { return errors.New("the compacted messages that this catalog lacks would be deleted") },
 		Backup: func(to *state.Backup) {
 			if catalog := c.Snapshot(); catalog != nil {
 				to.Files[compactfile.CatalogName] = catalog

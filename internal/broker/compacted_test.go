@@ -99,6 +99,9 @@ func TestClientsReadCompactedTopics(t *testing.T) {
 			for ms, want := range map[int64]string{0: "1", found[0].StoreTimestamp + 1: "8", found[1].StoreTimestamp + 1: "9"} {
 				r.success(protocol.SearchOffsetByTimestamp, ext{"topic": "T", "queueId": 0, "timestamp": ms}).offset(want)
 			}
+			group := r.group()
+			r.reset("T", group, ext{"timestamp": 1}).is(protocol.Success, "")
+			r.committed("T", group, 0, nil).offset("1")
 			if n, kept := r.state.Pending()[protocol.PendingCompacted], r.series("goddard_compacted_messages")[""]; n != 5 || kept != 4 {
 				t.Errorf("a drain waits for %d messages, and the metric is %v", n, kept)
 			}

@@ -61,7 +61,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		members:      &membersHandler{view: b.view, cfg: b.cfg, members: b.members, offsets: b.offsets},
 		locks:        &lockHandler{broker: b.cfg.Load().Identity.Name, topics: b.topics, locks: b.locks, state: b.state},
 		offsets:      &offsetHandler{cfg: b.cfg, tier: b.tier, topics: b.topics, groups: b.groups, offsets: b.offsets, store: b.store, state: b.state, role: b.role},
-		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier.Tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
+		reset:        &resetHandler{view: b.view, log: b.log, tier: b.tier, cfg: b.cfg, topics: b.topics, groups: b.groups, members: b.members, offsets: b.offsets, store: b.store, wake: b.wakeConsumers, state: b.state, role: b.role},
 		topics:       b.newTopicHandler(),
 		groups:       b.newGroupHandler(),
 		definitions:  &definitionHandler{groups: b.groups, sharing: b.sharing, topics: b.newTopicHandler(), settings: b.settings},

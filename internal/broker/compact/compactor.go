@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -110,8 +111,8 @@ func (c *Compactor) Lead() error {
 	s := c.store.Load()
 	for _, name := range c.d.Topics.Compacted() {
 		if t := c.compacted(name); t != nil {
-			if err := topic.CheckCompaction(t.Attributes); err != nil {
-				c.d.Logger.Warn("a compacted topic has a conflicting attribute: remove that attribute", "topic", name, "err", err)
+			for _, conflict := range attr.CompactionConflicts(t.Attributes) {
+				c.d.Logger.Warn("a compacted topic has a conflicting attribute: remove that attribute", "topic", name, "conflict", conflict)
 			}
 		}
 	}

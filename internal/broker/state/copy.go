@@ -34,8 +34,6 @@ type Master interface {
 
 // copier is the state of the copies that a slave makes of the tables.
 type copier struct {
-	checks []func() error // see CheckComplete
-
 	// Used by runCopies only.
 	recorder string // from which the changes come since the tables were copied; "": unknown
 	// behind is where the log of the master ended when the tables were copied, if the log here was shorter. It can still bring messages of
@@ -92,11 +90,13 @@ func (s *State) Unapplied() error {
 	if lost := s.lostFiles(); lost != nil {
 		return inventory.Fault{Path: filepath.Base(lost[0].Path), Missing: lost[0].Missing} // controllers keep only a short text
 	}
-	return inOrder(s.copier.checks...)
+	for _, t := range s.tables() {
+		if err := inOrder(t.Incomplete); err != nil {
+			return err
+		}
+	}
+	return nil
 }
-
-// CheckComplete adds a function that returns what a slave lacks until the next Table.CaughtUp. It is called before Open.
-func (s *State) CheckComplete(check func() error) { s.copier.checks = append(s.copier.checks, check) }
 
 // Failed returns a channel that has an element after Unapplied has begun to return an error.
 func (s *State) Failed() <-chan struct{} { return s.copier.failed }

@@ -37,6 +37,8 @@ type Table struct {
 	Restore func(pages [][]byte) error
 	// CaughtUp is called at a slave when its log has reached the copy. A Java master does not say where that is: then it follows each copy.
 	CaughtUp func(ctx context.Context, m Master) error
+	// Incomplete returns what a slave lacks until the next CaughtUp, or nil. Such a slave is not elected.
+	Incomplete func() error
 	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
 	copy func(ctx context.Context, m Master) error
 

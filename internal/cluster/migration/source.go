@@ -88,6 +88,7 @@ func ineffectiveAttributes(s *Source) (texts []string) {
 	for name, c := range s.Topics {
 		if c != nil && !strings.HasPrefix(name, "%RETRY%") { // Goddard records their owners in an attribute
 			add("topic "+name, attr.Topic.Ineffective(c.Attributes))
+			add("topic "+name, attr.CompactionConflicts(c.Attributes))
 			if c.Attributes["cleanup.policy"] == "COMPACTION" && c.Attributes["message.type"] == "LITE" {
 				add("topic "+name, []string{`attribute "cleanup.policy" has no effect on lite topics: their last values expire`})
 			}
