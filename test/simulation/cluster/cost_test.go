@@ -100,12 +100,14 @@ func (w *world) costOfDefinitions() map[string]cost {
 		costs[what] = cost{written.Load() / times, w.network.sentBytes.Load() / times, int64(after.TotalAlloc-before.TotalAlloc) / times}
 		w.t.Logf("%s: %+v", what, costs[what])
 	}
-	createTopic := func(name string) error {
-		return errOf(topicadmin.CreateTopic(w.ctx, a, everywhere, protocol.NewTopicConfig(name)))
+	for range 2 { // the deletion of a group saves all tables: the first writes their snapshots, and the second raises the data format
+		w.must(errOf(groupadmin.CreateGroup(w.ctx, a, everywhere, protocol.NewSubscriptionGroupConfig("first"))))
+		w.must(errOf(groupadmin.DeleteGroup(w.ctx, a, everywhere, "first", true)))
+		w.sleep(6 * time.Second)
 	}
-	w.must(createTopic("first")) // raises the data format
-	w.sleep(6 * time.Second)
-	measure("create topic", createTopic)
+	measure("create topic", func(name string) error {
+		return errOf(topicadmin.CreateTopic(w.ctx, a, everywhere, protocol.NewTopicConfig(name)))
+	})
 	measure("delete topic", func(name string) error { return errOf(topicadmin.DeleteTopic(w.ctx, a, everywhere, name)) })
 	measure("create group", func(name string) error {
 		return errOf(groupadmin.CreateGroup(w.ctx, a, everywhere, protocol.NewSubscriptionGroupConfig(name)))
