@@ -120,6 +120,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		return fmt.Errorf("start the %s: %w", name, err)
 	}
 	var opened atomic.Bool
+	defer pace.beginLoad()()
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
 		Logger:  n.log,
 		FS:      n.cfg.Env.FS(),
