@@ -59,6 +59,9 @@ func (s *State) since(name string) int64 {
 
 // removeDeletedLightQueues removes the light queues that have had no message since their deletion. No messages may be appended meanwhile.
 func (s *State) removeDeletedLightQueues() error {
+	if !s.d.Replica && !s.deletions.HasTombstones() { // see since
+		return nil
+	}
 	deleted := map[string]int64{}
 	for _, q := range s.store.Queues() {
 		if !protocol.IsLMQ(q.Topic) {

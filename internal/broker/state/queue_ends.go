@@ -67,7 +67,11 @@ func (e *queueEnds) update() {
 	st := e.s.store
 	e.mu.Lock()
 	begin, at := st.LogRange()
-	for _, q := range st.Queues() {
+	var queues []store.QueueName
+	if begin > 0 { // otherwise no message has left the log
+		queues = st.Queues()
+	}
+	for _, q := range queues {
 		if last := st.Local().PhysicalEnd(q.Topic, q.QueueID); last == 0 || last > begin {
 			continue
 		}

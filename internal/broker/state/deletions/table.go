@@ -152,6 +152,13 @@ func (t *Table) Tombstone(name string) int64 {
 	return t.tombstones[name]
 }
 
+// HasTombstones reports whether the table has any tombstone.
+func (t *Table) HasTombstones() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.tombstones) > 0
+}
+
 // Confine drops the tombstones before the beginning of the log. It moves those behind its end to the end: they would cover new messages.
 func (t *Table) Confine(begin, end int64) {
 	t.mu.Lock()
