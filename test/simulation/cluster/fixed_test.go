@@ -35,6 +35,9 @@ var fixedRuns = []struct {
 	{1, "single,lost-site,normal,pop,timed,settings,grpc"},
 	{2, "single,late-mirror,tiered,compacted,idle"},
 	{1, "single,overtaken-mirror"},
+	{1, "single,cutover,pop,timed,grpc"},
+	{1, "one-group,disturbed-cutover,normal"},
+	{1, "single,drill,normal,transactions"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
 }
