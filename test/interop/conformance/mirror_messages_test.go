@@ -180,7 +180,7 @@ func commit(t *testing.T, s rig.Server, sent rig.Header) {
 func sendBack(t *testing.T, s rig.Server, sent rig.Header, level int) {
 	t.Helper()
 	call(t, s, int(protocol.ConsumerSendMsgBack), map[string]string{"offset": position(sent), "group": pendingGroup, "delayLevel": fmt.Sprint(level),
-		"unitMode": "false", "maxReconsumeTimes": "16"})
+		"originTopic": pendingTopic, "unitMode": "false", "maxReconsumeTimes": "16"})
 }
 
 func countBodies(t *testing.T, s rig.Server, topic string) map[string]int {
