@@ -16,7 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
-	"github.com/goddard-mq/goddard/internal/store/compactfile"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -117,7 +116,6 @@ type copier struct {
 
 	snapshot *protocol.BackupSnapshot // nil: a new one is needed
 	objects  []protocol.BackupArchived
-	segments []compactfile.Segment
 	group    Group
 	complete bool // group has everything in snapshot
 
@@ -193,10 +191,7 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	files, contents, err := unpack(packed)
-	if err == nil {
-		c.segments, err = segmentsIn(files)
-	}
+	_, contents, err := unpack(packed)
 	if err != nil {
 		return fmt.Errorf("decode the state files: %w", err)
 	}
@@ -204,9 +199,6 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	total := s.LogEnd - s.LogBegin
 	for _, o := range c.objects {
 		total += o.Size
-	}
-	for _, s := range c.segments {
-		total += s.Size
 	}
 	c.o.Progress.Total.Add(total - c.total)
 	c.o.Progress.Done.Add(-c.done)
@@ -276,13 +268,10 @@ func (c *copier) copyMetadata(ctx context.Context, m *Manifest) error {
 	return err
 }
 
-// copyMessages begins with what the master may remove soon: the segments of compacted topics, and then the oldest files of the log.
+// copyMessages copies the log first, because retention may remove its oldest files soon.
 func (c *copier) copyMessages(ctx context.Context) error {
 	if c.complete {
 		return nil
-	}
-	if err := c.copyCompacted(ctx); err != nil {
-		return err
 	}
 	if err := c.healEarlier(ctx); err != nil {
 		return err

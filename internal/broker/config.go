@@ -6,7 +6,6 @@ package broker
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/role"
@@ -35,7 +34,6 @@ type Config struct {
 	Metrics      MetricsConfig
 	Store        store.Config
 	Tier         tier.Config
-	Compaction   compact.Config
 	Backup       BackupConfig
 }
 

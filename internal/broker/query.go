@@ -16,7 +16,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -34,7 +33,7 @@ type queryHandler struct {
 	gate   router.Gate
 	topics *topic.Table
 	store  *store.Store
-	tier   compact.Tiers
+	tier   *tier.Tier
 }
 
 // query returns the messages of a topic with a key or unique id.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -38,12 +39,9 @@ func (r Role) Includes(other Role) bool {
 // Passwords returns the passwords of a user, or of all users for "".
 func (d *Directory) Passwords(name string) []Password {
 	var list []Password
-	if name != "" {
-		name += "/"
-	}
-	for _, e := range d.cfg.Store.ListPrefix(Passwords, name) {
+	for _, e := range d.cfg.Store.List(Passwords) {
 		var p Password
-		if e.Decode(&p) == nil {
+		if (name == "" || strings.HasPrefix(e.Key, name+"/")) && e.Decode(&p) == nil {
 			list = append(list, p)
 		}
 	}

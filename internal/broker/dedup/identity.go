@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"hash/maphash"
 	"maps"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -111,12 +110,13 @@ func sentTo(r *message.Record) []byte {
 	return topic
 }
 
-// waitingTopics are the topics in which messages wait until they are due or committed.
-var waitingTopics = []string{protocol.TopicSchedule, protocol.TopicWheelTimer, protocol.TopicTransHalf}
-
-// waits reports whether a record is in one of waitingTopics.
+// waits reports whether a record is in one of the topics in which messages wait until they are due or committed.
 func waits(r *message.Record) bool {
-	return slices.ContainsFunc(waitingTopics, func(topic string) bool { return topic == string(r.Topic) })
+	switch string(r.Topic) {
+	case protocol.TopicSchedule, protocol.TopicWheelTimer, protocol.TopicTransHalf:
+		return true
+	}
+	return false
 }
 
 var copyMarks = []string{

@@ -33,11 +33,14 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 	defer timeout.Stop()
 	for ctx.Err() == nil {
 		s.mu.Lock()
-		queue, in := c.nextReady(), c.inbox
+		queue, wake := c.nextReady()
 		s.mu.Unlock()
 		if queue == "" {
-			if s.await(ctx, c, timeout.C) {
+			select {
+			case <-wake:
 				continue
+			case <-timeout.C:
+			case <-ctx.Done():
 			}
 			break
 		}
@@ -51,7 +54,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 			s.change(func() { c.consumed = time.Now() })
 			return result, nil
 		case err == nil && result.Throttled:
-			s.change(func() { s.markReadyLocked(in, queue) })
+			s.change(func() { c.markReady(queue) })
 			sleep.For(ctx, throttledPause)
 			select {
 			case <-timeout.C:
@@ -59,7 +62,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 			default:
 			}
 		case err != nil || ctx.Err() != nil:
-			s.change(func() { s.markReadyLocked(in, queue) })
+			s.change(func() { c.markReady(queue) })
 			return result, err
 		}
 	}
@@ -77,7 +80,22 @@ func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bo
 		return false, err
 	}
 	defer s.change(func() { c.polls-- })
-	return s.await(ctx, c, time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds()))*time.Millisecond)), nil
+	var wake <-chan struct{}
+	s.change(func() {
+		if len(c.ready) == 0 {
+			_, wake = c.nextReady()
+		}
+	})
+	if wake == nil {
+		return true, nil
+	}
+	select {
+	case <-wake:
+		return true, nil
+	case <-time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds())) * time.Millisecond):
+	case <-ctx.Done():
+	}
+	return false, nil
 }
 
 func (s *Service) beginPoll(who protocol.LiteSubscriber, parent string) (*client, error) {

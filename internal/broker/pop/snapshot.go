@@ -4,7 +4,6 @@
 package pop
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -15,16 +14,15 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // snapshot is the file with the state. It has no backup: an older state would lack the changes that the log does not repeat.
-// The records of its journal are changes.
 //
 //	"goddard pop 1\n" | changes that create all queues | CRC-32 of everything before, big-endian
 type snapshot struct {
-	mu   sync.Mutex // held while the file is written, outside Service.mu
-	file *statefile.Table
+	mu    sync.Mutex // held while the file is written, outside Service.mu
+	saved uint64     // table.changes when the file was last written
 }
 
 const (
@@ -32,33 +30,24 @@ const (
 	encodeStep    = 64 << 10 // bytes that are encoded while requests wait
 )
 
-// FileName is the name of the file in the config directory.
-const FileName = "popState.bin"
-
-func (s *Service) path() string { return filepath.Join(s.d.Root, "config", FileName) }
+func (s *Service) path() string { return filepath.Join(s.d.Root, "config", "popState.bin") }
 
 func (s *Service) load() error {
-	s.snapshot.file = statefile.NewTable(statefile.TableOptions{
-		FS: s.d.FS, Path: s.path(), Logger: s.d.Logger, Strict: true, BeforeSave: s.syncLog, AllowJournal: s.d.Log.AllowJournal,
-		Encode: func(w *bufio.Writer) error {
-			_, err := w.Write(s.encode())
-			return err
-		},
-	})
-	t := s.table
-	_, err := s.snapshot.file.Load(func(content []byte) (err error) {
-		t, err = decodeSnapshot(content)
-		return err
-	}, func(changes []byte) error { return t.replay(changes) })
-	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+	content, err := vfs.ReadFile(s.d.FS, s.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("read the state of POP consumers: %w", err)
 	}
+	t, err := decodeSnapshot(content)
 	if err != nil {
 		s.d.Logger.Error("the state of POP consumers is damaged: each group continues at its lowest unacknowledged message, so some messages are delivered again",
 			"file", s.path(), "err", err)
-		t = newTable()
+		s.table.changes++ // the file is replaced
+		return nil
 	}
-	s.table, t.unsaved, t.rewrite = t, encoder{}, err != nil
+	s.table, s.snapshot.saved = t, t.changes
 	return nil
 }
 
@@ -78,51 +67,17 @@ func decodeSnapshot(content []byte) (*table, error) {
 func (s *Service) Flush() error {
 	s.snapshot.mu.Lock()
 	defer s.snapshot.mu.Unlock()
-	s.dropOverruled()
+	for _, q := range s.queues() { // the offsets that are saved next may have been changed by a request
+		s.mu.Lock()
+		s.currentLocked(q.key)
+		s.unlock()
+	}
 	s.mu.Lock()
-	changes, rewrite := s.table.unsaved.buffer, s.table.rewrite
-	s.table.unsaved, s.table.rewrite = encoder{}, false
+	changes := s.table.changes
 	s.mu.Unlock()
-	if rewrite {
-		s.snapshot.file.Replaced()
-	} else if len(changes) > 0 {
-		s.snapshot.file.Append(changes)
-	}
-	if err := s.snapshot.file.Flush(); err != nil {
-		return fmt.Errorf("save the state of POP consumers: %w", err)
-	}
-	return nil
-}
-
-// Complete replaces a file that has a journal by a file without one. The broker calls it at a stop.
-func (s *Service) Complete() error { return s.snapshot.file.Complete() }
-
-// Backup returns the content of a file with the present state, or nil if there is no state. It blocks.
-func (s *Service) Backup() []byte {
-	s.dropOverruled()
-	content := s.encode()
-	_ = s.syncLog() // the backup syncs the log again, and reports the error
-	if len(content) == len(snapshotMagic)+crc32.Size {
+	if changes == s.snapshot.saved {
 		return nil
 	}
-	return content
-}
-
-// dropOverruled drops the queues whose offsets a request has changed, before these offsets are saved.
-func (s *Service) dropOverruled() {
-	s.d.Offsets.Unsaved(func(topic, group string) {
-		s.mu.Lock()
-		defer s.unlock()
-		if sub := s.table.subscriptions[name{group, topic}]; sub != nil {
-			for _, q := range sub.queues {
-				s.currentLocked(q.key)
-			}
-		}
-	})
-}
-
-// encode returns the content of the file. Requests are served meanwhile.
-func (s *Service) encode() []byte {
 	e := encoder{buffer: []byte(snapshotMagic)}
 	for _, q := range s.queues() {
 		for from, more := int64(0), true; more; more = from > 0 {
@@ -131,16 +86,19 @@ func (s *Service) encode() []byte {
 			s.mu.Unlock()
 		}
 	}
-	return binary.BigEndian.AppendUint32(e.buffer, crc32.ChecksumIEEE(e.buffer))
-}
-
-// syncLog makes all changes durable in the log, because the file must not be ahead of it.
-func (s *Service) syncLog() error {
 	s.mu.Lock()
-	s.recordLocked()
+	s.recordLocked() // the file must not be ahead of the log
 	s.mu.Unlock()
 	s.d.Store.Commit()
-	return s.d.Store.Sync()
+	err := s.d.Store.Sync()
+	if err == nil {
+		err = vfs.ReplaceFile(s.d.FS, s.path(), binary.BigEndian.AppendUint32(e.buffer, crc32.ChecksumIEEE(e.buffer)))
+	}
+	if err != nil {
+		return fmt.Errorf("save the state of POP consumers: %w", err)
+	}
+	s.snapshot.saved = changes
+	return nil
 }
 
 func (s *Service) queues() []*queue {
@@ -166,7 +124,7 @@ func (s *Service) Restore(pages [][]byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.unsaved, t.rewrite = encoder{}, s.table.rewrite || len(s.table.unsaved.buffer)+len(s.table.subscriptions)+len(t.subscriptions) > 0
+	t.changes += s.table.changes + uint64(len(s.table.subscriptions))
 	s.table = t
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -103,7 +102,7 @@ func attribute(c *protocol.TopicConfig, key string) string {
 	if v, ok := c.Attributes[key]; ok {
 		return v
 	}
-	return attr.Topic[key].Default
+	return attributes[key].fallback
 }
 
 // Queues returns the number of queues that can be written or read.

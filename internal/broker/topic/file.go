@@ -4,7 +4,6 @@
 package topic
 
 import (
-	"bufio"
 	"errors"
 	"maps"
 	"slices"
@@ -47,7 +46,6 @@ func (c change) MadeVersion() protocol.DataVersion { return c.Version }
 
 // load reads the file and the journal. found reports whether there was a file, replayed whether the journal had newer changes.
 func (t *Table) load() (j *statefile.Journal, found, replayed bool, err error) {
-	t.names.Select(hasOwnRetention)
 	f := versioned.File{FS: t.o.FS, Path: t.o.Path, Logger: t.o.Logger, Content: "topics"}
 	content, err := versioned.Read(f, func(c *file) bool { return c.TopicConfigTable != nil })
 	if err != nil {
@@ -96,10 +94,10 @@ func (t *Table) loadTopic(c *storedTopic, invalid *nametable.Names) {
 	t.names.Put(c.TopicName, c.config())
 }
 
-// encode writes the content of the file.
-func (t *Table) encode(w *bufio.Writer) error {
+// encode returns the content of the file.
+func (t *Table) encode() []byte {
 	version, all := t.All()
-	return versioned.WriteTable(w, versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
+	return versioned.AppendTable(versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
 		for _, c := range all {
 			if !yield(c.TopicName, stored(c)) {
 				return
@@ -109,4 +107,4 @@ func (t *Table) encode(w *bufio.Writer) error {
 }
 
 // File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return statefile.Encoded(t.encode) }
+func (t *Table) File() []byte { return t.encode() }

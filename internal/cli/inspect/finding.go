@@ -19,7 +19,6 @@ const (
 	PartQueue      = "consumequeue"
 	PartIndex      = "index"
 	PartCheckpoint = "checkpoint"
-	PartCompacted  = "compacted"
 	PartState      = "config"
 )
 

@@ -116,25 +116,16 @@ func (s *Store) Get(kind Kind, key string) (Entry, bool) {
 }
 
 // List returns the entries of a kind without deletions, sorted by key.
-func (s *Store) List(kind Kind) []Entry { return s.ListPrefix(kind, "") }
-
-// ListPrefix is like List for the keys that begin with a prefix.
-func (s *Store) ListPrefix(kind Kind, prefix string) (list []Entry) {
-	s.mu.RLock()
-	for key, e := range s.table.index.byKind[kind] {
-		if !e.Deleted && strings.HasPrefix(key, prefix) {
-			list = append(list, *e)
-		}
-	}
-	s.mu.RUnlock()
-	slices.SortFunc(list, compareEntries)
-	return list
+func (s *Store) List(kind Kind) []Entry {
+	return s.sorted(func(e *Entry) bool { return e.Kind == kind && !e.Deleted })
 }
 
 // Dump returns all entries, with secrets and recorded deletions, sorted by kind and key.
-func (s *Store) Dump() []Entry {
+func (s *Store) Dump() []Entry { return s.sorted(func(*Entry) bool { return true }) }
+
+func (s *Store) sorted(keep func(*Entry) bool) []Entry {
 	s.mu.RLock()
-	list := s.table.Since(0).Entries
+	list := s.table.collect(keep)
 	s.mu.RUnlock()
 	slices.SortFunc(list, compareEntries)
 	return list

@@ -189,7 +189,6 @@ func (q *Queue) MarkSynced() {
 func (q *Queue) Remove() {
 	q.mu.Lock()
 	q.removed = true
-	q.recountLocked()
 	if !q.saving {
 		q.forgetLocked()
 	}
@@ -200,17 +199,14 @@ func (q *Queue) Remove() {
 	}
 }
 
-// RemoveFiles is like Remove, and also removes the files durably. Meanwhile no unit may be put or saved. In a pack, the removal
-// is durable only after Set.SyncPack.
+// RemoveFiles is like Remove, and also removes the files durably. Meanwhile no unit may be put or saved.
 func (q *Queue) RemoveFiles() error {
 	defer q.Remove()
 	if err := q.Reset(); err != nil {
 		return err
 	}
-	if !q.Packed() {
-		if err := q.files.SyncDirs(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("remove queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
-		}
+	if err := q.files.SyncDirs(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("remove queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
 	}
 	q.removeDirs()
 	return nil
@@ -270,7 +266,6 @@ func (q *Queue) RemoveExpired(logMin int64) (removed int64, err error) {
 		}
 		removed += next - q.firstInFileLocked()
 		q.first = next
-		q.recountLocked()
 		q.base, _ = u.Offsets(next)
 		q.mu.Unlock()
 		if err := q.files.Remove(start); err != nil {

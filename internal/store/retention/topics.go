@@ -27,7 +27,7 @@ func (r *round) hideExpired() {
 			}
 			return
 		}
-		if offset > max(start, c.log.Min()) && (c.o.Tier == nil || c.o.Tier.MayHide(topic, offset)) {
+		if offset > max(start, c.log.Min()) {
 			moved[topic] = offset
 		}
 	}
@@ -41,8 +41,10 @@ func (r *round) hideExpired() {
 		return
 	}
 	var queues []Queue
-	for topic := range moved {
-		queues = append(queues, c.queues.Of(topic)...)
+	for _, q := range c.queues.All() {
+		if _, ok := moved[q.Topic()]; ok {
+			queues = append(queues, q)
+		}
 	}
 	before := startsOf(queues)
 	for topic, offset := range moved {
@@ -76,14 +78,19 @@ func (r *round) needed(next int64) bool {
 		return true
 	}
 	c.neededBy = nil
+	longer := false
 	for _, times := range []map[string]time.Duration{r.topicTimes, r.localTimes} {
 		for topic := range times {
-			for _, q := range c.queues.Of(topic) {
-				if r.needs(q, next) {
-					c.neededBy = q
-					return true
-				}
-			}
+			longer = longer || r.keepsLonger(topic, next)
+		}
+	}
+	if !longer {
+		return false
+	}
+	for _, q := range c.queues.All() {
+		if r.needs(q, next) {
+			c.neededBy = q
+			return true
 		}
 	}
 	return false

@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,7 +30,6 @@ type network struct {
 	conns     map[*conn]bool
 	cuts      map[*cut]bool
 	dialed    int
-	sentBytes atomic.Int64
 }
 
 // cut reports whether packets from one host to another are dropped.
@@ -290,7 +288,6 @@ func (c *conn) Write(b []byte) (int, error) {
 	case c.timedOut:
 		return 0, syscall.ETIMEDOUT
 	case len(b) > 0:
-		c.owner.sentBytes.Add(int64(len(b)))
 		c.sendLocked(bytes.Clone(b))
 	}
 	return len(b), nil

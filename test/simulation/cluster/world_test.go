@@ -65,8 +65,7 @@ type world struct {
 
 	mu       sync.Mutex
 	members  []*server
-	standby  []*server // of the site that clients do not use
-	machines int       // how many were ever added
+	machines int // how many were ever added
 }
 
 func newWorld(t *testing.T, p *plan, h *history) *world {
@@ -97,7 +96,7 @@ func (w *world) run() {
 	together(w.story)
 	w.cancel()
 	w.stopClients()
-	for _, s := range slices.Concat(w.servers(), w.standby) {
+	for _, s := range w.servers() {
 		s.end((*faultfs.Disk).AfterKill)
 	}
 	if a := w.admin(); a != nil {

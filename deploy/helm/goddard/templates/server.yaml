@@ -99,11 +99,9 @@ spec:
           {{- with .Values.extraArgs }}
           args: {{ prepend (toStrings .) "server" | toJson }}
           {{- end }}
-          {{- with list (.Values.s3).secretName ((.Values.mirror).credentials).secretName | compact }}
+          {{- with (.Values.s3).secretName }}
           envFrom:
-            {{- range . }}
             - secretRef: {name: {{ quote . }}}
-            {{- end }}
           {{- end }}
           env:
             - name: POD
@@ -113,7 +111,7 @@ spec:
             {{- if gt (int .Values.replicas) 1 }}
             - name: GODDARD_JOIN
               value: {{ include "goddard.servers" (merge (dict "by" ",") .) | quote }}
-            {{- with and (not (.Values.mirror).nameServers) .Values.groupReplicas }}
+            {{- with .Values.groupReplicas }}
             - name: GODDARD_REPLICAS
               value: {{ int . | quote }}
             {{- end }}
@@ -124,7 +122,7 @@ spec:
             {{- end }}
             - name: GODDARD_CONFIG
               value: /etc/goddard/goddard.conf
-            {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) | fromYaml }}
+            {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) | fromYaml }}
             - name: {{ $name }}
               value: {{ $value | quote }}
             {{- end }}
