@@ -44,15 +44,16 @@ type Config struct {
 	// Patience is the time after which a broker without a response is checked, see admin.Config. 0 means 750 ms.
 	Patience time.Duration
 
-	// Tests set lower values.
+	// Only tests set these fields.
 	passwordRounds int           // of PBKDF2; 0: defaultRounds
-	roundWait      time.Duration // see watcher.roundWait; 0: 3 s
+	roundWait      time.Duration // see watcher.roundWait; 0: defaultRoundWait
 	maxRead        int64         // messages that one search reads; 0: defaultMaxRead
 }
 
 const (
-	defaultInterval = 10 * time.Second
-	defaultPatience = 750 * time.Millisecond
+	defaultRoundWait = 3 * time.Second
+	defaultInterval  = 10 * time.Second
+	defaultPatience  = 750 * time.Millisecond
 )
 
 // Console serves the web console. It is an http.Handler for all paths that the process does not use otherwise.
@@ -118,7 +119,7 @@ func New(cfg Config) (c *Console, err error) {
 	c.receivers = newReceivers(servers)
 	c.known = openKnownBrokers(cfg.Dir, cfg.Logger)
 	c.watcher = newWatcher(c.admin, c.history, c.known, cfg.Interval, cfg.Logger)
-	c.watcher.jobs, c.watcher.roundWait = c.jobs, cmp.Or(cfg.roundWait, 3*time.Second)
+	c.watcher.jobs, c.watcher.roundWait = c.jobs, cmp.Or(cfg.roundWait, defaultRoundWait)
 	c.handler = c.routes()
 	return c, nil
 }

@@ -69,7 +69,8 @@ func startWith(t *testing.T, o options) *rig {
 	var err error
 	r.console, err = New(Config{
 		NameServers: append(o.nameServers, r.cluster.NameServerText()), Dir: r.dir, Interval: cmp.Or(o.interval, 50*time.Millisecond), Settings: config.Reference(&defaults),
-		Patience: cmp.Or(o.patience, deadline), passwordRounds: generatedRounds, maxRead: o.maxRead, roundWait: cmp.Or(o.patience, deadline), Users: o.users,
+		Patience: cmp.Or(o.patience, deadline), passwordRounds: generatedRounds, maxRead: o.maxRead, Users: o.users,
+		roundWait: max(cmp.Or(o.patience, deadline), defaultRoundWait),
 	})
 	if err != nil {
 		t.Fatal(err)
