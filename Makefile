@@ -107,7 +107,7 @@ interop: build ## test with the official Java and Go clients and mqadmin, and ru
 	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 25m .
 
 conformance: build ## compare answers and stored bytes with the Java server, exchange stores; needs a JDK, Maven and Python 3
-	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 25m -v ./conformance
+	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 60m -v ./conformance
 
 s3: build $(WEED) ## test backups and tiered storage with SeaweedFS on loopback; needs micromamba, or WEED=path of the program
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_WEED=$(WEED) $(GO) test -count=1 -parallel 3 -run '^TestS3$$' ./test/e2e

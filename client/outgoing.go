@@ -53,7 +53,9 @@ func (c *producerConfig) checkMessage(m *Message) error {
 		return protocol.SendForbidden(m.Topic)
 	}
 	switch {
-	case len(m.Body) == 0:
+	case m.Tombstone && (len(m.Body) > 0 || len(m.Keys) == 0):
+		return illegal(m, "a tombstone needs Keys and an empty Body")
+	case len(m.Body) == 0 && !m.Tombstone:
 		return illegal(m, "the body is empty: RocketMQ does not store empty messages")
 	case len(m.Body) > c.maxBytes:
 		return illegal(m, "the body has %d bytes: at most %d are allowed", len(m.Body), c.maxBytes)

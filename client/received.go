@@ -139,6 +139,6 @@ func (r *Received) Message() *Message {
 	}
 	return &Message{
 		Topic: topic, Body: r.Body, Tag: r.Tag, Keys: r.Keys(), ShardingKey: r.ShardingKey(), Properties: r.Properties(), Flag: r.Flag,
-		Resend: true,
+		Resend: true, Tombstone: len(r.Body) == 0 && len(r.Keys()) > 0,
 	}
 }

@@ -110,6 +110,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	all.add(t, audit.New(t.TempDir(), nil))
 	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
 	all.add(t, new(auth.Guard))
+	all.add(t, node.MirrorMetrics(nil))
 	for _, c := range schedule.Metrics(nil, "c") {
 		all.add(t, c)
 	}

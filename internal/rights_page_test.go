@@ -46,7 +46,7 @@ func TestAuditLogLeavesOutPeriodicRequests(t *testing.T) {
 	t.Parallel()
 	rare := []int32{
 		protocol.ActAsMaster, protocol.BeginBackup, protocol.ReadBackup, protocol.CleanBrokerData,
-		protocol.ControllerElectMaster, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement,
+		protocol.ControllerElectMaster, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement, protocol.SetFence, protocol.SetRedirect,
 	}
 	for _, r := range slices.Concat(serverRoutes(t)) {
 		if r.Access.Action == router.Internal && auditroute.Records(&r) != slices.Contains(rare, r.Code) {

@@ -85,6 +85,14 @@ groups:
           summary: "Broker group {{ $labels.node_id }} is late with its uploads to the tiered store"
           description: "Its log files cannot be removed, and messages are refused when the disk is full. The log of the master has the cause."
 
+      - alert: GoddardCompactionFailing
+        expr: max by (cluster, node_id) (max_over_time(goddard_compaction_failing[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Compaction fails in broker group {{ $labels.node_id }}"
+          description: "A file with compacted messages is damaged, or old log files cannot be removed. The log of the broker has cause and remedy."
+
       - alert: GoddardTierUnreadable
         expr: sum by (cluster, node_id) (rate(goddard_tier_download_failures_total[2m])) > 0
         for: 5m
@@ -102,6 +110,29 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has had no complete backup for two intervals"
           description: "'goddard backup status' shows why the attempts have failed."
+
+      - alert: GoddardMirrorStopped
+        expr: max by (cluster, node_id, instance) (goddard_mirror_state{state="stopped"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror of {{ $labels.node_id }} at {{ $labels.instance }} has stopped"
+          description: "It does not continue by itself. 'goddard mirror status' shows the reason and the remedy."
+
+      - alert: GoddardMirrorBehind
+        expr: max by (cluster, node_id, instance) (goddard_mirror_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.node_id }} at {{ $labels.instance }} is more than a minute behind"
+          description: "If the source is lost now, so are its newer messages. See 'goddard mirror status'."
+
+      - alert: GoddardMirrorCannotReadSource
+        expr: max by (instance) (goddard_mirror_state{state="connecting"} or goddard_mirror_fault) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror at {{ $labels.instance }} cannot read its source"
+          description: "'goddard mirror status' shows the reason. Check the source, the network and the credentials."
 
       - alert: GoddardConsumerStuck
         expr: sum by (cluster, node_id, consumer_group, topic, kind) (goddard_broker_stuck_queues) > 0

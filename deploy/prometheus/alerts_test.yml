@@ -118,6 +118,17 @@ tests:
           - {labels: 'ALERTS{alertname="GoddardTierUploadLate", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardTierUnreadable", alertstate="firing", severity="warning", cluster="C", node_id="g"}', value: 1}
 
+  - name: compaction keeps failing in one group, and fails once in another
+    interval: 1m
+    input_series:
+      - {series: 'goddard_compaction_failing{cluster="C", node_id="g", instance="a"}', values: 1x20}
+      - {series: 'goddard_compaction_failing{cluster="C", node_id="h", instance="a"}', values: 0x3 1 0x15}
+    promql_expr_test:
+      - expr: ALERTS{alertname="GoddardCompactionFailing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardCompactionFailing", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
+
   - name: one cluster makes backups, one has stopped, and one has no schedule
     interval: 1m
     input_series:
@@ -132,3 +143,24 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: 'ALERTS{alertname="GoddardBackupLate", alertstate="firing", severity="critical", cluster="late"}', value: 1}
+
+  - name: mirrors that follow, have a short peak, fall behind, stop, and cannot read their source
+    interval: 1m
+    input_series:
+      - {series: 'goddard_mirror_lag_seconds{cluster="c", node_id="a", instance="good"}', values: 0.2x10}
+      - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="good", state="following"}', values: 1x10}
+      - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="good", state="stopped"}', values: 0x10}
+      - {series: 'goddard_mirror_lag_seconds{cluster="c", node_id="a", instance="peak"}', values: 0x7 90x2}
+      - {series: 'goddard_mirror_lag_seconds{cluster="c", node_id="a", instance="slow"}', values: 0+30x10}
+      - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="overtaken", state="stopped"}', values: 0x8 1x1}
+      - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="cut", state="connecting"}', values: 1x10}
+      - {series: 'goddard_mirror_fault{instance="cut"}', values: 0x10}
+      - {series: 'goddard_mirror_fault{instance="refused"}', values: 1x10}
+    promql_expr_test:
+      - expr: ALERTS{alertname=~"GoddardMirror.*", alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardMirrorBehind", alertstate="firing", severity="warning", cluster="c", node_id="a", instance="slow"}', value: 1}
+          - {labels: 'ALERTS{alertname="GoddardMirrorStopped", alertstate="firing", severity="critical", cluster="c", node_id="a", instance="overtaken"}', value: 1}
+          - {labels: 'ALERTS{alertname="GoddardMirrorCannotReadSource", alertstate="firing", severity="critical", instance="cut"}', value: 1}
+          - {labels: 'ALERTS{alertname="GoddardMirrorCannotReadSource", alertstate="firing", severity="critical", instance="refused"}', value: 1}

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/store/compactfile"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -116,6 +117,7 @@ type copier struct {
 
 	snapshot *protocol.BackupSnapshot // nil: a new one is needed
 	objects  []protocol.BackupArchived
+	segments []compactfile.Segment
 	group    Group
 	complete bool // group has everything in snapshot
 
@@ -191,7 +193,10 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	_, contents, err := unpack(packed)
+	files, contents, err := unpack(packed)
+	if err == nil {
+		c.segments, err = segmentsIn(files)
+	}
 	if err != nil {
 		return fmt.Errorf("decode the state files: %w", err)
 	}
@@ -199,6 +204,9 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	total := s.LogEnd - s.LogBegin
 	for _, o := range c.objects {
 		total += o.Size
+	}
+	for _, s := range c.segments {
+		total += s.Size
 	}
 	c.o.Progress.Total.Add(total - c.total)
 	c.o.Progress.Done.Add(-c.done)
@@ -268,10 +276,13 @@ func (c *copier) copyMetadata(ctx context.Context, m *Manifest) error {
 	return err
 }
 
-// copyMessages copies the log first, because retention may remove its oldest files soon.
+// copyMessages begins with what the master may remove soon: the segments of compacted topics, and then the oldest files of the log.
 func (c *copier) copyMessages(ctx context.Context) error {
 	if c.complete {
 		return nil
+	}
+	if err := c.copyCompacted(ctx); err != nil {
+		return err
 	}
 	if err := c.healEarlier(ctx); err != nil {
 		return err

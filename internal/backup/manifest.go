@@ -44,9 +44,10 @@ type Group struct {
 	LogEnd    int64             `json:"logEnd"`
 	FileBytes int64             `json:"fileBytes"`
 	State     archive.Ref       `json:"state"`
-	Chunks    []Chunk           `json:"chunks"`             // in the order of the log
-	Archived  []archive.Ref     `json:"archived,omitempty"` // copies of the objects of tiered topics
-	Lost      []string          `json:"lost,omitempty"`     // describes what was damaged at the broker, and is missing
+	Chunks    []Chunk           `json:"chunks"`              // in the order of the log
+	Archived  []archive.Ref     `json:"archived,omitempty"`  // copies of the objects of tiered topics
+	Compacted []archive.Ref     `json:"compacted,omitempty"` // the segments of compacted topics
+	Lost      []string          `json:"lost,omitempty"`      // describes what was damaged at the broker, and is missing
 
 	Origin protocol.BackupOrigin `json:"origin,omitzero"` // of its master
 }
@@ -80,6 +81,9 @@ func (m *Manifest) objects() []object {
 		for _, c := range g.Chunks {
 			list = append(list, object{c.Ref, archive.Log})
 		}
+		for _, ref := range g.Compacted {
+			list = append(list, object{ref, archive.State})
+		}
 		for _, ref := range g.Archived {
 			list = append(list, object{ref, archive.Topic})
 		}
@@ -102,10 +106,11 @@ func (m *Manifest) Complete() bool {
 
 // Directories in the archive.
 const (
-	manifestDir = "backups/"
-	stateDir    = "state/"
-	logsDir     = "log/"
-	topicsDir   = "topics/"
+	manifestDir  = "backups/"
+	stateDir     = "state/"
+	logsDir      = "log/"
+	topicsDir    = "topics/"
+	compactedDir = "compacted/"
 )
 
 func logDir(group string) string      { return logsDir + archive.Escape(group) + "/" }

@@ -73,7 +73,7 @@ func planPruning(ctx context.Context, a *archive.Archive, keep int, owns func(Id
 			needed[o.Name] = true
 		}
 	}
-	for _, dir := range []string{logsDir, stateDir, topicsDir} {
+	for _, dir := range []string{logsDir, stateDir, topicsDir, compactedDir} {
 		if err := a.List(ctx, dir, func(ref archive.Ref) {
 			if !needed[ref.Name] && archive.HasHash(ref.Name) { // other files are not ours
 				p.Objects = append(p.Objects, ref)
@@ -128,7 +128,7 @@ func (p *Pruning) Apply(ctx context.Context, a *archive.Archive) error {
 // checkPresent returns an error unless the archive lists all objects of a backup. A Pruning that began before the backup may have deleted some.
 func checkPresent(ctx context.Context, a *archive.Archive, m *Manifest) error {
 	have := map[archive.Ref]bool{}
-	for _, dir := range []string{logsDir, stateDir, topicsDir} {
+	for _, dir := range []string{logsDir, stateDir, topicsDir, compactedDir} {
 		if err := a.ListReadable(ctx, dir, func(ref archive.Ref) { have[ref] = true }); err != nil {
 			return err
 		}

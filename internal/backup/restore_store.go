@@ -47,6 +47,9 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 	if err := r.writeLog(ctx); err != nil { // first: if it fails, nothing is left in the tiered store
 		return err
 	}
+	if err := r.writeCompacted(ctx); err != nil {
+		return err
+	}
 	if catalog := files[protocol.BackupCatalogFile]; catalog != nil {
 		if files[protocol.BackupCatalogFile], err = r.copyArchived(ctx, catalog); err != nil {
 			return err

@@ -23,7 +23,8 @@ type backupHandler struct {
 func (b *Broker) backupRoutes(d *Deps) []router.Route {
 	snapshots := snapshot.New(snapshot.Deps{
 		FS: d.FS, Root: b.cfg.Load().Store.Root, Store: b.store, State: b.state, Topics: b.topics, Metadata: d.Metadata, Tier: b.tier,
-		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
+		ReadSegment: b.tier.Compactor.ReadSegment,
+		Leads:       func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 		Describe: func(s *protocol.BackupSnapshot) (err error) {
 			cfg := b.cfg.Load()
 			s.Version, s.Format, s.FileBytes, s.Settings = d.Version, b.format.Stored(), cfg.Store.LogFileBytes, map[string]string{}

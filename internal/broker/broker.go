@@ -25,6 +25,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/compact"
+	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -33,6 +35,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
@@ -43,7 +46,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
@@ -89,7 +91,10 @@ type Deps struct {
 	Quotas  *quota.Limiter   // for the rates of consumer groups
 	Users   *auth.Directory  // needed with Gate.Guard
 	Archive *archive.Archive // of tiered topics; nil: the one at tieredStoreURL
+	Mirror  *mirror.Site     // nil: the group was never mirrored. Needs controllers
 	Routes  []router.Route   // of the process, which the broker serves, too
+
+	KeyValues func() map[string]map[string]string // see mirror.Provider
 
 	Version string       // of the binary, for the runtime info
 	Timings role.Timings // zero: role.DefaultTimings
@@ -121,11 +126,13 @@ type Broker struct {
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
 	store        *store.Store
-	tier         *tier.Tier
+	tier         compact.Tiers
 	state        *state.State
 
-	role *role.Role
-	gate router.Gate
+	role    *role.Role
+	mirror  *mirror.Follower // nil without Deps.Mirror
+	cutover *cutover.Table
+	gate    router.Gate
 
 	// Connected clients.
 	members      *group.Members
@@ -207,7 +214,10 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createRegistrar,
 		b.addLocalTables,
 		b.openTier,
+		b.createCompactor,
+		b.createMirror,
 		b.openStore,
+		b.openCutover,
 		b.openAgreements,
 		b.openPop,
 		b.createLite,
@@ -277,7 +287,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 			})
 		},
 		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use,
+		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use, Mirror: b.mirror,
 	}, forStore)
 	return err
 }
@@ -290,7 +300,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	}
 	tables := &groupcheck.Tables{
 		Broker: b.cfg.Load().Identity.Name, Master: b.role.IsMaster, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Offsets: b.offsets, Store: b.store,
-		Pops: b.view.Pops, Unordered: b.pop.Unordered,
+		Pops: b.view.Pops, Unordered: b.pop.Unordered, RateLimited: b.rates.Limits,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
 		Logger: b.log, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
@@ -338,7 +348,8 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
 	main, fast := b.routes(d)
-	main, fast = slices.Concat(main, d.Routes), slices.Concat(fast, d.Routes)
+	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
+	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
 	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
 	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })
 	return nil

@@ -6,6 +6,7 @@ package broker
 import (
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/role"
@@ -34,6 +35,7 @@ type Config struct {
 	Metrics      MetricsConfig
 	Store        store.Config
 	Tier         tier.Config
+	Compaction   compact.Config
 	Backup       BackupConfig
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/delay"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
@@ -79,8 +80,8 @@ func DefaultConfig() Config {
 		Lanes:   defaultLanes(runtime.GOMAXPROCS(0)),
 		Metrics: MetricsConfig{MaxSeries: 10_000, Exporter: "DISABLE", Interval: time.Minute, Timeout: 3 * time.Second},
 		Store:   store.DefaultConfig(),
-		Tier:    tier.DefaultConfig(),
-		Backup:  BackupConfig{Interval: 24 * time.Hour},
+		Tier:    tier.DefaultConfig(), Compaction: compact.DefaultConfig(),
+		Backup: BackupConfig{Interval: 24 * time.Hour},
 	}
 }
 

@@ -17,10 +17,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/converge"
 	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -157,7 +157,7 @@ func (h *definitionHandler) previewTopic(before, c *protocol.TopicConfig) (*prot
 	}
 	next, err := h.topics.topics.Preview(before, c, protocol.AttributeChanges(old, c.Attributes))
 	if err != nil {
-		return nil, cmp.Or(topic.CheckAttributes(c.Attributes), err)
+		return nil, cmp.Or(attr.Topic.CheckAll(c.Attributes), err)
 	}
 	return next, nil
 }

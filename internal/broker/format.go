@@ -23,9 +23,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// openFormat refuses a directory of a newer format, before anything else in it is read.
+// openFormat refuses a directory of a newer format, or of a Java broker whose state would be lost, before anything else in it is read.
 func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 	cfg := b.cfg.Load()
+	if err := checkJavaStore(d.FS, cfg.Store.Root, b.log); err != nil {
+		return err
+	}
 	_, noGroupState := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "groupState.json"))
 	b.format, err = dataformat.Open(dataformat.Options{
 		FS: d.FS, Root: cfg.Store.Root, Logger: b.log, Complete: cfg.Replication.Controller, HadPeers: noGroupState == nil,

@@ -104,6 +104,9 @@ func (h *groupHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
+	if req.Only != "" && !protocol.IsLMQ(req.Only) { // Get also returns LMQ groups that are not listed
+		return h.listOne(req.Only), nil
+	}
 	page, err := h.cfg.Load().Topics.page(req.GroupSeq, req.MaxGroupNum, req.DataVersion, req.After)
 	if err != nil {
 		return nil, err
@@ -149,6 +152,17 @@ func (h *groupHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	answer := jsonAnswer(body)
 	answer.Header = header.Of(protocol.AllGroupConfigResponse{TotalGroupNum: int32(total), Next: next})
 	return answer, nil
+}
+
+// listOne returns the list of groups as if there were no others than the named group.
+func (h *groupHandler) listOne(name string) *remoting.Command {
+	body := protocol.SubscriptionGroupWrapper{DataVersion: h.groups.Version()}
+	if c := h.groups.Get(name); c != nil {
+		body.SubscriptionGroupTable = map[string]*group.Config{name: c}
+	}
+	answer := jsonAnswer(body)
+	answer.Header = header.Of(protocol.AllGroupConfigResponse{TotalGroupNum: int32(len(body.SubscriptionGroupTable))})
+	return answer
 }
 
 func jsonSize(v any) int { return len(javajson.Marshal(v, javajson.Bare)) }

@@ -42,10 +42,6 @@ func (h viewHandler) liteTopics(x *remoting.Exchange) (*remoting.Command, error)
 	return answerQuery(x, h.view.LiteTopics)
 }
 
-func (h viewHandler) liteGroup(req *protocol.LiteInfoHeader) (*protocol.LiteGroupInfo, error) {
-	return h.view.Lite.GroupInfo(req, func(group, queue string) int64 { return h.view.Queue(group, queue, 0).Unread() })
-}
-
 // answerQuery decodes the header of a request, and answers with the JSON of its result.
 func answerQuery[H, T any](x *remoting.Exchange, get func(*H) (*T, error)) (*remoting.Command, error) {
 	var req H

@@ -20,11 +20,11 @@ import (
 // Except for Pop, its methods ignore the context of the caller, and wait until the store answers or the broker has stopped.
 type InProcess struct{ b *Broker }
 
-// Master returns the broker for requests in this process. ok is false while it is not the master, or stops: then a request must go
+// Master returns the broker for requests in this process. ok is false while it is not the master, is fenced, or stops: then a request must go
 // over the network, where it is forwarded.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
-	return InProcess{b}, b.role.Serves(router.SettledMaster) && b.background.Ending().Err() == nil
+	return InProcess{b}, b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
 }
 
 var (

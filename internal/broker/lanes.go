@@ -22,6 +22,7 @@ type lanes struct {
 	heartbeat   *router.Lane // heartbeats that create a group
 	offset      *router.Lane // searches for offsets
 	backup      *router.Lane
+	mirror      *router.Lane // reads of mirrors
 	rebalance   *router.Lane // queue assignment, which may request a route
 }
 
@@ -48,6 +49,7 @@ func newLanes(c *LaneConfig) *lanes {
 		stats:       lane("admin stats", max(c.AdminWorkers/4, 1), c.AdminCapacity, c.AdminWait, true),
 		heartbeat:   lane("heartbeat", heartbeatWorkers, c.HeartbeatCapacity, c.HeartbeatWait, true),
 		offset:      lane("offset", c.OffsetWorkers, c.OffsetCapacity, 0, true),
+		mirror:      lane("mirror", 16, 100, 0, true),
 		backup:      lane("backup", 4, 100, 0, true),
 		rebalance:   lane("load balance", c.BalanceWorkers, c.BalanceCapacity, 0, true),
 	}

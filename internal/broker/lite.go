@@ -31,10 +31,12 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 	s := lite.New(lite.Deps{
 		Logger: b.log, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Store: b.store, Enabled: lmq.Enable && lmq.Dispatch,
 		Pop: b.popHere, Leads: b.role.Leads, Remove: b.state.RemoveTopics,
+		Progress: func(group, queue string) lite.Progress { return b.view.LiteProgress(group, queue) },
 	})
 	b.Pop().OnAvailable(s.Available)
+	b.offsets.OnLiteChange(s.Progressed)
 	b.lite = s
-	b.state.Add(state.Table{Name: "lite topics", Arrived: func(a store.Arrival) { s.Available("", a.Topic) }})
+	b.state.Add(state.Table{Name: "lite topics", Arrived: s.Arrived, Expired: s.Expired, QueuesRemoved: s.QueuesRemoved, RemoveGroup: s.RemoveGroup})
 	return nil
 }
 
@@ -60,7 +62,7 @@ func (b *Broker) liteRoutes() []router.Route {
 		{Code: protocol.GetParentTopicInfo, Name: "parent topic", Access: ofTopic, Handle: liteInfo(s.ParentInfo), Lane: l.stats},
 		{Code: protocol.GetLiteTopicInfo, Name: "lite topic", Access: ofTopic, Handle: liteInfo(h.topicInfo), Lane: l.rebalance},
 		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: liteInfo(s.ClientInfo), Lane: l.stats},
-		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: liteInfo(viewHandler{b.view}.liteGroup), Lane: l.stats},
+		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: liteInfo(s.GroupInfo), Lane: l.stats},
 		{Code: protocol.TriggerLiteDispatch, Name: "lite dispatch", Access: router.Update.On(router.Group).AtMaster(), Handle: h.dispatch, Lane: l.stats},
 	}
 }

@@ -83,7 +83,7 @@ func (m *metrics) registerGauges(b *Broker) error {
 		b.connectionMetrics(limit),
 		b.lagMetrics(limit),
 		b.stuckMetrics(),
-		b.tier,
+		b.tier.Tier, b.tier.Compactor,
 		b.deprecatedMetrics(),
 		b.replicationMetrics(),
 		b.transactionMetrics(limit),

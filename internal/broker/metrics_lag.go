@@ -135,6 +135,7 @@ type lagReader struct {
 
 	estimator  backlog.Estimator
 	estimating time.Duration // so far
+	summing    time.Duration // so far, for lite groups, which must not use up the time of the others
 }
 
 // lag returns false if the topic does not exist.
@@ -142,6 +143,15 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	t := r.b.topics.Get(c.topic)
 	if t == nil {
 		return l, false
+	}
+	if r.b.view.IsLite(c.group, c.topic) { // lite groups have no filters
+		began := time.Now()
+		sum := r.b.lite.Lag(c.group, c.topic, began.Add(lagTime-r.summing))
+		r.summing += time.Since(began)
+		return lag{
+			messages: sum.Unread(), ready: sum.Unread() - sum.InFlight, consumedTo: sum.OldestUnread, pulledTo: sum.OldestReady,
+			matching: sum.Unread(), timesKnown: !sum.TimesMissing, matchingKnown: true,
+		}, true
 	}
 	l.timesKnown, l.matchingKnown = true, true
 	selecting := r.estimator.Filter(c.group, c.topic)
@@ -171,7 +181,7 @@ func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	}
 	stored, ok := r.times[at]
 	if !ok {
-		if stored, ok = r.seen[at]; !ok && time.Since(r.now)-r.estimating < lagTime {
+		if stored, ok = r.seen[at]; !ok && time.Since(r.now)-r.estimating-r.summing < lagTime {
 			stored, ok = r.b.store.TimeOf(at.topic, at.queue, at.offset), true
 		}
 	}

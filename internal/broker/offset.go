@@ -14,11 +14,11 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -35,7 +35,7 @@ type offsetHandler struct {
 	groups  *group.Table
 	offsets *offset.Table
 	store   *store.Store
-	tier    *tier.Tier
+	tier    compact.Tiers
 	state   *state.State
 	role    *role.Role
 }

@@ -13,12 +13,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -38,7 +38,7 @@ type resetHandler struct {
 	members *group.Members
 	offsets *offset.Table
 	store   *store.Store
-	tier    *tier.Tier
+	tier    compact.Tiers
 	wake    func(topic string) // resumes held pulls
 	state   *state.State
 	role    *role.Role
@@ -130,8 +130,8 @@ func (h *resetHandler) moveLite(ctx context.Context, req *protocol.LiteMoveHeade
 	if err != nil {
 		return nil, err
 	}
+	h.state.NewGeneration(req.Topic, req.Group)
 	for queue, offset := range offsets {
-		h.state.NewGeneration(queue, req.Group)
 		h.offsets.Reset(queue, req.Group, 0, offset)
 	}
 	err = h.state.SaveOffsets()

@@ -30,7 +30,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	traces := b.newPopTraces()
 	s, err := pop.Open(pop.Deps{
 		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
-		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.role.Refusal, Rates: b.rates,
+		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.refusal, Rates: b.rates,
 		Now:    func() int64 { return now().UnixMilli() },
 		Config: func() *pop.Config { return &b.cfg.Load().Pop },
 		Broker: func() pop.Broker {
@@ -55,7 +55,13 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	}
 	b.pop = s
 	b.state.Add(state.Table{
-		Name: "leases of POP consumers", Files: []string{"popState.bin"}, Arrived: func(a store.Arrival) { s.Arrived(a.Topic) },
+		Name: "leases of POP consumers", Files: []string{pop.FileName}, Journaled: true, Close: s.Complete,
+		Backup: func(b *state.Backup) {
+			if content := s.Backup(); content != nil {
+				b.Files[pop.FileName] = content
+			}
+		},
+		Arrived: func(a store.Arrival) { s.Arrived(a.Topic, a.QueueID) },
 		Rebuild: func() error { return s.Restore(nil) }, // each group continues at its first unacknowledged message
 		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})

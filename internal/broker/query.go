@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -33,7 +34,7 @@ type queryHandler struct {
 	gate   router.Gate
 	topics *topic.Table
 	store  *store.Store
-	tier   *tier.Tier
+	tier   compact.Tiers
 }
 
 // query returns the messages of a topic with a key or unique id.

@@ -74,7 +74,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		},
 		config: b.settings,
 		runtime: &runtimeHandler{
-			format: b.format, role: b.role, state: b.state, tier: b.tier, access: b.gate.Guard.Mode(),
+			format: b.format, role: b.role, state: b.state, tier: b.tier.Tier, access: b.gate.Guard.Mode(),
 			cfg: b.cfg, store: b.store, stats: b.stats, delay: b.delay, levels: b.levels.current, lanes: b.lanes, started: cmp.Or(d.started, time.Now()), version: d.Version,
 		},
 		assign: &assignHandler{
@@ -199,6 +199,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{Code: protocol.CleanUnusedTopic, Name: "clean unused topics", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanUnused},
 		{Code: protocol.DeleteExpiredCommitLog, Name: "delete expired log", Access: router.Update.On(router.Cluster), Handle: h.queues.cleanLog},
 
+		{Code: protocol.ReadCompacted, Name: "read compacted messages", Access: router.Internal.On(router.Cluster), Handle: compactedHandler{b.tier.Compactor}.read, Lane: b.lanes.backup},
 		{Code: protocol.GetTopicSize, Name: "topic size", Access: router.Get.On(router.Topic), Handle: h.stats.topicSize(b.tier), Lane: b.lanes.stats},
 		{Code: protocol.GetTopicStatsInfo, Name: "topic stats", Access: router.Get.On(router.Topic), Handle: h.stats.topic, Lane: b.lanes.stats},
 		{Code: protocol.GetConsumeStats, Name: "consume stats", Access: router.Get.On(router.Topic | router.Group), Handle: h.stats.consume, Lane: b.lanes.stats},

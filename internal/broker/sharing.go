@@ -71,7 +71,8 @@ func setEach(changes []config.KV, set func(config.KV) error) (refused []string) 
 // openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.
 func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
-	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", "agreed.json"), b.log)
+	const file = "agreed.json"
+	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
 	b.sharing.master = converge.NewMaster(converge.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: b.store, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
@@ -86,17 +87,16 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			b.state.Barrier(func(err error) { committed <- err })
 			return <-committed
 		},
-		RemoveTopics: func(names []string) error {
-			defer b.registrar.BrokerChanged() // only a full registration removes routes
-			return b.newTopicHandler().removeAll(names...)
-		},
-		RemoveGroup: func(name string, offsets bool) error {
-			defer b.registrar.BrokerChanged()
-			return b.state.RemoveGroup(name, offsets)
-		},
+		RemoveTopics: func(names []string) error { return b.newTopicHandler().removeAll(names...) },
+		RemoveGroup:  b.state.RemoveGroup,
 	})
 	b.state.Add(state.Table{
-		Name: "agreements with the controllers", Files: []string{"agreed.json"},
+		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,
+		Backup: func(to *state.Backup) {
+			if content := agreed.File(); content != nil {
+				to.Files[file] = content
+			}
+		},
 		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
 	})
 	return nil

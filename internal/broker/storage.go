@@ -79,6 +79,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 			if b.role.IsMaster() { // a slave gets the topic from its master
 				state.EnsureRetryTopic(b.topics, c)
 				b.pop.GroupChanged(c.GroupName)
+				b.lite.CheckBinding(c)
 			}
 		},
 	}); err != nil {
@@ -147,10 +148,15 @@ func (b *Broker) openOffsets(fsys vfs.FS, dir string) (err error) {
 	}
 	if b.offsets, err = offset.Open(offset.Options{
 		FS: fsys, Path: path, Before: before, LMQ: lmq, Logger: b.log,
-		Sync:      func() error { return b.state.Sync() },
-		Recorded:  func() bool { return b.state.Recording() },
-		LogOffset: func() int64 { return b.state.LogOffset() },
-		Exists:    func(topic, group string) bool { return b.topics.Get(topic) != nil && b.groups.Exists(group) },
+		Sync:         func() error { return b.state.Sync() },
+		Recorded:     func() bool { return b.state.Recording() },
+		LogOffset:    func() int64 { return b.state.LogOffset() },
+		Exists:       func(topic, group string) bool { return b.topics.Exists(topic) && b.groups.Exists(group) },
+		AllowJournal: func() error { return b.state.AllowJournal() },
+		ReadsLite: func(group string) bool {
+			g := b.groups.Get(group)
+			return g != nil && g.LiteParent() != ""
+		},
 		Since: func(topic string) int64 {
 			if c := b.topics.Get(topic); c != nil {
 				return c.Since
@@ -205,8 +211,10 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	}, state.Table{
 		Name: "statistics", Expired: lost.removed, Cleaned: lost.report,
 		RemoveTopic: func(name string) {
-			b.stats.RemoveTopic(name)
-			b.metrics.removeTopic(name)
+			if stats.CountedAs(name) == name { // each call searches all counters
+				b.stats.RemoveTopic(name)
+				b.metrics.removeTopic(name)
+			}
 		},
 		RemoveGroup: func(name string, _ bool) {
 			b.stats.RemoveGroup(name)

@@ -31,15 +31,15 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	}
 	t, err := tier.Open(tier.Deps{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
-		Config: func() *tier.Config { return &b.cfg.Load().Tier },
+		Config: func() *tier.Config { return &b.cfg.Load().Tier }, AllowJournal: b.state.AllowJournal,
 	})
 	if err != nil {
 		return err
 	}
-	b.tier = t
+	b.tier.Tier = t
 	file := path.Base(protocol.BackupCatalogFile)
 	b.state.Add(state.Table{
-		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true,
+		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true, Journaled: true,
 		Rebuild: func() error {
 			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
 		},
@@ -83,8 +83,7 @@ func (h *queryHandler) addArchived(ctx context.Context, found *store.QueryResult
 	if !h.tier.Has(q.Topic) {
 		return nil
 	}
-	logBegin, _ := h.store.LogRange()
-	q.Before, q.Bytes = min(q.Before, logBegin), queryBytes-len(found.Records)
+	q.Bytes = queryBytes - len(found.Records)
 	q.Count = min(q.Count, int(h.cfg.Load().Store.Limits.QueryMatches))
 	var r message.Record
 	for rest := found.Records; len(rest) > 0; rest = rest[r.Size:] {

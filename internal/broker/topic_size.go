@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
+	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func (h *statsHandler) topicSize(tiers *tier.Tier) router.HandlerFunc {
+func (h *statsHandler) topicSize(tiers compact.Tiers) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.TopicHeader
 		if err := header.Decode(x.Request.Fields, &req); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -68,7 +69,7 @@ func (u *unconsumed) compare(r store.Removal, group string, next int64, cause st
 	if n <= 0 {
 		return
 	}
-	key := consumption{group, r.Topic}
+	key := consumption{group, stats.CountedAs(r.Topic)}
 	l := u.lost[key]
 	if l == nil {
 		l = &loss{queues: map[int32]int64{}}

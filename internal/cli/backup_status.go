@@ -18,7 +18,7 @@ func newBackupStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the backups that the servers make",
 		Long: "Show where the servers write their scheduled backups, the last success, and why attempts have failed.\n" +
-			"The exit code is 1 if no backups are scheduled, if they are late, or if a server does not respond.",
+			"The exit code is 1 if no backups are scheduled, if they are late, if an attempt has failed since the last success, or if a server does not respond.",
 		Example: "  goddard backup status",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, closeAll, err := f.open()
@@ -35,6 +35,8 @@ func newBackupStatus() *cobra.Command {
 			for _, b := range archives {
 				if b.Late {
 					faults = append(faults, fmt.Errorf("the backups to %s are late", b.URL))
+				} else if b.Failing() {
+					faults = append(faults, fmt.Errorf("the last attempt to back up to %s has failed", b.URL))
 				}
 				if f.output.value == "json" {
 					faults = append(faults, printJSON(cmd.OutOrStdout(), b))

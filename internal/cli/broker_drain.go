@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newBrokerDrain() *cobra.Command {
@@ -88,6 +89,10 @@ func (d *draining) check(ctx context.Context, a *admin.Conn, b admin.Broker, qui
 	r, err := clusteradmin.ReadRemaining(ctx, a, b)
 	if err != nil {
 		return err
+	}
+	if n := r.Other[protocol.PendingCompacted]; n > 0 {
+		return fmt.Errorf("%s has %d %s, which never expire, and remains without producers (see --undo): copy these topics with 'goddard topic export --latest', "+
+			"delete them with 'goddard topic delete --broker %s', and run the command again", b, n, protocol.PendingCompacted, b.Name)
 	}
 	if r.Stored != d.stored || d.since.IsZero() {
 		d.stored, d.since = r.Stored, time.Now()

@@ -12,15 +12,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
-// smallLag is how many bytes a slave may be behind when clients are redirected to it.
-const smallLag = 16 << 20
+// readyTimeout is how long a slave that has the messages may need to copy the topics, groups and offsets.
+const readyTimeout = 2 * time.Minute
 
 func newBrokerPromote() *cobra.Command {
 	var f clusterFlags
 	var settle time.Duration
+	var accepted []string
 	cmd := &cobra.Command{
 		Use:   "promote BROKER",
 		Short: "Make a Goddard slave the master instead of a Java broker",
@@ -29,6 +31,7 @@ func newBrokerPromote() *cobra.Command {
 			"The command waits until the slave has the messages. Then it redirects clients to the slave, which forwards to the Java broker. When all\n" +
 			"clients know that, the Java broker stops accepting messages, the slave copies the last ones and becomes the master. Sends wait for\n" +
 			"about a second at this moment, and none fails.\n\n" +
+			"It refuses a Java broker from which something would be lost: see 'goddard migrate check'.\n" +
 			"If a step fails, or after Ctrl-C, the Java broker is the master as before.",
 		Example: "  goddard broker promote broker-a -n ns1:9876",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,6 +43,13 @@ func newBrokerPromote() *cobra.Command {
 			t, err := clusteradmin.PrepareTakeover(cmd.Context(), a, f.target.Cluster, args[0])
 			if err != nil {
 				return f.explain(err)
+			}
+			found, err := t.Check(cmd.Context())
+			if err != nil {
+				return f.explain(err)
+			}
+			if err := allowMove(cmd, found, migration.Live, accepted); err != nil {
+				return err
 			}
 			if err := takeOver(cmd, t, settle); err != nil {
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), 2*f.timeout)
@@ -57,6 +67,7 @@ func newBrokerPromote() *cobra.Command {
 	}
 	f.addWithoutBroker(cmd, "text", "json")
 	cmd.Flags().DurationVar(&settle, "settle", 35*time.Second, "time in which all clients request routes again; more than their pollNameServerInterval")
+	addAcceptFlag(cmd, &accepted)
 	return cmd
 }
 
@@ -64,7 +75,7 @@ func newBrokerPromote() *cobra.Command {
 func takeOver(cmd *cobra.Command, t *clusteradmin.Takeover, settle time.Duration) error {
 	err := waitWhile(cmd, "waiting for ", func() error {
 		behind, err := t.Behind(cmd.Context())
-		if err == nil && behind > smallLag {
+		if err == nil && behind > clusteradmin.SmallLag {
 			return waiting{fmt.Errorf("%s to copy %s", t.New, textvalue.FormatBytes(behind))}
 		}
 		return err
@@ -73,8 +84,12 @@ func takeOver(cmd *cobra.Command, t *clusteradmin.Takeover, settle time.Duration
 		return err
 	}
 	var redirected time.Time
+	began := time.Now()
 	err = waitWhile(cmd, "waiting for ", func() error {
 		if err := t.Redirect(cmd.Context()); errors.Is(err, clusteradmin.ErrNotReady) {
+			if time.Since(began) > settle+readyTimeout {
+				return fmt.Errorf("%w: the log of %s has the reason", err, t.New)
+			}
 			return waiting{err}
 		} else if err != nil {
 			return err

@@ -114,7 +114,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 // check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
 func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
 	add := func(kind, name string, warnings ...safety.Warning) {
-		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention}
+		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention, safety.LastValues}
 		all = append(all, safety.Warnings(warnings).Without(lossy...)...)
 		w := safety.Warnings(warnings).First(lossy...)
 		if w == nil || f.force {

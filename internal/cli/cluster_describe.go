@@ -205,7 +205,7 @@ func addReplicas(ctx context.Context, a *admin.Conn, target admin.Target, infos 
 				inSync[r.BrokerAddr] = true
 			}
 		}
-		if runningMaster(&g) == nil {
+		if clusteradmin.RunningMaster(&g) == nil {
 			errs = append(errs, fmt.Errorf("group %s has no master: see 'goddard cluster elect %[1]s' and the logs of the servers", name))
 		}
 		for _, r := range slices.Concat(g.InSync, g.NotInSync) {

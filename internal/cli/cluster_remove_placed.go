@@ -82,7 +82,7 @@ func (r *serverRemoval) planRemoval(cmd *cobra.Command, a *admin.Conn, q *protoc
 		select {
 		case <-cmd.Context().Done():
 			return nil, cmd.Context().Err()
-		case <-time.After(electionPoll):
+		case <-time.After(clusteradmin.ElectionPoll):
 		}
 	}
 }

@@ -31,6 +31,7 @@ type produceFlags struct {
 	properties   []string
 	shardingKey  string
 	keySeparator string
+	shardByKey   bool
 	queue        string
 	count        int
 	delayLevel   int
@@ -38,6 +39,7 @@ type produceFlags struct {
 	deliverAt    string
 	deliveryTime time.Time // parsed from deliverAt
 	noWait       bool
+	tombstone    bool
 	group        string
 	timeout      time.Duration
 	quiet        bool
@@ -71,6 +73,8 @@ func newProduce() *cobra.Command {
 	flags.StringArrayVarP(&f.properties, "property", "p", nil, "property as NAME=VALUE; can be repeated")
 	flags.StringVar(&f.shardingKey, "sharding-key", "", "messages with the same sharding key go to the same queue")
 	flags.StringVar(&f.keySeparator, "key-separator", "", "the text before the first occurrence of this separator is the key of the message, the rest is its body")
+	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic")
+	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key, as compacted topics need")
 	flags.StringVar(&f.queue, "queue", "", "queue to send to, BROKER:NUMBER (default: all queues in turn)")
 	flags.IntVar(&f.count, "count", 1, "how often to send all messages")
 	flags.IntVar(&f.delayLevel, "delay-level", 0, "deliver later: 1 to 18 for 1s 5s 10s 30s 1m..10m 20m 30m 1h 2h (changed by the broker setting messageDelayLevel)")
@@ -144,6 +148,10 @@ func (f *produceFlags) template(topic string) (client.Message, *client.Queue, er
 		return m, nil, fmt.Errorf("--timeout=%s: must be above 0", f.timeout)
 	case f.queue != "" && f.shardingKey != "":
 		return m, nil, errors.New("--queue and --sharding-key cannot be used together")
+	case f.tombstone && (f.keySeparator != "" || len(f.keys) > 0):
+		return m, nil, errors.New("with --tombstone, the messages are the keys: leave out --keys and --key-separator")
+	case f.shardByKey && (f.queue != "" || f.shardingKey != ""):
+		return m, nil, errors.New("--shard-by-key cannot be used together with --queue or --sharding-key")
 	case f.queue == "":
 		return m, nil, nil
 	}
@@ -237,6 +245,12 @@ func (f *produceFlags) sendOne(ctx context.Context, out io.Writer, p *client.Pro
 		m.Keys, text = append([]string{strings.TrimPrefix(key, textfile.Mark)}, m.Keys...), body
 	}
 	m.Body = []byte(text)
+	if f.tombstone {
+		m.Keys, m.Body, m.Tombstone = strings.Fields(text), nil, true
+	}
+	if f.shardByKey {
+		m.ShardingKey = strings.Join(m.Keys, " ")
+	}
 	due := f.deliveryTime
 	if f.delay > 0 {
 		due = time.Now().Add(f.delay)

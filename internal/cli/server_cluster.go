@@ -47,9 +47,9 @@ func (f *serverFlags) checkJoin(r roles) error {
 	return nil
 }
 
-// inCluster reports whether the process is a server of a cluster: --join is set, it has belonged to one before, or it has the backup of one.
+// inCluster reports whether the process is a server of a cluster: --join or --mirror is set, it has belonged to one before, or it has the backup of one.
 func (f *serverFlags) inCluster(s *settings, r roles) bool {
-	return r.canJoin() && (len(f.join) > 0 || node.InCluster(s.node.ControllerDir) || r.nameServer && restoredWithGroups(s.data))
+	return r.canJoin() && (len(f.join) > 0 || len(f.mirror.nameServers) > 0 || node.InCluster(s.node.ControllerDir) || r.nameServer && restoredWithGroups(s.data))
 }
 
 // controllerAddr returns the HOST:PORT of --controller-listen.

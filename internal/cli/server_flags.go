@@ -36,6 +36,7 @@ type serverFlags struct {
 	groups           int
 	replicas         int
 	rack             string
+	mirror           mirrorFlags
 	httpListen       string
 	grpc             grpcFlags
 	set              []string
@@ -98,6 +99,7 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 		flags.IntVar(&f.groups, "groups", 0, "number of broker groups in the cluster, each with a broker on every server unless it has --replicas (default: as the cluster has; a new one: 3, with --replicas one for each server)")
 		flags.IntVar(&f.replicas, "replicas", 0, "number of servers that have each broker group, if this start creates the cluster; 3 is recommended (default: all servers)")
 		flags.StringVar(&f.rack, "rack", "", "`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a group are placed in different ones")
+		f.mirror.addTo(flags)
 	}
 	if r.controller {
 		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen, "`HOST:PORT` on which the controller listens; HOST defaults to --listen")

@@ -150,6 +150,9 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	if err := f.setCluster(s, r); err != nil {
 		return nil, err
 	}
+	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {
+		return nil, err
+	}
 	if r.proxy {
 		if err := f.addProxy(s, flags, environ); err != nil {
 			return nil, err
@@ -238,7 +241,7 @@ func (f *serverFlags) layersAbove(s *settings, flags *pflag.FlagSet, r roles, en
 	if r.controller { // its port has an own flag
 		listen.Settings = nil
 	}
-	env, warnings := config.Environment(environ, s.targets, slices.Concat(flagNames, tlsVariables, []string{contextVariable, accessKeyVariable, secretKeyVariable}))
+	env, warnings := config.Environment(environ, s.targets, slices.Concat(flagNames, tlsVariables, []string{contextVariable, accessKeyVariable, secretKeyVariable, mirrorSecretVariable}))
 	s.warnings = append(s.warnings, warnings...)
 	namedByEnv, err := f.named(flags, r, true)
 	if err != nil {

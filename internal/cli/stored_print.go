@@ -22,6 +22,7 @@ type storedLine struct {
 	Reason        string            `json:"reason,omitempty"`
 	Fault         string            `json:"fault,omitempty"` // why the body is as it was stored
 	Flag          int32             `json:"flag,omitempty"`
+	Tombstone     bool              `json:"tombstone,omitempty"`
 	// Binary has the properties that are not UTF-8, in RocketMQ's encoding. JSON strings cannot hold them unchanged.
 	Binary []byte `json:"propertiesBase64,omitempty"`
 }

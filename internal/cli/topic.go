@@ -47,6 +47,9 @@ func refuseLoss(warnings safety.Warnings) error {
 	if w := warnings.First(safety.Unreadable); w != nil {
 		return fmt.Errorf("%s: --read-queues must be at least --write-queues", w)
 	}
+	if w := warnings.First(safety.LastValues); w != nil {
+		return fmt.Errorf("%s: copy them with 'goddard topic export --latest', and use --force", w)
+	}
 	if w := warnings.First(safety.Unread); w != nil {
 		return fmt.Errorf("%s: use 'goddard topic shrink', which waits until they are consumed, or --force", w)
 	}

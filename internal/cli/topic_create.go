@@ -30,6 +30,7 @@ func newTopicCreate() *cobra.Command {
 			"if the topic has one, and each group has its own window.",
 		Example: "  goddard topic create orders --queues 16\n" +
 			"  goddard topic create payments --dedup-window 10m --dedup-by key\n" +
+			"  goddard topic create prices --attribute cleanup.policy=COMPACTION\n" +
 			"  goddard topic create jobs --attribute message.type=FIFO --cluster DefaultCluster",
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			a, done, err := f.open()

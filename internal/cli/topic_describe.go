@@ -50,11 +50,12 @@ func newTopicDescribe() *cobra.Command {
 
 // topicDescription is the JSON form of a topic's description.
 type topicDescription struct {
-	Topic   string                           `json:"topic"`
-	Brokers []topicAtBroker                  `json:"brokers"`
-	Queues  []queueLine                      `json:"queues"`
-	Groups  []string                         `json:"groups"`
-	Dedup   map[string]*protocol.DedupStatus `json:"dedup,omitempty"` // by broker
+	Topic      string                           `json:"topic"`
+	Brokers    []topicAtBroker                  `json:"brokers"`
+	Queues     []queueLine                      `json:"queues"`
+	Groups     []string                         `json:"groups"`
+	Dedup      map[string]*protocol.DedupStatus `json:"dedup,omitempty"` // by broker
+	Compaction *protocol.TopicSize              `json:"compaction,omitempty"`
 
 	lacksQueues, lacksGroups bool // a broker has not returned them
 }
@@ -112,6 +113,9 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 	groups, groupsErr := topicadmin.TopicGroups(ctx, a, t, topic)
 	d.Groups = append(d.Groups, groups...)
 	d.lacksQueues, d.lacksGroups = statsErr != nil, groupsErr != nil
+	if slices.ContainsFunc(d.Brokers, func(b topicAtBroker) bool { return protocol.IsCompacted(b.Attributes) }) {
+		d.Compaction, _ = topicadmin.Size(ctx, a, t, topic) // Java brokers do not know the request
+	}
 	var dedupErr error
 	if route.New(topic, data).Dedup && statsErr == nil {
 		d.Dedup, dedupErr = topicadmin.DedupStatus(ctx, a, t, topic)
@@ -147,6 +151,10 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 			strconv.FormatInt(q.Next-q.First, 10), q.LastAt.String())
 	}
 	size := fmt.Sprintf("%d messages in %d queues", total, len(d.Queues))
+	if c := d.Compaction; c != nil {
+		size = fmt.Sprintf("%d messages in %d queues; compaction keeps %d of them, and has removed %d others",
+			max(total-c.RemovedMessages, 0), len(d.Queues), c.CompactedMessages, c.RemovedMessages)
+	}
 	if d.lacksQueues && len(d.Queues) == 0 {
 		size = "messages and queues unknown"
 	} else if d.lacksQueues {

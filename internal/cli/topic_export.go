@@ -32,6 +32,7 @@ type exportFlags struct {
 	file, from string
 	choice     choiceFlags
 	queues     []string
+	latest     bool
 }
 
 func newTopicExport() *cobra.Command {
@@ -54,6 +55,7 @@ func newTopicExport() *cobra.Command {
 	flags.StringVar(&f.choice.until, "until", "", "only messages stored up to this time")
 	flags.StringVarP(&f.choice.key, "key", "k", "", "only messages with this key")
 	flags.StringArrayVar(&f.queues, "queue", nil, "only this queue, BROKER:NUMBER; can be repeated")
+	flags.BoolVar(&f.latest, "latest", false, "only the last message of each key in each queue, without deleted keys, as after compaction")
 	return cmd
 }
 
@@ -86,7 +88,11 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 	var count int64
 	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
 		for _, s := range spans {
-			for m, err := range messageadmin.Chosen(cmd.Context(), a, s, &sel) {
+			messages := messageadmin.Chosen(cmd.Context(), a, s, &sel)
+			if f.latest {
+				messages = messageadmin.Latest(messages)
+			}
+			for m, err := range messages {
 				if cmd.Context().Err() != nil {
 					return errors.New("interrupted")
 				}
@@ -149,6 +155,7 @@ func (f *exportFlags) spans(ctx context.Context, a *admin.Conn, topic string, se
 // exportLineOf returns the JSON form of a message with each value in one place, so that a script can change or remove it.
 func exportLineOf(m *messageadmin.Stored) storedLine {
 	line := storedLineOf(m)
+	line.Tombstone = len(m.Body) == 0
 	delete(line.System, message.PropUniqueKey)
 	delete(line.System, message.PropTags)
 	if line.System[message.PropKeys] == strings.Join(line.Keys, message.KeySeparator) {

@@ -66,7 +66,7 @@ func updateTopic(cmd *cobra.Command, a *admin.Conn, f *clusterFlags, s *topicSet
 	if err := refuseLoss(warnings); err != nil && !force {
 		return err
 	}
-	warnings.Without(safety.Unreadable, safety.Unread).Notify(a) // --force has accepted these
+	warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues).Notify(a) // --force has accepted these
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	Credentials signing.Credentials
 	// Users are those of the cluster. nil: the console has its own, in Dir.
 	Users *auth.Directory
+	// UsersFixed, if set, returns why Users must not be changed now, or nil.
+	UsersFixed func() error
 	// Notices say which protection the server lacks. They are shown with the problems of the cluster.
 	Notices []string
 	// Interval is the time between two requests for rates and lag. 0 means 10 s.

@@ -267,6 +267,9 @@ func newest[T any](ctx context.Context, a *admin.Conn, spans []topicadmin.QueueS
 			}
 		}
 		q.rest.End = part.First
+		if first { // a gap of a compacted queue
+			q.rest.End, q.err = messageadmin.EndOfMessages(ctx, a, q.rest)
+		}
 	}
 	var last, top int64 // times: of the last message returned, and of the newest one that was read
 	for {

@@ -42,6 +42,8 @@ type overviewPage struct {
 	Busiest     []topicRow  `json:"busiestTopics"`
 	Range       string      `json:"range"`
 	Charts      []chart     `json:"charts"`
+
+	Mirror *clusteradmin.MirrorReport `json:"mirror,omitempty" doc:"while the cluster follows a source"`
 }
 
 // problem is something that an operator should look at.
@@ -60,7 +62,7 @@ const (
 func overview(_ context.Context, c *call, in *chartQuery) (*overviewPage, error) {
 	s, part := c.snap, spanOf(in.Range)
 	p := &overviewPage{Cluster: s.Cluster, At: s.At, Problems: c.problems(), Range: part.Name, Brokers: c.brokerRows(), Behind: []groupRow{}, Busiest: []topicRow{}}
-	p.Outage = s.Outage != nil
+	p.Outage, p.Mirror = s.Outage != nil, s.Mirror
 	p.Absent, p.Unknown = append([]string{}, s.absent(c.admin.Silent)...), true
 	for _, b := range p.Brokers {
 		p.Unknown = p.Unknown && (b.ID != 0 || !b.Up)
@@ -128,10 +130,10 @@ func (s *snapshot) groupsThat(are func(name string) bool) []string {
 func (s *snapshot) stopped(name string) bool { return s.Groups[name].Stopped }
 
 // idle reports whether a group has old unread messages and consumes nothing, whether or not it has members. It is false if the reason is
-// known: the settings, or a fault that the brokers found.
+// known: the settings, a mirror, or a fault that the brokers found.
 func (s *snapshot) idle(name string) bool {
 	g := s.Groups[name]
-	return g.Lag > 0 && g.Rate == 0 && g.Behind >= idleAfter && !g.Stopped && s.foundFault(name) == ""
+	return s.Mirror == nil && g.Lag > 0 && g.Rate == 0 && g.Behind >= idleAfter && !g.Stopped && s.foundFault(name) == ""
 }
 
 // foundFault returns what the brokers found wrong with a group.
@@ -144,6 +146,9 @@ func (s *snapshot) foundFault(name string) string {
 
 // single returns the masters without a slave.
 func (s *snapshot) single() []string {
+	if s.Mirror != nil { // the source has the messages, too
+		return nil
+	}
 	var names []string
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -207,7 +212,8 @@ func (c *call) problems() []problem {
 	} else if p != nil {
 		warnings = append(warnings, *p)
 	}
-	warnings = append(warnings, c.backupProblems()...)
+	stoppedCopies, lateCopies := c.mirrorProblems()
+	errs, warnings = append(errs, stoppedCopies...), slices.Concat(warnings, lateCopies, c.backupProblems())
 	for _, text := range slices.Concat(c.cfg.Notices, c.users.directory.Notices()) {
 		warnings = append(warnings, problem{Level: levelWarning, Text: c.say("Protection of this server: %s.", text)})
 	}
@@ -264,7 +270,7 @@ func (c *call) problems() []problem {
 	if stopped := s.groupsThat(s.stopped); len(stopped) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("Groups whose consumption is stopped in their settings: %d (%s).", len(stopped), someOf(stopped)), pathOfGroups(stopped)})
 	}
-	if refusing { // consumers cannot be judged without their brokers
+	if refusing || s.Mirror != nil { // consumers cannot be judged without their brokers
 		return append(errs, warnings...)
 	}
 	for i, f := range s.Faults {

@@ -25,6 +25,7 @@ type sendInput struct {
 	Properties  map[string]string `json:"properties" secret:"true" doc:"properties of the application"`
 	Delay       int64             `json:"delaySeconds" doc:"deliver after this time"`
 	DeliverAt   time.Time         `json:"deliverAt" time:"ahead" doc:"deliver at this time"`
+	Tombstone   bool              `json:"tombstone" doc:"the message has no body, and deletes its keys from a compacted topic"`
 }
 
 type sentMessage struct {
@@ -39,6 +40,7 @@ type sentMessage struct {
 func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, error) {
 	m := &client.Message{
 		Topic: in.Topic, Body: []byte(in.Body), Tag: in.Tag, Keys: strings.Fields(in.Keys), ShardingKey: in.ShardingKey, Properties: in.Properties,
+		Tombstone: in.Tombstone,
 	}
 	if in.Base64 != "" {
 		body, err := base64.StdEncoding.DecodeString(in.Base64)
@@ -48,7 +50,9 @@ func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, err
 		m.Body = body
 	}
 	switch {
-	case len(m.Body) == 0:
+	case in.Tombstone && (len(m.Body) > 0 || len(m.Keys) == 0):
+		return nil, invalid("to delete a key, enter the key and no body")
+	case len(m.Body) == 0 && !in.Tombstone:
 		return nil, invalid("the message is empty: it needs a body")
 	case in.Delay > int64(math.MaxInt64/time.Second):
 		return nil, invalid("%s: %v", "delaySeconds", strconv.ErrRange)

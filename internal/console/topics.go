@@ -83,6 +83,7 @@ func listTopics(ctx context.Context, c *call, in *topicsQuery) (*topicList, erro
 		}
 		if err == nil {
 			row.Size, _ = topicadmin.Size(ctx, c.admin, c.target, names[i])
+			row.Messages = withoutGaps(row.Messages, row.Size)
 		}
 		list.Topics[i] = row
 	})
@@ -204,6 +205,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 	})
 	p.Groups = len(groups)
 	p.Size, _ = topicadmin.Size(ctx, c.admin, c.target, in.Topic) // Java brokers do not know the request
+	p.Messages = withoutGaps(p.Messages, p.Size)
 	configs, err := topicadmin.TopicConfigs(ctx, c.admin, c.target, in.Topic)
 	if err = c.partial(err); err != nil {
 		return nil, err
@@ -222,6 +224,17 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 	p.Charts = []chart{c.newChart("New messages", perSecond, part, "", seriesTopic+in.Topic)}
 	return p, nil
 }
+
+// withoutGaps returns the number of messages of a topic whose queues span so many offsets. size may be nil.
+func withoutGaps(offsets int64, size *protocol.TopicSize) int64 {
+	if size == nil {
+		return offsets
+	}
+	return max(offsets-size.RemovedMessages, 0)
+}
+
+// Compacted reports whether the topic is compacted.
+func (p *topicPage) Compacted() bool { return protocol.IsCompacted(p.Attributes) }
 
 // storedSince returns the number of messages in queues that were stored since a time.
 func (c *call) storedSince(ctx context.Context, queues map[protocol.MessageQueue]protocol.TopicOffset, since time.Time) (int64, error) {
@@ -254,6 +267,8 @@ type topicInput struct {
 	Type   string `json:"type" enum:"NORMAL|FIFO|DELAY|TRANSACTION" doc:"messages that RocketMQ 5 accepts in the topic; default: any"`
 	Dedup  int32  `json:"dedupSeconds" doc:"length of the deduplication window; a topic with a window gets one broker only; default: none"`
 	By     string `json:"dedupBy" enum:"id|key" doc:"what makes a message a duplicate; default: id"`
+
+	Compacted bool `json:"compacted" doc:"keep the last message of each key beyond the retention time; cannot be changed later"`
 }
 
 const defaultQueues = 8
@@ -267,6 +282,9 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*doneWarned, err
 	cfg.Attributes = map[string]string{}
 	if in.Type != "" {
 		cfg.Attributes["+message.type"] = in.Type
+	}
+	if in.Compacted {
+		cfg.Attributes["+"+protocol.AttrCleanupPolicy] = protocol.CleanupCompaction
 	}
 	if in.Dedup != 0 {
 		window, err := dedupChange{&in.Dedup, in.By}.of(nil)

@@ -53,6 +53,7 @@ func (u *user) password() auth.Password {
 
 // users are the users of the cluster that have a role and a password.
 type users struct {
+	fixed     func() error // see Config.UsersFixed
 	directory *auth.Directory
 	own       *metadata.Store // that the console has opened; nil: none
 	local     *localUsers
@@ -76,7 +77,7 @@ const (
 func openUsers(cfg *Config) (u *users, password string, err error) {
 	u = &users{
 		directory: cfg.Users, local: &localUsers{path: filepath.Join(cfg.Dir, usersFile)}, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
-		rounds: cmp.Or(cfg.passwordRounds, defaultRounds), hashes: make(chan struct{}, 2),
+		rounds: cmp.Or(cfg.passwordRounds, defaultRounds), hashes: make(chan struct{}, 2), fixed: cfg.UsersFixed,
 	}
 	if _, err = u.local.pending(); errors.Is(err, os.ErrNotExist) {
 		password, err = u.local.generate(auth.FirstUser, false)
@@ -312,6 +313,11 @@ func (u *users) remove(ctx context.Context, name string) error {
 
 // change changes a user, unless nobody could manage the users afterwards. keeps is whether the user does not lose the role admin.
 func (u *users) change(ctx context.Context, name string, keeps bool, change func() error) error {
+	if u.fixed != nil {
+		if err := u.fixed(); err != nil {
+			return err
+		}
+	}
 	u.changing.Lock()
 	defer u.changing.Unlock()
 	if !keeps && !slices.ContainsFunc(u.logins("", false), func(x user) bool { return x.Name != name && x.Role == manager }) {

@@ -188,6 +188,9 @@ func (c *Controller) create(others []protocol.ControllerJoinResponse) error {
 		s.fitToStores(&c.cfg, servers)
 	}
 	s.addHolders(servers)
+	if c.cfg.Mirror { // the promotion chooses the first masters
+		s.Mirror, s.GroupCount, s.Groups, s.Placement = new(Mirror), 1, nil, nil
+	}
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err

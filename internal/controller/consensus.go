@@ -28,7 +28,7 @@ const (
 	electionTicks  = 10
 )
 
-// maxJournal is the size of the journal, in bytes, at which a snapshot replaces it.
+// maxJournal is the size of the journal, in bytes, at which a snapshot replaces it, unless the snapshot is larger.
 const maxJournal = 1 << 20
 
 // machine is what raft replicates. Its methods are called by the goroutine of consensus.run.
@@ -229,7 +229,7 @@ func (c *consensus) handleReady(ctx context.Context) error {
 		}
 		c.node.Advance(rd)
 	}
-	if c.storage.journal.Size() > maxJournal {
+	if c.storage.journal.Size() > maxJournal && c.storage.journal.SnapshotDue() {
 		return c.compact(ctx)
 	}
 	return nil

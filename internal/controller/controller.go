@@ -52,6 +52,8 @@ type Config struct {
 	Stored []string
 	// Restored is set if the stores of this server come from a backup. Group is that of its first store. See restored.go.
 	Restored bool
+	// Mirror is set if a cluster that this server creates is a mirror. See mirror.go.
+	Mirror bool
 
 	// Replicas is the number of servers of each group if this server creates the cluster; 0: all, unless another one of Join has a number.
 	// PlacedGroups is the number of groups then; 0: one for each server.
@@ -420,7 +422,7 @@ func (c *Controller) apply(b []byte) error {
 	c.mu.Lock()
 	groups, placement := c.state.GroupCount, c.state.Placement
 	r := c.state.Apply(e.Event)
-	changed := c.state.GroupCount > groups || c.state.Placement != placement
+	changed := c.state.GroupCount > groups || c.state.Placement != placement || e.Event.Mirror != nil
 	c.mu.Unlock()
 	if changed && c.cfg.Changed != nil {
 		c.cfg.Changed()

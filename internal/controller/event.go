@@ -14,6 +14,7 @@ type Event struct {
 	Release  *Release  `json:"release,omitempty"`
 
 	Metadata *ChangeMetadata `json:"metadata,omitempty"`
+	Mirror   *MirroredGroup  `json:"mirror,omitempty"`
 }
 
 // Result is the outcome of an event. Group and Replica are the changed or, with an error, the unchanged ones, if they exist.
@@ -30,6 +31,8 @@ func (s *State) Apply(e Event) (r Result) {
 		r.Group, r.Replica, r.Err = s.register(e.Register)
 	case e.Metadata != nil:
 		r.Err = s.changeMetadata(e.Metadata)
+	case e.Mirror != nil:
+		r.Err = s.mirror(e.Mirror)
 	case e.ApplyID != nil:
 		r.Err = s.applyID(e.ApplyID)
 	case e.Alter != nil:

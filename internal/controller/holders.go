@@ -67,7 +67,7 @@ func (g *Group) hasBrokerOf(server string) bool {
 // waitsForHolderLocked returns an *ElectionError if a group has had no master yet, and a server has messages of it whose broker has not
 // registered. Those of Group.Holders outlast a change of the leader. The others have asked to join since.
 func (c *Controller) waitsForHolderLocked(now time.Time, g *Group) error {
-	if g.Epoch > 0 {
+	if g.Epoch > 0 || c.state.Mirror.Group(g.Name) != nil {
 		return nil
 	}
 	for id, h := range c.holders {

@@ -259,18 +259,22 @@ func (s *State) groupName(number int) string {
 	if number == 0 {
 		return s.DefaultGroup
 	}
-	name := func(n int) (letters string) {
-		for ; n >= 0; n = n/26 - 1 {
-			letters = string(rune('a'+n%26)) + letters
-		}
-		return "broker-" + letters
+	if s.Mirror.count() > 0 {
+		return s.Mirror.groupName(number)
 	}
 	for n := 1; n <= min(number, MaxPlacedGroups); n++ {
-		if name(n) == s.DefaultGroup {
-			return name(number + 1)
+		if letteredName(n) == s.DefaultGroup {
+			return letteredName(number + 1)
 		}
 	}
-	return name(number)
+	return letteredName(number)
+}
+
+func letteredName(n int) (letters string) {
+	for ; n >= 0; n = n/26 - 1 {
+		letters = string(rune('a'+n%26)) + letters
+	}
+	return "broker-" + letters
 }
 
 // groupNames returns the names of the first n groups.
@@ -292,6 +296,9 @@ func (s *State) possibleGroups() []string {
 
 // brokersOf returns how many brokers a group will have.
 func (s *State) brokersOf(g *Group) int {
+	if s.Mirror.Group(g.Name) != nil && g.Epoch == 0 {
+		return 1 // see admitsMirrored
+	}
 	if placed := s.Placement.Group(g.Name); placed != nil {
 		return len(placed.Hosts)
 	}

@@ -210,6 +210,8 @@ func (p *planning) change(q *protocol.ChangePlacementRequest) error {
 		}
 	}()
 	switch {
+	case p.state.Mirror.Follows():
+		return refusal("this cluster is a mirror, and every server has every group until 'goddard mirror promote'")
 	case p.state.Placement == nil && (q.Action != protocol.PlacementRebalance || q.Replicas == 0):
 		return refusal("in this cluster, every server has every group: 'goddard cluster rebalance --replicas 3' puts each group on three servers instead")
 	case next.Founding != nil:

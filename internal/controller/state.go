@@ -29,6 +29,8 @@ type State struct {
 	Placement *Placement `json:"placement,omitempty"` // nil: every server has every group
 	Released  []string   `json:"released,omitempty"`  // see Assignment; the newest last
 
+	Mirror *Mirror `json:"mirror,omitempty"` // nil: the cluster never was one
+
 	Metadata *Metadata `json:"metadata,omitempty"` // nil: not all controllers understand it yet
 	// RefuseOlder is set with Metadata. Older versions would drop Metadata from a snapshot, and later have another state than the others.
 	// They take this key for groupCount, cannot decode a text there, and stop.
@@ -83,7 +85,7 @@ const MaxGroups = 16
 // ServerGroups returns the names of the broker groups of which each server of the cluster has a broker: the default group, then
 // broker-b, broker-c and so on.
 func (s *State) ServerGroups() []string {
-	return s.groupNames(max(s.GroupCount, 1))
+	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
 }
 
 // setNode adds a server or replaces its entry.
@@ -270,7 +272,7 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	if g := s.Group(e.Group); g != nil {
 		newest = g.Epoch
 	}
-	if err := cmp.Or(e.check(newest), s.Placement.admits(e.Server, e.Group)); err != nil {
+	if err := cmp.Or(e.check(newest), s.Placement.admits(e.Server, e.Group), s.admitsMirrored(e, newest)); err != nil {
 		return nil, nil, err
 	}
 	if s.Group(e.Group) == nil {
@@ -285,7 +287,8 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	switch {
 	case r == nil:
-		if e.LogEnd > 0 && g.Epoch > 0 {
+		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch // from the same source as the master
+		if e.LogEnd > 0 && g.Epoch > 0 && !copied {
 			return g, nil, protocol.Errorf(protocol.ControllerInvalidReplicas,
 				"the broker has messages of another group, or was removed from group %s, which has a master with other messages. To keep its messages, start it with another brokerName. To discard them, start it with an empty data directory", g.Name)
 		}

@@ -43,7 +43,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 	}
 	r := &registration{
 		cluster: q.ClusterName, name: q.BrokerName, addr: q.BrokerAddr, id: q.BrokerID, haAddr: q.HAServerAddr,
-		zone: q.ZoneName, acting: q.EnableActingMaster, body: body, conn: x.Conn.ID(),
+		zone: q.ZoneName, acting: q.EnableActingMaster, body: body, conn: x.Conn.ID(), after: q.After,
 	}
 	if q.HeartbeatTimeoutMillis != nil {
 		r.timeout = max(time.Duration(min(*q.HeartbeatTimeoutMillis, maxTimeout.Milliseconds()))*time.Millisecond, time.Millisecond)
@@ -65,7 +65,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 		h.notify(got.minID)
 	}
 	resp := &remoting.Command{
-		Header:      header.Of(&protocol.RegisterBrokerResponse{MasterAddr: got.masterAddr, HAServerAddr: got.haAddr}),
+		Header:      header.Of(&protocol.RegisterBrokerResponse{MasterAddr: got.masterAddr, HAServerAddr: got.haAddr, Continued: got.continued}),
 		EmptyFields: true,
 	}
 	if cfg.Brokers.ReturnOrder {

@@ -109,6 +109,14 @@ func (k *kvConfig) list(namespace string) (map[string]string, bool) {
 	return m, ok
 }
 
+// KeyValues returns all key-value settings by namespace. The caller must not modify them. s may be nil.
+func (s *Server) KeyValues() map[string]map[string]string {
+	if s == nil {
+		return nil
+	}
+	return s.kv.now.Load().tables
+}
+
 // order returns the encoded settings of ordered topics for brokers, or nil if there are none.
 func (k *kvConfig) order() []byte { return k.now.Load().order }
 

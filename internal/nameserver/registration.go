@@ -29,11 +29,13 @@ type registration struct {
 	timeout time.Duration // 0: defaultTimeout
 	body    *protocol.RegisterBrokerBody
 	conn    uint64 // id of the connection
+	after   *int64 // see protocol.RegisterBrokerRequest
 }
 
 // registerResult describes the effect of a registration.
 type registerResult struct {
 	stale         bool   // ignored: another broker with a newer state has the id; the response is SUCCESS all the same
+	continued     bool   // see protocol.RegisterBrokerResponse
 	isNew         bool   // the address had no registration before
 	masterAddr    string // for a slave whose master is live
 	haAddr        string
@@ -169,8 +171,12 @@ func (t *routeTable) register(r *registration, complete bool, now time.Time) (re
 	if r.id == protocol.MasterID || r.acting != nil && r.id == minID(addrs) {
 		result.topicsChanged = t.setTopicsLocked(g, r, created || !known, complete)
 	}
-	result.isNew = t.live[key] == nil
+	before := t.live[key]
+	result.isNew = before == nil
 	t.putLiveLocked(key, g, r, now)
+	if result.continued = !complete && held == r.addr && r.continues(before); result.continued {
+		t.continueLocked(r, before, t.live[key])
+	}
 	if r.id != protocol.MasterID {
 		if master := t.live[brokerKey{r.cluster, g.data.Master()}]; master != nil {
 			result.masterAddr, result.haAddr = g.data.Master(), master.haAddr
@@ -180,6 +186,27 @@ func (t *routeTable) register(r *registration, complete bool, now time.Time) (re
 		result.minID = minIDAfterRegister(addrs, r.haAddr)
 	}
 	return result, nil
+}
+
+// continues reports whether a registration has the changes since another, which may be nil.
+func (r *registration) continues(before *liveBroker) bool {
+	return before != nil && r.after != nil && *r.after == before.version.Counter && r.conn == before.conn
+}
+
+// continueLocked removes the topics that a master has deleted since its last registration, and carries over which topics the routes lack.
+func (t *routeTable) continueLocked(r *registration, before, next *liveBroker) {
+	if r.id != protocol.MasterID {
+		return
+	}
+	next.lacking = before.lacking
+	for name := range r.body.Topics.TopicConfigTable {
+		delete(next.lacking, name)
+	}
+	for _, name := range r.body.Deleted {
+		delete(next.lacking, name)
+		t.removeQueuesLocked(name, r.name)
+		t.pauseLocked()
+	}
 }
 
 // groupLocked returns the entry for the broker's name and creates it if necessary.
@@ -291,7 +318,7 @@ func (t *routeTable) putLiveLocked(key brokerKey, g *brokerGroup, r *registratio
 	l := &liveBroker{
 		name: r.name, id: r.id, lastUpdate: now, timeout: min(r.timeout, maxTimeout),
 		version: r.body.Topics.DataVersion, conn: r.conn, haAddr: r.haAddr, seq: t.seq,
-		filterServers: r.body.FilterServerList,
+		filterServers: r.body.FilterServerList, lacking: map[string]bool{},
 	}
 	if l.timeout <= 0 {
 		l.timeout = defaultTimeout
@@ -348,7 +375,7 @@ func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.
 	}
 	l.lastUpdate = now
 	g := t.brokers[l.name]
-	return l.version, !l.lacksTopics && g != nil && g.data.BrokerAddrs[l.id] == addr
+	return l.version, len(l.lacking) == 0 && g != nil && g.data.BrokerAddrs[l.id] == addr
 }
 
 // minID returns the smallest broker id. addrs must not be empty.

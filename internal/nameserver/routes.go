@@ -27,7 +27,7 @@ func (s *Server) routes() []router.Route {
 	kv := &kvHandler{kv: s.kv, shared: s.sharedKV, log: s.log}
 	settings := &settingsHandler{fs: s.fs, config: s.config, log: s.log}
 	named := router.Rights{Topic: []string{"topic"}}
-	return []router.Route{
+	return s.redirector.addTo([]router.Route{
 		{Code: protocol.PutKVConfig, Name: "PUT_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create), Handle: kv.put, Lane: disk},
 		{Code: protocol.GetKVConfig, Name: "GET_KV_CONFIG", Access: router.Get.On(router.Cluster), Rights: orderRights(auth.Get | auth.Create | auth.Delete), Handle: kv.get},
 		{Code: protocol.DeleteKVConfig, Name: "DELETE_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create | auth.Delete), Handle: kv.remove, Lane: disk},
@@ -55,7 +55,7 @@ func (s *Server) routes() []router.Route {
 		{Code: protocol.UpdateNameServerConfig, Name: "UPDATE_NAMESRV_CONFIG", Access: router.Update.On(router.Cluster), Handle: settings.update, Lane: disk},
 		{Code: protocol.GetNameServerConfig, Name: "GET_NAMESRV_CONFIG", Access: router.Get.On(router.Cluster), Handle: settings.get},
 		{Code: protocol.BackupNameServer, Name: "BACKUP_NAMESRV", Access: router.Get.On(router.Cluster), Handle: s.backup, Lane: disk},
-	}
+	}, disk)
 }
 
 // orderRights returns the rights of a request about a key-value setting. The order of a topic's queues belongs to the topic.

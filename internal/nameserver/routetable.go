@@ -81,8 +81,8 @@ type liveBroker struct {
 	conn          uint64
 	haAddr        string
 	filterServers []string
-	seq           uint64 // routeTable.seq when it registered
-	lacksTopics   bool   // a request has deleted topics of this registration
+	seq           uint64          // routeTable.seq when it registered
+	lacking       map[string]bool // topics of this registration that requests have deleted
 }
 
 func newRouteTable() *routeTable {
@@ -239,7 +239,7 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 		}
 		t.removeQueuesLocked(name, q.BrokerName)
 		if master := t.live[brokerKey{g.data.Cluster, g.data.Master()}]; master != nil {
-			master.lacksTopics = true
+			master.lacking[name] = true
 		}
 	}
 }

@@ -48,6 +48,7 @@ type Server struct {
 	unregistrations *unregisterQueue
 	conns           *connections
 	masterCheck     *masterCheck
+	redirector      *redirector
 	changes         chan *minIDChange
 	started         time.Time
 	fs              vfs.FS
@@ -110,6 +111,9 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	wire.Logger = log
 	out := wire
 	out.Sign, d.Gate.Key = router.Signer(d.Gate.Guard.Credentials()), d.Key
+	if s.redirector, err = openRedirector(d.FS, cfg.Files.KV, remoting.NewClient(nil, d.Key.DialOtherCluster, wire), log); err != nil {
+		return nil, err
+	}
 	s.client = remoting.NewClient(nil, d.Key.Dial, out)
 	wire.TLS, wire.AcceptPlain, wire.Memory = d.Key.ServerConfig(), d.Key.AcceptPlain, d.Memory
 	wire.ConnClosed, wire.HTTP2 = s.connClosed, d.HTTP2
@@ -167,7 +171,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		wait = max(time.Until(deadline), 0)
 	}
 	s.router.Close(wait)
-	err = errors.Join(err, s.client.Close())
+	err = errors.Join(err, s.client.Close(), s.redirector.client.Close())
 	s.locks.release()
 	return err
 }

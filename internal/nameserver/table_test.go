@@ -45,6 +45,8 @@ type broker struct {
 	conn     uint64 // 1
 	filters  []string
 	mapping  map[string]*protocol.TopicQueueMappingInfo
+	after    *int64
+	deleted  []string
 	complete bool // deleteTopicWithBrokerRegistration
 }
 
@@ -53,7 +55,7 @@ var yes, no = new(true), new(false)
 func (w *testTable) try(b broker) (registerResult, error) {
 	b.name, b.cluster = or(b.name, "a"), or(b.cluster, "C")
 	b.addr = or(b.addr, fmt.Sprintf("%s:%d", b.name, b.id))
-	body := &protocol.RegisterBrokerBody{FilterServerList: b.filters, Topics: protocol.TopicConfigWrapper{
+	body := &protocol.RegisterBrokerBody{FilterServerList: b.filters, Deleted: b.deleted, Topics: protocol.TopicConfigWrapper{
 		DataVersion:              protocol.DataVersion{Counter: b.version, StateVersion: b.state},
 		TopicConfigTable:         map[string]*protocol.TopicConfig{},
 		TopicQueueMappingInfoMap: b.mapping,
@@ -65,7 +67,7 @@ func (w *testTable) try(b broker) (registerResult, error) {
 	}
 	got, err := w.table.register(&registration{
 		cluster: b.cluster, name: b.name, addr: b.addr, id: b.id, haAddr: b.addr + "/ha", zone: b.zone, acting: b.acting,
-		timeout: b.timeout, body: body, conn: or(b.conn, 1),
+		timeout: b.timeout, body: body, conn: or(b.conn, 1), after: b.after,
 	}, b.complete, w.now)
 	w.check()
 	return got, err

@@ -52,8 +52,12 @@ func (n *node) startBackups(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("backupURL needs the name servers of the cluster: %w", err)
 	}
+	n.backups.SetCluster(n.cfg.Broker.Identity.Cluster)
 	n.background("scheduled backups", func(ctx context.Context) error {
 		defer func() { _ = a.Close() }()
+		for c := n.mirror.controller.Load(); c != nil && c.Mirror().Follows() && ctx.Err() == nil; {
+			sleep.For(ctx, time.Second) // a mirror refuses backups
+		}
 		// A new cluster may still be creating its groups. A server that stays unready must try, and report why it fails.
 		for end := time.Now().Add(time.Minute); len(n.health.reasons()) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 			sleep.For(ctx, 100*time.Millisecond)

@@ -115,12 +115,18 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 			return fmt.Errorf("start the %s: tieredStoreURL: %w", name, err)
 		}
 	}
+	site, err := n.mirrorFor(cfg)
+	if err != nil {
+		return fmt.Errorf("start the %s: %w", name, err)
+	}
 	var opened atomic.Bool
+	defer pace.beginLoad()()
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
 		Logger:  n.log,
 		FS:      n.cfg.Env.FS(),
 		Boot:    n.cfg.Env.Boot,
 		Archive: tiered,
+		Mirror:  site,
 		Slaves:  p.slaves,
 		Server:  strconv.FormatInt(n.ownID, 36),
 		Groups:  groups,
@@ -129,12 +135,13 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Memory:  n.memory,
 		Version: n.cfg.Version,
 
-		Metadata: n.metadata,
-		Gate:     n.gate(),
-		Users:    n.users,
-		Quotas:   n.quotas,
-		Routes:   n.brokerRoutes(),
-		Pinned:   n.cfg.Pinned,
+		Metadata:  n.metadata,
+		KeyValues: n.nameServer.KeyValues,
+		Gate:      n.gate(),
+		Users:     n.users,
+		Quotas:    n.quotas,
+		Routes:    n.brokerRoutes(),
+		Pinned:    n.cfg.Pinned,
 
 		Metrics: metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		Recovering: func(offset, end int64) {

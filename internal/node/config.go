@@ -25,6 +25,7 @@ type Config struct {
 	Broker     *broker.Config
 	Cluster    *ClusterConfig // nil: the process has no controller
 	Console    *ConsoleConfig // served at HTTP; nil: none
+	Mirror     *MirrorConfig  // nil: no other cluster is copied
 	Proxy      *ProxyConfig   // the gRPC endpoint; nil: none
 	// ControllerDir is where a single server stores the state of its controller when another server joins it. "": none can join.
 	ControllerDir string

@@ -78,7 +78,7 @@ func (n *node) newController() (*controller.Controller, error) {
 			cfg.Report.Group = b.Identity.Name
 		}
 	}
-	cfg.Metrics = n.registry
+	cfg.Metrics, cfg.Mirror = n.registry, n.cfg.Mirror != nil
 	made, err := controller.New(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("start the controller: %w", err)
@@ -109,8 +109,7 @@ func (n *node) startController(ctx context.Context) error {
 		case <-waiting.Done():
 		}
 	}()
-	info, err := n.controller.WaitJoined(waiting)
-	if err != nil {
+	if _, err := n.controller.WaitJoined(waiting); err != nil {
 		select {
 		case <-ctx.Done():
 			return err
@@ -120,9 +119,12 @@ func (n *node) startController(ctx context.Context) error {
 	}
 	n.health.ask(RoleController, n.controller.Unready)
 	n.warnWithoutKey()
+	if err := n.startMirror(waiting); err != nil {
+		return err
+	}
 	n.awaitMetadata(ctx)
 	if b := n.cfg.Broker; b != nil {
-		n.useCluster(b, info)
+		n.useCluster(b, n.controller.Info())
 	}
 	return nil
 }

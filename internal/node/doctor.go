@@ -68,6 +68,7 @@ func Diagnose(ctx context.Context, cfg Config) []Finding {
 		d.checkAddress()
 		d.checkNameServers(ctx)
 		d.checkFormat()
+		d.checkJavaStore()
 		d.checkUsers()
 		d.checkBackups()
 		d.checkQueueIndex(manyQueueDirs)

@@ -12,6 +12,7 @@ import (
 	"runtime/metrics"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Growth of the heap between garbage collections, in percent of the live heap. A broker has a small heap, because
@@ -31,7 +32,7 @@ const limitShare = 0.8
 // derived from that of the container. It returns the limit in bytes, 0 if it set none.
 func TuneMemory() int64 {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(mostGrowth)
+		pace.change(func() { pace.on = true })
 		paceCollections()
 	}
 	if os.Getenv("GOMEMLIMIT") != "" {
@@ -46,21 +47,49 @@ func TuneMemory() int64 {
 	return limit
 }
 
+// loadGrowth is the least growth while a broker is opened. Most of what it allocates then stays, so frequent collections free little. With a
+// million queues they took half of the time of a start.
+const loadGrowth = 100
+
+// pacer sets the growth of the heap. A process has one garbage collector, and so one pacer.
+type pacer struct {
+	mu      sync.Mutex
+	on      bool
+	live    int64 // bytes after the last collection
+	loading int   // brokers that are being opened
+	growth  int
+}
+
+var pace pacer
+
+// change calls do with the lock held, and adjusts the growth.
+func (p *pacer) change(do func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	do()
+	next := growthFor(p.live)
+	if p.loading > 0 {
+		next = max(next, loadGrowth)
+	}
+	if p.on && next != p.growth {
+		debug.SetGCPercent(next)
+		p.growth = next
+	}
+}
+
+// beginLoad applies loadGrowth until end is called.
+func (p *pacer) beginLoad() (end func()) {
+	p.change(func() { p.loading++ })
+	return func() { p.change(func() { p.loading-- }) }
+}
+
 // paceCollections adjusts the growth after each collection.
 func paceCollections() {
-	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	var watch func(growth int)
-	watch = func(growth int) {
-		runtime.AddCleanup(new([16]byte), func(growth int) { // garbage: the next collection finds it
-			metrics.Read(sample)
-			if next := growthFor(int64(sample[0].Value.Uint64())); next != growth {
-				debug.SetGCPercent(next)
-				growth = next
-			}
-			watch(growth)
-		}, growth)
-	}
-	watch(mostGrowth)
+	runtime.AddCleanup(new([16]byte), func(sample []metrics.Sample) { // garbage: the next collection finds it
+		metrics.Read(sample)
+		pace.change(func() { pace.live = int64(sample[0].Value.Uint64()) })
+		paceCollections()
+	}, []metrics.Sample{{Name: "/gc/heap/live:bytes"}})
 }
 
 // growthFor returns the growth for a heap with this many live bytes.

@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -107,6 +108,7 @@ type node struct {
 	controller *controller.Controller // nil: none
 	proxy      *proxy.Server          // nil: none
 	local      localBrokers
+	mirror     mirrorSite
 	members    chan struct{}                       // has an element when servers have joined or left the cluster, or its groups have changed
 	grow       chan protocol.ControllerJoinRequest // see joinRequest
 	ownID      int64                               // random, see reachesItself; with a controller its id
@@ -160,6 +162,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
+	if err := n.openMirror(ctx); err != nil {
+		return err
+	}
 	if err := n.openMetadata(); err != nil {
 		return err
 	}
@@ -322,7 +327,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: append(routes, n.auditRoutes()...), HTTP2: n.adoptGRPC()})
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: slices.Concat(routes, n.auditRoutes(), n.mirrorRoutes()), HTTP2: n.adoptGRPC()})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}

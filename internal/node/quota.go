@@ -4,6 +4,8 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/goddard-mq/goddard/internal/access/audit/auditroute"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/quota/quotaroute"
@@ -19,7 +21,7 @@ func (n *node) openQuotas() {
 
 // decorate adds the quotas and the audit log to a route.
 func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
-	r = quotaroute.Limit(n.quotas, gate, r)
+	r = quotaroute.Limit(n.quotas, gate, n.restrictNameServer(r))
 	if n.audit == nil {
 		return r
 	}
@@ -28,5 +30,5 @@ func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 
 // brokerRoutes returns the routes that a broker serves for its process.
 func (n *node) brokerRoutes() []router.Route {
-	return append(quotaroute.Routes(n.quotas, n.cfg.Access != nil), append(n.auditRoutes(), n.backupRoute())...)
+	return slices.Concat(quotaroute.Routes(n.quotas, n.cfg.Access != nil), append(n.auditRoutes(), n.backupRoute()), n.mirrorRoutes())
 }

@@ -30,12 +30,13 @@ type cluster struct {
 	localLimits func() (MessageLimits, bool)
 	stopping    context.Context
 
-	routes   *cache[string, *topicRoute]
-	types    *cache[string, acceptedTypes]
-	groups   *cache[groupKey, *protocol.SubscriptionGroupConfig]
-	limits   *cache[string, MessageLimits] // by topic
-	profiles *cache[string, brokerProfile] // by address
-	homes    route.Homes
+	routes     *cache[string, *topicRoute]
+	types      *cache[string, acceptedTypes]
+	attributes *cache[string, map[string]string]
+	groups     *cache[groupKey, *protocol.SubscriptionGroupConfig]
+	limits     *cache[string, MessageLimits] // by topic
+	profiles   *cache[string, brokerProfile] // by address
+	homes      route.Homes
 }
 
 // groupKey names a group, and the topic whose brokers are asked for its settings. Without a topic, all brokers are asked.
@@ -57,6 +58,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 		return servers
 	}
 	c.routes, c.types, c.groups = newCache(t, c.fetchRoute), newCache(t, c.fetchTypes), newCache(t, c.fetchGroup)
+	c.attributes = newCache(t, c.fetchAttributes)
 	c.limits, c.profiles = newCache(t, c.fetchLimits), newCache(t, c.fetchProfile)
 	return c
 }
@@ -64,6 +66,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 func (c *cluster) forgetUnused(now time.Time) {
 	c.routes.forgetUnused(now)
 	c.types.forgetUnused(now)
+	c.attributes.forgetUnused(now)
 	c.groups.forgetUnused(now)
 	c.limits.forgetUnused(now)
 	c.profiles.forgetUnused(now)
@@ -95,6 +98,14 @@ func (c *cluster) fetchTypes(ctx context.Context, topic string) (acceptedTypes, 
 	if protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
 		return anyType, nil
 	}
+	attributes, err := c.fetchAttributes(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	return typesOf(attributes["message.type"]), nil
+}
+
+func (c *cluster) fetchAttributes(ctx context.Context, topic string) (map[string]string, error) {
 	brokers, err := c.brokersOf(ctx, topic)
 	if err != nil {
 		return nil, err
@@ -103,7 +114,7 @@ func (c *cluster) fetchTypes(ctx context.Context, topic string) (acceptedTypes, 
 	if err := askFirst(ctx, brokers, protocol.GetTopicConfig, protocol.TopicHeader{Topic: topic}, &config); err != nil {
 		return nil, err
 	}
-	return typesOf(config.Attributes["message.type"]), nil
+	return config.Attributes, nil
 }
 
 // fetchGroup returns the default settings for a group that does not exist yet: its first receive creates it.

@@ -36,10 +36,7 @@ type outgoing struct {
 
 // read checks a message and converts it. The checks have the order and the texts of RocketMQ's proxy.
 func (o *outgoing) read(m *pb.Message, from caller, limits MessageLimits, now time.Time) error {
-	switch {
-	case len(m.Body) == 0:
-		return refuse(pb.Code_MESSAGE_BODY_EMPTY, "message body cannot be empty")
-	case len(m.Body) > int(limits.BodyBytes):
+	if len(m.Body) > int(limits.BodyBytes) {
 		return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d", limits.BodyBytes)
 	}
 	size, err := checkProperties(m)
@@ -57,7 +54,7 @@ func (o *outgoing) read(m *pb.Message, from caller, limits MessageLimits, now ti
 	if p.BornTimestamp.IsValid() {
 		h.BornTimestamp = p.BornTimestamp.AsTime().UnixMilli()
 	}
-	if p.BodyEncoding == pb.Encoding_GZIP {
+	if p.BodyEncoding == pb.Encoding_GZIP && len(m.Body) > 0 {
 		h.SysFlag |= message.FlagCompressed
 		if o.expanded = expandedSize(m.Body, limits.BodyBytes); o.expanded > int(limits.BodyBytes) {
 			return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d, also after it is decompressed", limits.BodyBytes)

@@ -104,7 +104,7 @@ func (s *service) popFrom(receive context.Context, r *receiving, route *topicRou
 // startNotification implements notifier.
 func (s *service) startNotification(w *watch, from *source, wait bool, shortest time.Duration) {
 	req := protocol.NotificationHeader{ConsumerGroup: w.group, Topic: w.topic, QueueID: protocol.AnyQueue, Order: w.ordered, LiteClient: w.liteClient}
-	if wait {
+	if req.Start = !wait; wait {
 		req.PollTime = s.cfg.Timings.MaxPoll.Milliseconds()
 	}
 	s.tasks.start(func(ctx context.Context) {

@@ -4,6 +4,7 @@
 package proxy_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,6 +62,22 @@ func TestMessageAtAnyGroupEndsTheWait(t *testing.T) {
 			}
 			expect(t, pb.Code_OK, c.ack("T", handleOf(m)))
 		}
+	}
+}
+
+// Lag and drain need an offset at each broker group, also if the first group answered the only receive.
+func TestOneReceiveStartsTheGroupEverywhere(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{brokers: 3, timings: endlessWaits})
+	r.topic("T", 1, "")
+	for _, addr := range r.brokers {
+		r.sendAt(addr, "m")
+	}
+	r.connect().awaitOne()()
+	for _, addr := range r.brokers {
+		eventually(t, "an offset at "+addr, func() bool {
+			return bytes.Contains(r.ask(addr, protocol.GetAllConsumerOffset, &protocol.TopicHeader{}, nil).Body, []byte(`"T@G"`))
+		})
 	}
 }
 

@@ -61,6 +61,9 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		if m.GetTopic().GetName() != topic {
 			return from, nil, refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same")
 		}
+		if err := s.checkEmpty(ctx, m); err != nil {
+			return from, nil, err
+		}
 		err := out[i].read(m, from, limits, now)
 		if code := statusOf(err).Code; code == pb.Code_MESSAGE_BODY_TOO_LARGE || code == pb.Code_ILLEGAL_DELIVERY_TIME {
 			limits = s.messageLimits(ctx, topic, justNow) // a limit may have been raised for this message
@@ -75,6 +78,19 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		}
 	}
 	return from, out, reserve(ctx, expanded) // one body at a time is expanded
+}
+
+// checkEmpty returns an error for a message without a body, unless it deletes a key of a compacted topic.
+func (s *service) checkEmpty(ctx context.Context, m *pb.Message) error {
+	if len(m.GetBody()) > 0 {
+		return nil
+	}
+	if len(m.GetSystemProperties().GetKeys()) > 0 {
+		if attributes, err := s.cluster.attributes.get(ctx, m.Topic.Name, recent); err != nil || protocol.IsCompacted(attributes) {
+			return err
+		}
+	}
+	return refuse(pb.Code_MESSAGE_BODY_EMPTY, "message body cannot be empty")
 }
 
 // checkType returns an error if a topic does not accept messages of a type.

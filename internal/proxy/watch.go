@@ -45,7 +45,7 @@ type watch struct {
 }
 
 // notifier sends a notification request in the background, and calls w.notified with its result, but not before shortest has passed.
-// Without wait, the request only finds out whether the broker responds.
+// Without wait, the request only finds out whether the broker responds, and starts a new group there.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
 // source is the state of a watch at one master. watch.mu guards all fields but master.
@@ -55,6 +55,7 @@ type source struct {
 	// few of the waiting receives, and a backlog soon wakes all.
 	credit   int
 	pops     int   // in progress
+	asked    bool  // a pop or a notification was sent
 	watched  bool  // a notification is in progress
 	slow     bool  // a pop has stalled, and none has ended since
 	misses   int   // requests in a row that failed or took no message
@@ -157,7 +158,12 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 				v.tried = append(v.tried, s)
 			}
 		}
-		if s.credit > 0 {
+		// The receive may end at another source, and be the last one. Then this broker must still count the lag of the group.
+		if !s.asked && s != claimed {
+			s.watched = true
+			w.notify(w, s, false, 0)
+		}
+		if s.asked = true; s.credit > 0 {
 			w.signal()
 		} else if s.pops == 0 && !s.watched {
 			s.watched = true

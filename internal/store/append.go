@@ -164,7 +164,7 @@ func (s *Store) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status,
 		return s.draftInner(b, q, m, seal)
 	}
 	if s.config().LMQ.Enable && !m.Batch && q.Layout() == consumequeue.Simple && queued(m.SysFlag) {
-		if names := lmqNames(q.topic, m.Properties); names != nil {
+		if names := lmqNames(q.topic(), m.Properties); names != nil {
 			return s.draftForLMQs(b, q, m, names, seal)
 		}
 	}
@@ -208,9 +208,9 @@ func (s *Store) draft(d *commitlog.Draft, q *queue, m *Message, body, properties
 	}
 	d.Record = message.Record{
 		QueueID: m.QueueID, Flag: flag, SysFlag: m.SysFlag, BornTimestamp: m.BornTimestamp, BornHost: m.BornHost, StoreHost: m.StoreHost,
-		ReconsumeTimes: m.ReconsumeTimes, PreparedOffset: m.PreparedOffset, Body: body, Topic: q.topic, Properties: properties,
+		ReconsumeTimes: m.ReconsumeTimes, PreparedOffset: m.PreparedOffset, Body: body, Topic: q.topic(), Properties: properties,
 	}
-	d.TagsCode, d.Delay, d.Delayed = s.tagsCode(q.topic, properties)
+	d.TagsCode, d.Delay, d.Delayed = s.tagsCode(q.topic(), properties)
 }
 
 // tagsCode returns the tags code for the queue: the hash of the tags or, if delayed, the store time plus delay ms.
@@ -232,6 +232,7 @@ func (s *Store) tagsCode(topic, properties []byte) (code, delay int64, delayed b
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
+	ordered    message.PropertyMap // for lmqProperties
 }
 
 var drafts = sync.Pool{New: func() any { return new(draftList) }}

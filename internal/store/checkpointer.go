@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +32,6 @@ type checkpointer struct {
 	fs       vfs.FS
 	log      *commitlog.Log
 	sets     queueSets
-	queues   *queueTable
 	progress *dispatched
 	index    *indexer    // nil: no index
 	refuse   func(error) // sets or clears the reason to refuse messages
@@ -43,7 +44,8 @@ type checkpointer struct {
 	file       *checkpointFile
 	last       time.Time           // of the last checkpoint
 	sumBefore  int64               // dispatched.sum at the last checkpoint
-	unsynced   map[*queue]struct{} // saved since they were synced
+	unsynced   []*queue            // saved since they were synced
+	long       map[*queue]struct{} // queues that may have more than one file; only those have files that expire
 	lastAtOpen int64               // start of the last record when the store was opened; 0: there was none
 	saveFault  faultlog.Fault
 }
@@ -51,8 +53,8 @@ type checkpointer struct {
 // init sets the checkpointer up. The log, the index and the checkpoint file are open.
 func (c *checkpointer) init(s *Store) {
 	c.config, c.logger, c.fs, c.log, c.sets, c.index = s.config, s.logger, s.fs, s.log, s.sets, s.index
-	c.queues, c.progress, c.refuse = &s.queues, &s.dispatched, s.refusal.setUnsavedQueues
-	c.wakeup, c.unsynced = newWakeup(), make(map[*queue]struct{})
+	c.progress, c.refuse = &s.dispatched, s.refusal.setUnsavedQueues
+	c.wakeup, c.long = newWakeup(), make(map[*queue]struct{})
 	c.threshold.Store(s.config().Flushing.CheckpointBytes)
 }
 
@@ -71,6 +73,15 @@ type queueSets [2]*consumequeue.Set
 // unsavedBytes returns the size of the units that are in memory only.
 func (s *queueSets) unsavedBytes() int64 {
 	return s[consumequeue.Simple].UnsavedBytes() + s[consumequeue.Batch].UnsavedBytes()
+}
+
+// count returns the number of queues that have messages, and of their units. The next start compares these totals to detect
+// missing or short queues. No group may be dispatched meanwhile.
+func (s *queueSets) count() (queues, units int64) {
+	for _, set := range s {
+		queues, units = queues+set.Queues(), units+set.Units()
+	}
+	return queues, units
 }
 
 // dispatched is called after each dispatched group, with the log's end.
@@ -176,13 +187,31 @@ func (c *checkpointer) saveLocked(list []*queue) error {
 	for _, q := range list {
 		if failed == nil {
 			if failed = q.Save(); failed == nil {
-				c.unsynced[q] = struct{}{}
+				c.savedLocked(q)
 				continue
 			}
 		}
 		c.progress.addUnsaved(q, maxSaveBytes)
 	}
 	return failed
+}
+
+// savedLocked notes that the files of a queue may have changed.
+func (c *checkpointer) savedLocked(q *queue) {
+	if !q.unsynced && q.Dirty() {
+		q.unsynced, c.unsynced = true, append(c.unsynced, q)
+	}
+	if q.Files() > 1 {
+		c.long[q] = struct{}{}
+	}
+}
+
+// longQueues returns the queues that have more than one file.
+func (c *checkpointer) longQueues() []*queue {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.long, func(q *queue, _ struct{}) bool { return q.Removed() || q.Files() < 2 })
+	return slices.Collect(maps.Keys(c.long))
 }
 
 // covers reports whether the last checkpoint covers all records below a physical offset.
@@ -208,7 +237,7 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	d.mu.Lock()
 	end, lastRecord, lastTime, sum := d.end, d.lastRecord, d.lastTime, d.sum
 	m := Mark{Dispatched: end, Readable: end, Clean: final}
-	m.Queues, m.Units = c.queues.count()
+	m.Queues, m.Units = c.sets.count()
 	unsaved := d.takeUnsavedLocked()
 	d.mu.Unlock()
 
@@ -251,24 +280,27 @@ func (c *checkpointer) syncLocked(unsaved []*queue, end int64) error {
 		if err := c.syncFileSystems(); err != nil {
 			return fmt.Errorf("sync consume queues: %w", err)
 		}
-		for q := range c.unsynced {
+		for _, q := range c.unsynced {
 			q.MarkSynced()
 		}
 	} else {
-		for q := range c.unsynced {
+		for _, q := range c.unsynced {
 			if err := q.Sync(); err != nil {
 				return err
 			}
 		}
 	}
-	clear(c.unsynced)
+	for _, q := range c.unsynced {
+		q.unsynced = false
+	}
+	c.unsynced = nil
 	return nil
 }
 
 // syncFileSystems syncs the file systems that hold unsynced queues.
 func (c *checkpointer) syncFileSystems() error {
 	var used [len(c.sets)]bool
-	for q := range c.unsynced {
+	for _, q := range c.unsynced {
 		used[q.Layout()] = true
 	}
 	for layout, set := range c.sets {
@@ -307,9 +339,7 @@ func (c *checkpointer) removeExpired(logMin int64, queues ...*queue) (removed in
 // have units that are saved but not synced. lastRecord is the start of the log's last record.
 func (c *checkpointer) begin(end, lastRecord int64, queues []*queue) {
 	for _, q := range queues {
-		if q.Dirty() {
-			c.unsynced[q] = struct{}{}
-		}
+		c.savedLocked(q)
 	}
 	c.last = time.Now()
 	c.lastAtOpen = max(lastRecord, 0)
@@ -324,7 +354,7 @@ func (c *checkpointer) replace(end int64) error {
 	d.mu.Lock()
 	lastRecord, lastTime, sum := d.lastRecord, d.lastTime, d.sum
 	m := Mark{Dispatched: end, Readable: end, Flushed: end}
-	m.Queues, m.Units = c.queues.count()
+	m.Queues, m.Units = c.sets.count()
 	unsaved := d.takeUnsavedLocked()
 	d.mu.Unlock()
 	if err := c.syncLocked(unsaved, 0); err != nil {

@@ -42,7 +42,7 @@ func (d *damageLog) record(q *queue, u consumequeue.Unit, err error) {
 	}
 	log := d.logger.With("file", d.path(u.PhysicalOffset), "offset", u.PhysicalOffset, "size", u.Size, "err", err)
 	if q != nil {
-		log = log.With("topic", q.name.Topic, "queue", q.name.QueueID)
+		log = log.With("topic", q.name().Topic, "queue", q.name().QueueID)
 	}
 	log.Error("message is damaged and skipped; stop the broker and run 'goddard verify' to find all damage")
 }
@@ -54,7 +54,7 @@ func (d *damageLog) unit(q *queue, n int64, err error) {
 	}
 	path, at := q.FilePosition(n)
 	d.logger.Error("consume queue entry is damaged, and its message skipped; stop the broker and run 'goddard verify --rebuild' to repair it",
-		"topic", q.name.Topic, "queue", q.name.QueueID, "file", path, "offset", at, "entry", n, "err", err)
+		"topic", q.name().Topic, "queue", q.name().QueueID, "file", path, "offset", at, "entry", n, "err", err)
 }
 
 // add counts damage and reports whether to log it.

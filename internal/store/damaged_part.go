@@ -48,9 +48,9 @@ func (s *Store) DamagedPart(offset, limit int64) (p DamagedPart, err error) {
 			continue
 		}
 		next := q.End()
-		for _, u := range s.entries(q.name.Topic, q.name.QueueID, next-1, 1, false) {
+		for _, u := range s.entries(q.name().Topic, q.name().QueueID, next-1, 1, false) {
 			if at := u.PhysicalOffset + int64(u.Size); at > offset && at <= end { // otherwise it is a newer message
-				p.Last = append(p.Last, LastMessage{q.name, next - int64(u.Messages()), u})
+				p.Last = append(p.Last, LastMessage{q.name(), next - int64(u.Messages()), u})
 			}
 		}
 	}

@@ -83,7 +83,7 @@ func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
 		}
 		q := e.Counter.Owner.(*queue)
 		s.deps.State.Arrived(Arrival{
-			Topic: q.name.Topic, QueueID: q.name.QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
+			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp, Record: e.Record,
 		})
 		if e.LMQs != nil && lmqs {
@@ -105,7 +105,7 @@ func (s *Store) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Duplicate: // the queue was removed meanwhile
 	default:
 		s.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify --rebuild' of the stopped store adds it",
-			"topic", q.name.Topic, "queue", q.name.QueueID, "offset", r.queueOffset, "expected_offset", q.End())
+			"topic", q.name().Topic, "queue", q.name().QueueID, "offset", r.queueOffset, "expected_offset", q.End())
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *Store) fillGap(q *queue, next int64) {
 }
 
 func (s *Store) logLost(q *queue, offset, count int64) {
-	s.logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name.Topic, "queue", q.name.QueueID, "offset", offset, "count", count)
+	s.logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
 // addUnsavedLocked notes that a queue has so many bytes of units to save.

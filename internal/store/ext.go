@@ -14,7 +14,7 @@ func (s *Store) addExt(q *queue, r *queueRecord, properties, dst []byte) []byte 
 	if r.ext = q.HasExt(); !r.ext || s.deps.FilterBits == nil {
 		return dst
 	}
-	if bits := s.deps.FilterBits(dst[:0], q.name.Topic, properties); len(bits) > 0 {
+	if bits := s.deps.FilterBits(dst[:0], q.name().Topic, properties); len(bits) > 0 {
 		r.filterBits = bits
 		return bits
 	}

@@ -122,7 +122,6 @@ func (s *Store) draftForLMQs(b *draftList, q *queue, m *Message, names []string,
 // space for the digits of its offsets there. It sets the Offset of each LMQ to that space. Like a Java broker it
 // removes the delay of messages that were delayed.
 func (s *Store) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
-	own := m.Properties
 	var space []byte
 	digits := make([]int, len(lmqs))
 	for i := range lmqs {
@@ -132,16 +131,18 @@ func (s *Store) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, sea
 		digits[i] = commitlog.Digits(s.log.NextOffset(lmqs[i].Counter))
 		space = append(space, bytes.Repeat([]byte{'0'}, digits[i])...)
 	}
-	all := append(make([]byte, 0, len(own)+len(space)+32), own...)
-	if n := len(all); n > 0 && all[n-1] != 0x02 {
-		all = append(all, 0x02)
-	}
+	all := &b.ordered // reused, because garbage is expensive in a heap with a million queues
+	defer all.Reset()
+	message.EachProperty(m.Properties, func(name, value []byte) bool {
+		all.Put(name, value)
+		return true
+	})
 	if m.Delayed {
-		all = message.AppendProperty(all, message.PropWait, "false")
+		all.PutText(message.PropWait, "false")
 	}
-	all = message.AppendProperty(all, message.PropMultiQueueOffset, string(space))
+	all.PutText(message.PropMultiQueueOffset, string(space))
 	from := len(b.properties)
-	b.properties = message.AppendInMapOrder(b.properties, all, func(name []byte) bool {
+	b.properties = all.Append(b.properties, func(name []byte) bool {
 		switch string(name) {
 		case commitlog.RecordCRCName:
 			return true
@@ -182,7 +183,7 @@ func (s *Store) reportLMQArrivals(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
 		s.deps.State.Arrived(Arrival{
-			Topic: q.name.Topic, QueueID: q.name.QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
+			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
 		})
 	}

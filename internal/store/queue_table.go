@@ -4,85 +4,117 @@
 package store
 
 import (
-	"iter"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
-// queue is one queue of one topic.
+// queue is one queue of one topic. A store can have millions, so each field counts (TestMemoryOfIdleQueues).
 type queue struct {
 	*consumequeue.Queue
 	counter commitlog.Counter
-	name    QueueName
-	topic   []byte
-	// topicStart is the physical offset at which the topic's messages start, shared by all queues of the topic. Messages
-	// below it are older than the topic's retention time and are not returned to readers.
-	topicStart *atomic.Int64
-	repair     queueRepair
+	// topicStart is the physical offset at which the topic's messages start. Messages below it are older than the topic's retention time
+	// and are not returned to readers.
+	topicStart atomic.Int64
+	repair     atomic.Pointer[queueRepair] // nil until the first repair
 
 	// Guarded by dispatched.mu: whether the queue is in the lists of queues to save.
 	unsaved, large bool
+	unsynced       bool // guarded by checkpointer.mu: the queue is in checkpointer.unsynced
 }
 
-// queueTable holds the queues of all topics.
+func (q *queue) name() QueueName { return QueueName{q.Name().Topic, q.Name().ID} }
+
+// topic returns the name of the topic, which must not be modified.
+func (q *queue) topic() []byte {
+	return unsafe.Slice(unsafe.StringData(q.Name().Topic), len(q.Name().Topic))
+}
+
+// queueTable holds the queues of all topics. Light message queues are kept apart, so that work on the other queues does not depend on
+// their number.
 type queueTable struct {
 	mu       sync.RWMutex
-	byName   map[QueueName]*queue
-	batched  map[string]bool          // topics that have batch queues
-	deleting map[string]bool          // topics whose directories are being removed
-	starts   map[string]*atomic.Int64 // queue.topicStart by topic
+	light    map[string]*queue           // see isLight
+	byTopic  map[string]map[int32]*queue // all other queues
+	batched  map[string]bool             // topics that have batch queues
+	deleting map[string]bool             // topics whose directories are being removed
+	starts   map[string]int64            // queue.topicStart of the topics for which it was set
 }
 
 func newQueueTable() queueTable {
 	return queueTable{
-		byName: make(map[QueueName]*queue), batched: make(map[string]bool), deleting: make(map[string]bool),
-		starts: make(map[string]*atomic.Int64),
+		light: make(map[string]*queue), byTopic: make(map[string]map[int32]*queue), batched: make(map[string]bool),
+		deleting: make(map[string]bool), starts: make(map[string]int64),
 	}
 }
+
+func isLight(topic string, id int32) bool { return id == 0 && strings.HasPrefix(topic, lmqPrefix) }
 
 // get returns a queue, or nil if it never had a message.
 func (t *queueTable) get(topic string, id int32) *queue {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.byName[QueueName{topic, id}]
+	return t.getLocked(topic, id)
 }
 
-// has reports whether one of the topics may have queues.
-func (t *queueTable) has(topics iter.Seq[string]) bool {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	for topic := range topics {
-		if t.starts[topic] != nil {
-			return true
-		}
+func (t *queueTable) getLocked(topic string, id int32) *queue {
+	if isLight(topic, id) {
+		return t.light[topic]
 	}
-	return false
+	return t.byTopic[topic][id]
 }
 
-// all returns the queues, in no order.
-func (t *queueTable) all() []*queue {
+// of returns the queues of a topic, in no order.
+func (t *queueTable) of(topic string) []*queue {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	list := make([]*queue, 0, len(t.byName))
-	for _, q := range t.byName {
+	return t.ofLocked(topic)
+}
+
+func (t *queueTable) ofLocked(topic string) []*queue {
+	list := slices.Collect(maps.Values(t.byTopic[topic]))
+	if q := t.light[topic]; q != nil {
 		list = append(list, q)
 	}
 	return list
 }
 
-func (t *queueTable) addLocked(name QueueName, cq *consumequeue.Queue) *queue {
-	start := t.starts[name.Topic]
-	if start == nil {
-		start = new(atomic.Int64)
-		t.starts[name.Topic] = start
+// ordinary returns all queues but the light message queues, in no order.
+func (t *queueTable) ordinary() (list []*queue) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, queues := range t.byTopic {
+		list = slices.AppendSeq(list, maps.Values(queues))
 	}
-	q := &queue{Queue: cq, name: name, topic: []byte(name.Topic), topicStart: start}
+	return list
+}
+
+// all returns the queues, in no order.
+func (t *queueTable) all() []*queue {
+	list := t.ordinary()
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return slices.AppendSeq(slices.Grow(list, len(t.light)), maps.Values(t.light))
+}
+
+func (t *queueTable) addLocked(cq *consumequeue.Queue) *queue {
+	q, name := &queue{Queue: cq}, cq.Name()
 	q.counter.Owner = q
-	t.byName[name] = q
+	q.topicStart.Store(t.starts[name.Topic])
+	switch {
+	case isLight(name.Topic, name.ID):
+		t.light[name.Topic] = q
+	case t.byTopic[name.Topic] == nil:
+		t.byTopic[name.Topic] = map[int32]*queue{name.ID: q}
+	default:
+		t.byTopic[name.Topic][name.ID] = q
+	}
 	if cq.Layout() == consumequeue.Batch {
 		t.batched[name.Topic] = true
 	}
@@ -110,11 +142,17 @@ func (t *queueTable) setBatched(topic string) {
 func (t *queueTable) remove(q *queue) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	had := t.byName[q.name] == q
-	if had {
-		delete(t.byName, q.name)
+	switch name := q.Name(); {
+	case t.getLocked(name.Topic, name.ID) != q:
+		return false
+	case isLight(name.Topic, name.ID):
+		delete(t.light, name.Topic)
+	case len(t.byTopic[name.Topic]) == 1:
+		delete(t.byTopic, name.Topic)
+	default:
+		delete(t.byTopic[name.Topic], name.ID)
 	}
-	return had
+	return true
 }
 
 // removeTopics removes the queues of topics and returns them. taken has the topics that no other goroutine is deleting. They get no new
@@ -128,12 +166,9 @@ func (t *queueTable) removeTopics(topics []string) (list []*queue, taken map[str
 			t.deleting[topic], taken[topic] = true, true
 			delete(t.batched, topic)
 			delete(t.starts, topic)
-		}
-	}
-	for name, q := range t.byName {
-		if taken[name.Topic] {
-			list = append(list, q)
-			delete(t.byName, name)
+			list = append(list, t.ofLocked(topic)...)
+			delete(t.light, topic)
+			delete(t.byTopic, topic)
 		}
 	}
 	return list, taken
@@ -147,36 +182,20 @@ func (t *queueTable) removed(topics map[string]bool) {
 	}
 }
 
-// count returns the number of queues that have messages, and of their units. The next start compares these totals to detect
-// missing or short queues. No group may be dispatched meanwhile.
-func (t *queueTable) count() (queues, units int64) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	for _, q := range t.byName {
-		if n := q.Len(); n > 0 {
-			queues++
-			units += n
-		}
-	}
-	return queues, units
-}
-
 // topicStart returns queue.topicStart of a topic. ok is false if the topic has no queues.
 func (t *queueTable) topicStart(topic string) (physicalOffset int64, ok bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if start := t.starts[topic]; start != nil {
-		return start.Load(), true
-	}
-	return 0, false
+	physicalOffset, ok = t.starts[topic]
+	return physicalOffset, ok || t.byTopic[topic] != nil || t.light[topic] != nil
 }
 
 // setTopicStart sets queue.topicStart of a topic, which may get its queues later.
 func (t *queueTable) setTopicStart(topic string, physicalOffset int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.starts[topic] == nil {
-		t.starts[topic] = new(atomic.Int64)
+	t.starts[topic] = physicalOffset
+	for _, q := range t.ofLocked(topic) {
+		q.topicStart.Store(physicalOffset)
 	}
-	t.starts[topic].Store(physicalOffset)
 }

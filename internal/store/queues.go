@@ -6,6 +6,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,8 +31,7 @@ func (s *Store) createQueue(topic string, id int32, physicalOffset int64) (*queu
 	t := &s.queues
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	name := QueueName{topic, id}
-	if q := t.byName[name]; q != nil {
+	if q := t.getLocked(topic, id); q != nil {
 		return q, nil
 	}
 	// TopicExists is called with the lock held: a topic is removed from the settings before DeleteTopic takes the lock.
@@ -41,12 +41,12 @@ func (s *Store) createQueue(topic string, id int32, physicalOffset int64) (*queu
 	if t.deleting[topic] {
 		return nil, fmt.Errorf("topic %s is being deleted", topic)
 	}
-	name.Topic = strings.Clone(topic) // the caller's string may be part of a request's memory
-	cq, err := s.sets[t.layoutLocked(topic, batch, known)].New(consumequeue.Name{Topic: name.Topic, ID: name.QueueID})
+	topic = strings.Clone(topic) // the caller's string may be part of a request's memory
+	cq, err := s.sets[t.layoutLocked(topic, batch, known)].New(consumequeue.Name{Topic: topic, ID: id})
 	if err != nil {
 		return nil, err
 	}
-	return t.addLocked(name, cq), nil
+	return t.addLocked(cq), nil
 }
 
 // start returns the physical offset from which on messages of the queue can be read.
@@ -74,22 +74,23 @@ func (q *queue) put(r *queueRecord) (consumequeue.PutResult, int) {
 }
 
 // Queues returns the names of all queues, in no order.
-func (s *Store) Queues() []QueueName {
-	var names []QueueName
-	for _, q := range s.queues.all() {
-		names = append(names, q.name)
+func (s *Store) Queues() []QueueName { return namesOf(s.queues.all()) }
+
+// OrdinaryQueues is like Queues without the light message queues, of which there can be millions.
+func (s *Store) OrdinaryQueues() []QueueName { return namesOf(s.queues.ordinary()) }
+
+func namesOf(queues []*queue) []QueueName {
+	names := make([]QueueName, len(queues))
+	for i, q := range queues {
+		names[i] = q.name()
 	}
 	return names
 }
 
 // QueueIDs returns the ids of the queues of a topic, in no order.
 func (s *Store) QueueIDs(topic string) (ids []int32) {
-	s.queues.mu.RLock()
-	defer s.queues.mu.RUnlock()
-	for name := range s.queues.byName {
-		if name.Topic == topic {
-			ids = append(ids, name.QueueID)
-		}
+	for _, q := range s.queues.of(topic) {
+		ids = append(ids, q.Name().ID)
 	}
 	return ids
 }
@@ -97,9 +98,9 @@ func (s *Store) QueueIDs(topic string) (ids []int32) {
 // OtherTypes returns the topics that have queues of another type than Topics.BatchTopic requires. Open replaces them.
 func (s *Store) OtherTypes() map[string]bool {
 	topics := map[string]bool{}
-	for _, q := range s.queues.all() {
-		if batch, ok := s.deps.Topics.BatchTopic(q.name.Topic); ok && batch != (q.Layout() == consumequeue.Batch) {
-			topics[q.name.Topic] = true
+	for _, q := range s.queues.ordinary() {
+		if batch, ok := s.deps.Topics.BatchTopic(q.name().Topic); ok && batch != (q.Layout() == consumequeue.Batch) {
+			topics[q.name().Topic] = true
 		}
 	}
 	return topics
@@ -207,10 +208,8 @@ func (s *Store) deleteTopics(names []string) error {
 		s.dispatched.mu.Unlock()
 	}
 	for _, set := range s.sets {
-		for topic := range topics {
-			if err := set.RemoveTopic(topic); err != nil {
-				return err
-			}
+		if err := set.RemoveTopic(slices.Collect(maps.Keys(topics))...); err != nil {
+			return err
 		}
 	}
 	if len(gone) == 0 {

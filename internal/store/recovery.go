@@ -128,7 +128,7 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 		s.logger.Info("messages of topics that do not exist were skipped; the topics were deleted, or their settings were lost",
 			"topics", len(names), "names", names[:min(len(names), 10)])
 	}
-	s.logger.Info("store opened", "end", logEnd, "queues", len(s.queues.byName), "scanned_from", from, "scanned_records", r.records,
+	s.logger.Info("store opened", "end", logEnd, "queues", len(s.queues.all()), "scanned_from", from, "scanned_records", r.records,
 		"took", time.Since(began).Round(time.Millisecond))
 	return end, logEnd, nil
 }
@@ -207,7 +207,7 @@ func (r *recovery) loadQueues() error {
 	if err != nil || r.mark.Number == 0 {
 		return err
 	}
-	if queues, units := r.s.queues.count(); queues != r.mark.Queues || units != r.mark.Units {
+	if queues, units := r.s.sets.count(); queues != r.mark.Queues || units != r.mark.Units {
 		r.s.logger.Warn("consume queues are missing or incomplete; rebuilding them from the whole commit log",
 			"queues", queues, "expected_queues", r.mark.Queues, "units", units, "expected_units", r.mark.Units)
 		r.rebuild = true
@@ -290,14 +290,13 @@ func (r *recovery) loadQueue(layout consumequeue.Layout, of consumequeue.Name, l
 	if err := cq.Load(limit, trust); err != nil {
 		return err
 	}
-	name := QueueName{of.Topic, of.ID}
 	r.s.queues.mu.Lock()
 	defer r.s.queues.mu.Unlock()
-	if r.s.queues.byName[name] != nil {
+	if r.s.queues.getLocked(of.Topic, of.ID) != nil {
 		return fmt.Errorf("topic %s has simple queues and batch queues: remove its directory in %s or in %s", of.Topic,
 			r.s.sets[consumequeue.Simple].Dir(), r.s.sets[consumequeue.Batch].Dir())
 	}
-	r.s.queues.addLocked(name, cq)
+	r.s.queues.addLocked(cq)
 	return nil
 }
 
@@ -337,7 +336,7 @@ func (r *recovery) scanFrom() (int64, error) {
 
 // hasSimpleQueues reports whether there are simple queues. Every broker has some, so otherwise the queues were lost.
 func (r *recovery) hasSimpleQueues() bool {
-	for _, q := range r.s.queues.byName {
+	for _, q := range r.s.queues.all() {
 		if q.Layout() == consumequeue.Simple {
 			return true
 		}
@@ -354,7 +353,7 @@ func (r *recovery) javaScanFrom() int64 {
 		j.QueuePhysical = 0
 	}
 	reached := int64(0)
-	for _, q := range s.queues.byName {
+	for _, q := range s.queues.all() {
 		reached = max(reached, q.PhysicalEnd())
 	}
 	starts := s.log.Files().Starts()
@@ -404,7 +403,7 @@ func (r *recovery) truncate(from, end int64) error {
 			return err
 		}
 	}
-	for _, q := range s.queues.byName {
+	for _, q := range s.queues.all() {
 		if at := q.PhysicalEnd(); at > end || at == 0 && q.End() > 0 {
 			if err := q.Save(); err != nil {
 				return err

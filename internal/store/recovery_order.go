@@ -123,5 +123,5 @@ func (r *recovery) decideAllHeld(fill bool) error {
 func (r *recovery) skip(q *queue, record *queueRecord) {
 	r.s.logger.Error("commit log is damaged: the queue offset or queue of a message is wrong; it is lost unless another broker has it",
 		"file", r.s.log.Files().Path(record.physicalOffset), "offset", record.physicalOffset,
-		"topic", q.name.Topic, "queue", q.name.QueueID, "queue_offset", record.queueOffset, "expected_queue_offset", q.End())
+		"topic", q.name().Topic, "queue", q.name().QueueID, "queue_offset", record.queueOffset, "expected_queue_offset", q.End())
 }

@@ -181,7 +181,7 @@ func numberOf(properties []byte, name string) (int64, bool) {
 // if the record's topic was deleted, also if there is a new topic with the name, or if the topic name is not valid. It
 // does not keep topic.
 func (r *recovery) queueNamed(topic string, id int32, physicalOffset int64) (*queue, error) {
-	if q := r.s.queues.byName[QueueName{topic, id}]; q != nil {
+	if q := r.s.queues.get(topic, id); q != nil {
 		return q, nil
 	}
 	valid := ValidTopic(topic)
@@ -206,7 +206,7 @@ func (r *recovery) fillGaps(from, end int64) error {
 	if !r.rebuild {
 		low := from
 		for q := range r.gaps {
-			r.s.logger.Error("consume queue is incomplete; adding the missing messages from the commit log", "topic", q.name.Topic, "queue", q.name.QueueID, "offset", q.End())
+			r.s.logger.Error("consume queue is incomplete; adding the missing messages from the commit log", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", q.End())
 			low = min(low, q.PhysicalEnd())
 		}
 		start = max(start, low)

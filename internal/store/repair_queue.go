@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"maps"
 	"slices"
@@ -28,11 +29,13 @@ import (
 type queueRepair struct {
 	mu     sync.Mutex // held during a repair
 	failed []failedSearch
-
-	// checked has hashes of the last units that checkEntry found valid, by unit number. The broker reads the same entries many times while
-	// it waits for them to become due.
-	checked atomic.Pointer[[512]atomic.Uint64]
 }
+
+// checkedUnits has hashes of the last units that checkEntry found valid. The broker reads the same entries many times while it waits for
+// them to become due.
+type checkedUnits [8192]atomic.Uint64
+
+var checkedSeed = maphash.MakeSeed()
 
 // span is a range of unit numbers or physical offsets, without end.
 type span struct{ begin, end int64 }
@@ -51,17 +54,17 @@ func (q *queue) repairable(n int64) bool { return q.numbersRecords() && !q.Recen
 // numbersRecords reports whether the record of each unit has the ID of the queue, and the number of the unit as its queue offset.
 func (q *queue) numbersRecords() bool { return q.Layout() == consumequeue.Simple && !q.isLMQ() }
 
-func (q *queue) isLMQ() bool { return strings.HasPrefix(q.name.Topic, lmqPrefix) }
+func (q *queue) isLMQ() bool { return strings.HasPrefix(q.name().Topic, lmqPrefix) }
 
 // isAt reports whether a record has the ID of the queue and queue offset n. Its length must have been checked with checkRecord.
 func (q *queue) isAt(record []byte, n int64) bool {
 	be := binary.BigEndian
-	return int64(be.Uint64(record[message.PosQueueOffset:])) == n && int32(be.Uint32(record[message.PosQueueID:])) == q.name.QueueID
+	return int64(be.Uint64(record[message.PosQueueOffset:])) == n && int32(be.Uint32(record[message.PosQueueID:])) == q.name().QueueID
 }
 
 // setPosition sets the queue ID and queue offset in the copy of a record in which they are damaged. A consumer would commit the wrong offset.
 func (q *queue) setPosition(record []byte, n int64) {
-	binary.BigEndian.PutUint32(record[message.PosQueueID:], uint32(q.name.QueueID))
+	binary.BigEndian.PutUint32(record[message.PosQueueID:], uint32(q.name().QueueID))
 	binary.BigEndian.PutUint64(record[message.PosQueueOffset:], uint64(n))
 }
 
@@ -85,11 +88,8 @@ func (s *Store) checkEntry(q *queue, n int64, u consumequeue.Unit) (consumequeue
 	if u.Filler() || !q.repairable(n) {
 		return u, nil
 	}
-	if q.repair.checked.Load() == nil {
-		q.repair.checked.CompareAndSwap(nil, new([512]atomic.Uint64))
-	}
-	checked := q.repair.checked.Load()
-	slot, hash := &checked[n%int64(len(checked))], uint64(n+1)*0x9e3779b97f4a7c15^uint64(u.PhysicalOffset)^uint64(u.Size)<<32
+	key := maphash.Comparable(checkedSeed, q) + uint64(n)
+	slot, hash := &s.checked[key%uint64(len(s.checked))], key*0x9e3779b97f4a7c15^uint64(u.PhysicalOffset)^uint64(u.Size)<<32
 	if slot.Load() == hash {
 		return u, nil
 	}
@@ -103,7 +103,10 @@ func (s *Store) checkEntry(q *queue, n int64, u consumequeue.Unit) (consumequeue
 // repairUnit returns the right content of unit n, which was read as u. If the log does not have the record, it returns u, and valid is
 // false. Errors are temporary. It may read much of the log, and wait for other brokers.
 func (s *Store) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumequeue.Unit, valid bool, err error) {
-	r := &q.repair
+	if q.repair.Load() == nil {
+		q.repair.CompareAndSwap(nil, &queueRepair{})
+	}
+	r := q.repair.Load()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	restored := map[span]bool{}
@@ -128,7 +131,7 @@ func (s *Store) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumeque
 			r.failed = slices.Delete(r.failed, i, i+1)
 		}
 		if err != nil {
-			return u, false, fmt.Errorf("check entry %d of queue %d of topic %s: %w", n, q.name.QueueID, q.name.Topic, err)
+			return u, false, fmt.Errorf("check entry %d of queue %d of topic %s: %w", n, q.name().QueueID, q.name().Topic, err)
 		}
 	}
 }
@@ -173,10 +176,11 @@ func (s *Store) rebuildUnits(q *queue, n int64) error {
 	if len(found) > 0 {
 		path, at := q.FilePosition(f.units.begin)
 		s.logger.Warn("damaged consume queue entries were rebuilt from the commit log",
-			"topic", q.name.Topic, "queue", q.name.QueueID, "file", path, "offset", at, "entry", f.units.begin, "count", len(found))
+			"topic", q.name().Topic, "queue", q.name().QueueID, "file", path, "offset", at, "entry", f.units.begin, "count", len(found))
 	}
 	if _, valid, _ := s.checkUnit(q, n); !valid || int64(len(found)) < f.units.end-f.units.begin {
-		q.repair.failed = append(q.repair.failed, f)
+		r := q.repair.Load()
+		r.failed = append(r.failed, f)
 	}
 	return nil
 }
@@ -230,8 +234,8 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 			sc.Reset(next, readable)
 		case err != nil:
 			return found, err
-		case r.QueueID == q.name.QueueID && f.units.contains(r.QueueOffset) && text(r.Topic) == q.name.Topic && queued(r.SysFlag) &&
-			r.PhysicalOffset >= start && s.deps.Topics.TopicExists(q.name.Topic, r.PhysicalOffset):
+		case r.QueueID == q.name().QueueID && f.units.contains(r.QueueOffset) && text(r.Topic) == q.name().Topic && queued(r.SysFlag) &&
+			r.PhysicalOffset >= start && s.deps.Topics.TopicExists(q.name().Topic, r.PhysicalOffset):
 			// It replaces an earlier record with this queue offset, which is of a deleted topic with the same name.
 			found[r.QueueOffset] = consumequeue.Unit{PhysicalOffset: r.PhysicalOffset, Size: r.Size, TagsCode: s.tagsCodeOf(&r)}
 			if f.units.begin > low && r.QueueOffset == f.units.end-1 {

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -277,8 +276,11 @@ func (s *Store) removeQueues(queues ...*queue) error {
 		err := q.RemoveFiles()
 		s.dispatched.mu.Unlock()
 		if err != nil {
-			return fmt.Errorf("remove queue %d of topic %s: %w", q.name.QueueID, q.name.Topic, err)
+			return fmt.Errorf("remove queue %d of topic %s: %w", q.name().QueueID, q.name().Topic, err)
 		}
+	}
+	if err := s.sets[consumequeue.Simple].SyncPack(); err != nil {
+		return err
 	}
 	return s.checkpoints.checkpointLocked(false)
 }
@@ -333,15 +335,18 @@ func (s *Store) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // RemoveOldQueues removes the queues of topics whose last message is below a physical offset, because the master has deleted the topic.
 // It may have created the topic again there: then queues that have no new message yet would keep the old ones.
 func (s *Store) RemoveOldQueues(physicalOffsets map[string]int64) error {
-	if !s.queues.has(maps.Keys(physicalOffsets)) { // usually, if a slave that starts reads thousands of deletions in its log
+	find := func() (old []*queue) {
+		for topic, deleted := range physicalOffsets {
+			old = append(old, slices.DeleteFunc(s.queues.of(topic), func(q *queue) bool { return q.PhysicalEnd() > deleted })...)
+		}
+		return old
+	}
+	if len(find()) == 0 { // usually, if a slave that starts reads thousands of deletions in its log
 		return nil
 	}
 	s.copier.mu.Lock()
 	defer s.copier.mu.Unlock()
-	old := slices.DeleteFunc(s.queues.all(), func(q *queue) bool {
-		end := q.PhysicalEnd()
-		return end == 0 || end > physicalOffsets[q.name.Topic]
-	})
+	old := slices.DeleteFunc(find(), func(q *queue) bool { return q.PhysicalEnd() == 0 })
 	for some := range slices.Chunk(old, removedTogether) {
 		if err := s.removeQueues(some...); err != nil {
 			return err

@@ -56,8 +56,11 @@ func (l retentionLog) SkipRecords(from, limit int64, old func(ms int64) bool) (e
 // retentionQueues is a retention.Queues.
 type retentionQueues struct{ s *Store }
 
-func (l retentionQueues) All() []retention.Queue {
-	queues := l.s.queues.all()
+func (l retentionQueues) All() []retention.Queue { return l.wrap(l.s.queues.all()) }
+
+func (l retentionQueues) Of(topic string) []retention.Queue { return l.wrap(l.s.queues.of(topic)) }
+
+func (l retentionQueues) wrap(queues []*queue) []retention.Queue {
 	wrapped, list := make([]retentionQueue, len(queues)), make([]retention.Queue, len(queues))
 	for i, q := range queues {
 		wrapped[i] = retentionQueue{l.s, q}
@@ -86,10 +89,7 @@ func (l retentionQueues) RemoveExpired(ctx context.Context) error {
 	logMin := s.log.Min()
 	var errs []error
 	var packed []*queue // they share one sync, and need no pauses
-	for _, q := range s.queues.all() {
-		if q.Files() < 2 {
-			continue
-		}
+	for _, q := range s.checkpoints.longQueues() {
 		if q.Packed() {
 			packed = append(packed, q)
 			continue
@@ -111,8 +111,8 @@ func (l retentionQueues) RemoveExpired(ctx context.Context) error {
 
 func (l retentionQueues) Bytes() int64 {
 	bytes := int64(0)
-	for _, q := range l.s.queues.all() {
-		bytes += q.Len() * int64(q.Layout().UnitSize())
+	for _, set := range l.s.sets {
+		bytes += set.Units() * int64(set.Layout().UnitSize())
 	}
 	if l.s.index != nil {
 		bytes += l.s.index.x.Bytes()
@@ -126,9 +126,9 @@ type retentionQueue struct {
 	q *queue
 }
 
-func (l *retentionQueue) Topic() string { return l.q.name.Topic }
+func (l *retentionQueue) Topic() string { return l.q.name().Topic }
 
-func (l *retentionQueue) ID() int32 { return l.q.name.QueueID }
+func (l *retentionQueue) ID() int32 { return l.q.name().QueueID }
 
 func (l *retentionQueue) Start() int64 {
 	low, end := l.q.Range(l.s.start(l.q))

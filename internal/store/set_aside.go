@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store/compactfile"
 )
 
 // SetAside removes the messages of a closed store, and everything that is derived from them. If suffix is not empty, files and directories
@@ -17,7 +18,7 @@ import (
 func SetAside(fsys vfs.FS, cfg *Config, suffix string) error {
 	paths := append(cfg.logDirs(), cfg.oldLogDirs()...)
 	paths = append(paths, cfg.queueDir(), cfg.packedDir(), cfg.batchQueueDir(), cfg.extDir(), cfg.indexDir(), cfg.checkpointPath())
-	for _, name := range []string{"timerwheel", "timerlog", "config/timercheck"} { // see package timer
+	for _, name := range []string{"timerwheel", "timerlog", "config/timercheck", "config/" + compactfile.CatalogName, compactfile.DirName} {
 		paths = append(paths, filepath.Join(cfg.Root, name))
 	}
 	for _, path := range paths {

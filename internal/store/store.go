@@ -42,6 +42,7 @@ type Store struct {
 	clientRepair chan struct{} // has an element while a request of a client waits for a repair
 
 	queues       queueTable
+	checked      checkedUnits
 	dispatched   dispatched
 	copier       copier
 	stateCounter commitlog.Counter // of state records, which are in no queue

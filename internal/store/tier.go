@@ -5,6 +5,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store/retention"
@@ -33,9 +34,14 @@ type Tier interface {
 	Read(ctx context.Context, topic string, queueID int32, offset int64) (records []byte, err error)
 	// Record returns the record that was at a physical offset, or ErrNoMessage.
 	Record(ctx context.Context, physicalOffset int64) ([]byte, error)
+	// Lacks returns an error if the messages of a topic between the tier and the log are still to come. Otherwise they have expired.
+	Lacks(topic string) error
 
 	retention.Tier
 }
+
+// BeyondLog is a physical offset that no log reaches. A tier may use those from there on for messages that it has imported.
+const BeyondLog int64 = 1 << 62
 
 // tierWait is how long a reader waits for the tier. It is less than the 3 s after which clients give up.
 const tierWait = 2 * time.Second
@@ -87,6 +93,11 @@ func (t tiered) queueRange(topic string, queueID int32) (low, end int64) {
 func (t tiered) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	records, res := t.s.Local().Read(dst, r)
 	first, next := t.archived(r.Topic, r.QueueID)
+	if res.Status == OffsetTooSmall && r.Offset >= next && t.s.deps.Tier != nil {
+		if res.Err = t.s.deps.Tier.Lacks(r.Topic); res.Err != nil {
+			res.Status, res.Next = Unreadable, r.Offset
+		}
+	}
 	if first == next {
 		return records, res
 	}
@@ -110,7 +121,7 @@ func (t tiered) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next i
 	defer cancel()
 	records, err := t.s.deps.Tier.Read(ctx, r.Topic, r.QueueID, r.Offset)
 	res.Status, res.Next = NoMatchedMessage, r.Offset
-	if err == nil && len(records) == 0 { // they were lost before the upload
+	if err == nil && len(records) == 0 { // compaction has removed them, or they were lost before the upload
 		res.Next = max(next, r.Offset)
 	}
 	limits := &t.s.config().Limits
@@ -160,10 +171,14 @@ func (t tiered) timeOf(topic string, queueID int32, offset int64) int64 {
 func (t tiered) view(physicalOffset int64) ([]byte, error) {
 	var r message.Record
 	record, err := t.s.ViewRecord(nil, physicalOffset, &r)
-	if err == nil || t.s.deps.Tier == nil || physicalOffset >= t.s.log.Min() {
+	if err == nil || t.s.deps.Tier == nil || physicalOffset >= t.s.log.Max() && physicalOffset < BeyondLog {
 		return record, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), tierWait)
 	defer cancel()
-	return t.s.deps.Tier.Record(ctx, physicalOffset)
+	kept, tierErr := t.s.deps.Tier.Record(ctx, physicalOffset) // also within the log: the topic may have a shorter retention time
+	if errors.Is(tierErr, ErrNoMessage) {
+		return nil, err
+	}
+	return kept, tierErr
 }

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -47,8 +48,11 @@ func startServer(t testing.TB, prepare func(data string), args ...string) *serve
 	if prepare != nil {
 		prepare(data)
 	}
+	if !slices.Contains(args, "--mirror") { // a mirror takes the names of its source
+		args = append([]string{"--set", "brokerName=broker-a"}, args...)
+	}
 	cmd := exec.Command(binary(), append([]string{"server", "--data", data, "--nameserver-listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
-		"--grpc-listen", "127.0.0.1:0", "--set", "enablePropertyFilter=true", "--set", "traceTopicEnable=true", "--set", "brokerName=broker-a", "--set", "transactionCheckInterval=600000"}, args...)...)
+		"--grpc-listen", "127.0.0.1:0", "--set", "enablePropertyFilter=true", "--set", "traceTopicEnable=true", "--set", "transactionCheckInterval=600000"}, args...)...)
 	var log bytes.Buffer
 	cmd.Stderr = &log
 	out, err := cmd.StdoutPipe()

@@ -100,6 +100,7 @@ func chartSecrets(t *testing.T) map[string]map[string]string {
 	return map[string]map[string]string{
 		"mq-tls":  {"ca.crt": read(ca.CertFile), "tls.crt": read(cert.CertFile), "tls.key": read(cert.KeyFile)},
 		"mq-keys": {"cluster.key": read(keyFile(t, "c")), "backup.key": read(keyFile(t, "b")), "admin.key": "the-key-of-admin\n"},
+		"mq-peer": {"GODDARD_MIRROR_ACCESS_KEY": "admin", "GODDARD_MIRROR_SECRET_KEY": "the-key-of-admin"},
 		"mq-s3":   {"AWS_ACCESS_KEY_ID": "id-in-secret", "AWS_SECRET_ACCESS_KEY": "test"},
 	}
 }
@@ -169,7 +170,7 @@ func installChart(t *testing.T, values string, flags ...string) (pods []*process
 func TestChartWithDefaults(t *testing.T) {
 	t.Parallel()
 	// Values that are missing after helm upgrade --reuse-values.
-	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, s3: null, serviceAccount: null}")
+	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, mirror: null, s3: null, serviceAccount: null}")
 	inPod("goddard backup status", "no backups are scheduled")
 }
 
@@ -203,9 +204,27 @@ func TestChartPassesCredentialsToS3(t *testing.T) {
 	inPod("goddard backup status", "Credential=id-in-secret/")
 }
 
+func TestChartForAMirror(t *testing.T) {
+	t.Parallel()
+	const key = "clusterKey: {secretName: mq-keys, secretKey: cluster.key}"
+	_, atSource := installChart(t, "{replicas: 1, "+key+"}")
+	file := filepath.Join(t.TempDir(), "address")
+	atSource("printf %s $NAMESRV_ADDR > "+file+" && goddard topic create orders && echo created", "created")
+	source, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, inPod := installChart(t, fmt.Sprintf("mirror: {nameServers: [%q], credentials: {secretName: mq-peer}, %s}", source, key))
+	inPod("echo copies: $(goddard mirror status | grep -c following)", "copies: 3")
+	inPod("goddard topic list", "orders")
+}
+
 func TestChartRefusesMistakes(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
+		"mirror: {credentials: {secretName: c}}":                                        "need mirror.nameServers",
+		"mirror: {nameServers: [s], clusterKey: {secretName: k}, tls: {enabled: true}}": "excludes mirror.tls",
+
 		"auth: on":                               "needs firstKey",
 		"{auth: log, firstKey: {secretName: k}}": "needs clusterKey",
 		"auth: {enabled: true}":                  "want true, false or log",

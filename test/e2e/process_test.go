@@ -76,6 +76,8 @@ func environ() []string {
 
 // process is a goddard server process. It can be stopped and started again; log collects the output of all runs.
 type process struct {
+	env []string // further variables, as NAME=VALUE
+
 	t    testing.TB
 	args []string
 	log  lockedBuffer
@@ -108,7 +110,7 @@ func (p *process) start() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	cmd := exec.Command(p.args[0], p.args[1:]...)
-	cmd.Env = environ()
+	cmd.Env = append(environ(), p.env...)
 	cmd.Stdout, cmd.Stderr = &p.log, &p.log
 	cmd.SysProcAttr = killWithParent()
 	if err := cmd.Start(); err != nil {

@@ -45,6 +45,20 @@ backup:
     secretName: ""
     secretKey: key
 
+# Makes a new release the mirror of another cluster, see docs/operate/mirror.md. Each server has all groups, whatever groupReplicas says.
+mirror:
+  nameServers: [] # HOST:PORT, of the source. Default: no mirror
+  clusterKey: # of a Goddard source. It replaces tls
+    secretName: ""
+    secretKey: key
+  credentials: # of an administrator of the source
+    secretName: "" # its entries become variables: GODDARD_MIRROR_ACCESS_KEY and GODDARD_MIRROR_SECRET_KEY
+  tls:
+    enabled: false # each of the next three values enables it, too
+    caSecretName: "" # a Secret with ca.crt. Default: the public authorities
+    certSecretName: "" # a Secret with tls.crt and tls.key, if the source asks for a certificate
+    serverName: "" # in the certificates of the source. Default: the host of each address
+
 # Credentials for backups and tiered storage.
 s3:
   secretName: "" # its entries become variables: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY

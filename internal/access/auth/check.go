@@ -99,7 +99,7 @@ func (a *account) hasSecret(text string) bool {
 
 // lookUp returns an account that may log in, or nil.
 func (k *Check) lookUp(name []byte) *account {
-	switch a := k.rules.accounts[string(name)]; {
+	switch a := k.rules.accounts.get(name); {
 	case a == nil:
 		k.failure = fmt.Sprintf("User:%s is not found.", shown(name))
 	case a.Disabled:
@@ -211,7 +211,7 @@ func (k *Check) Need(actions Actions, kind Kind, name []byte) {
 		return
 	}
 	if kind == Cluster {
-		name = k.guard.cluster
+		name = *k.guard.cluster.Load()
 	}
 	if k.holder != nil {
 		k.scratch = append(k.scratch[:0], byte(actions), byte(kind), byte(len(k.member)))
@@ -250,7 +250,7 @@ const NeedsAdmin = "The request needs the role admin."
 // Server requires the rights of a server: the cluster key, a trusted address or the role admin.
 func (k *Check) Server() {
 	if k.Known(); k.refusal == nil && !k.free {
-		k.deny(Resource{Kind: Cluster, Name: string(k.guard.cluster)}, All, nil)
+		k.deny(Resource{Kind: Cluster, Name: string(*k.guard.cluster.Load())}, All, nil)
 		k.refusal.Role = Admin
 		k.refusal.Reason += " " + NeedsAdmin
 	}

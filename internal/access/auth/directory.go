@@ -46,14 +46,15 @@ type Directory struct {
 	cfg        DirectoryConfig
 	unenforced atomic.Bool // see Notices
 
-	mu     sync.Mutex // held while the guard gets the users, so that older ones do not replace newer ones
-	passed []User
+	mu       sync.Mutex        // held while the guard gets the users, so that older ones do not replace newer ones
+	changes  *metadata.Watcher // of the users; open as long as the store
+	withKeys map[string]bool   // names of the users with keys, while access control is off
 }
 
 // NewDirectory returns a directory, and passes its users to the guard.
 func NewDirectory(cfg DirectoryConfig) *Directory {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	d := &Directory{cfg: cfg}
+	d := &Directory{cfg: cfg, changes: cfg.Store.Watch(Users), withKeys: map[string]bool{}}
 	d.refresh()
 	return d
 }
@@ -84,43 +85,51 @@ func (d *Directory) Shared() bool { return d.cfg.Store.Shared() }
 
 // Run passes changes that other servers have made to the guard, until ctx ends.
 func (d *Directory) Run(ctx context.Context) error {
-	w := d.cfg.Store.Watch(Users)
-	defer w.Close()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-w.C:
-			w.Take()
+		case <-d.changes.C:
 			d.refresh()
 		}
 	}
 }
 
+// refresh applies the changes of users since its last call.
 func (d *Directory) refresh() {
-	if d.cfg.Guard == nil {
-		if unenforced := slices.ContainsFunc(d.List(), func(u User) bool { return len(u.Keys) > 0 }); !d.unenforced.Swap(unenforced) && unenforced {
-			d.cfg.Logger.Warn(unenforcedNotice)
-		}
-		return
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if users := d.List(); !reflect.DeepEqual(users, d.passed) {
-		d.passed = users
-		d.cfg.Guard.SetUsers(users)
+	changed := map[string]User{}
+	for _, e := range d.changes.Take() {
+		changed[e.Key] = userIn(&e)
 	}
+	if d.cfg.Guard != nil {
+		d.cfg.Guard.changeUsers(changed)
+		return
+	}
+	for name, u := range changed {
+		if d.withKeys[name] = true; len(u.Keys) == 0 {
+			delete(d.withKeys, name)
+		}
+	}
+	if unenforced := len(d.withKeys) > 0; !d.unenforced.Swap(unenforced) && unenforced {
+		d.cfg.Logger.Warn(unenforcedNotice)
+	}
+}
+
+// userIn returns the user of an entry, or the zero User for a deletion.
+func userIn(e *metadata.Entry) (u User) {
+	if !e.Deleted && (e.Decode(&u) != nil || u.Name != e.Key) { // it would replace the user with that name
+		return User{Name: e.Key, Disabled: true}
+	}
+	return u
 }
 
 // List returns the users by name. A user that cannot be decoded is disabled.
 func (d *Directory) List() []User {
 	var users []User
 	for _, e := range d.cfg.Store.List(Users) {
-		var u User
-		if e.Decode(&u) != nil || u.Name != e.Key { // it would replace the user with that name
-			u = User{Name: e.Key, Disabled: true}
-		}
-		users = append(users, u)
+		users = append(users, userIn(&e))
 	}
 	return users
 }
@@ -251,7 +260,7 @@ func (d *Directory) attempt(ctx context.Context, name string, change func(u *Use
 // checkNotInFile returns an error for a user that a file defines. A change in the metadata would replace it, or have no effect.
 func (d *Directory) checkNotInFile(name string) error {
 	if g := d.cfg.Guard; g != nil {
-		if a := g.rules.Load().accounts[name]; a != nil && a.File != "" {
+		if a := g.rules.Load().accounts.get([]byte(name)); a != nil && a.File != "" {
 			return Invalid("user %s is defined in %s: change that file", name, a.File)
 		}
 	}

@@ -32,7 +32,7 @@ func (g *Guard) Explain(q Question) Decision {
 
 func (g *Guard) explain(q Question) (allowed bool, reason string) {
 	now := g.rules.Load()
-	a := now.accounts[q.User]
+	a := now.accounts.get([]byte(q.User))
 	switch {
 	case q.From.IsValid() && now.trusted.has(q.From):
 		return true, q.From.String() + " is in globalWhiteRemoteAddresses"
@@ -47,7 +47,7 @@ func (g *Guard) explain(q Question) (allowed bool, reason string) {
 	}
 	asked := need{kind: q.Resource.Kind, name: []byte(q.Resource.Name)}
 	if asked.kind == Cluster {
-		asked.name = g.cluster
+		asked.name = *g.cluster.Load()
 	}
 	r, about := g.decide(a, asked, nil, q.Actions, q.From)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +42,7 @@ type Config struct {
 type Guard struct {
 	cfg     Config
 	log     *slog.Logger
-	cluster []byte
+	cluster atomic.Pointer[[]byte]
 	own     signing.Credentials // see ServerUser
 
 	rules    atomic.Pointer[rules]
@@ -50,20 +51,29 @@ type Guard struct {
 	refusals refusals
 	refused  atomic.Int64
 
-	mu     sync.Mutex // held while the rules are replaced; guards their sources
-	stored []User
-	plain  Plain
+	mu      sync.Mutex // held while the rules are replaced; guards their sources
+	stored  map[string]User
+	inFiles map[string]User // the users of plain
+	plain   Plain
 }
 
 // NewGuard returns a guard that knows no users yet, except for servers.
 func NewGuard(cfg Config) *Guard {
 	g := &Guard{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), cluster: []byte(cmp.Or(cfg.Cluster, "DefaultCluster")),
+		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
 	}
 	g.refusals.counts = map[Refusal]*RefusalCount{}
-	g.update(func() {})
+	g.SetUsers(nil)
+	g.SetCluster(cfg.Cluster)
 	return g
+}
+
+// SetCluster replaces Config.Cluster. A mirror learns the name from its source. g may be nil.
+func (g *Guard) SetCluster(name string) {
+	if g != nil {
+		g.cluster.Store(new([]byte(cmp.Or(name, "DefaultCluster"))))
+	}
 }
 
 // LogOnly reports whether refused requests are served.
@@ -104,55 +114,105 @@ func (g *Guard) ExemptCode(code int32) (anonymous, unchecked bool) {
 }
 
 // SetUsers replaces the users that are not from files. When it returns, connections that have lost a right are closed.
-func (g *Guard) SetUsers(users []User) { g.update(func() { g.stored = users }) }
+func (g *Guard) SetUsers(users []User) { g.update(func() { g.stored = usersByName(users) }) }
 
 // SetPlain is SetUsers for the content of RocketMQ's files.
-func (g *Guard) SetPlain(p Plain) { g.update(func() { g.plain = p }) }
+func (g *Guard) SetPlain(p Plain) {
+	g.update(func() { g.inFiles, g.plain = usersByName(p.Users), p })
+}
 
-// update changes the sources of the rules, and replaces the rules. Of two users with the same name, the one in a file is not used.
+// usersByName keeps the last of several users with the same name, unless that user has no key.
+func usersByName(users []User) map[string]User {
+	byName := make(map[string]User, len(users))
+	for _, u := range users {
+		if _, known := byName[u.Name]; !known || len(u.Keys) > 0 {
+			byName[u.Name] = u
+		}
+	}
+	return byName
+}
+
+// update changes the sources of the rules, and replaces all rules.
 func (g *Guard) update(change func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	change()
-	users := map[string]User{}
-	for _, u := range slices.Concat(g.plain.Users, g.stored) {
-		if old, inFile := users[u.Name]; inFile && len(u.Keys) == 0 { // a user of the console, such as admin
-			u = old
-		}
-		users[u.Name] = u
-	}
-	ofServers := map[string]bool{}
-	for _, server := range []signing.Credentials{g.cfg.Inner, g.own} {
-		if u := users[server.AccessKey]; server.AccessKey != "" {
-			keys := []Key{{Secret: server.SecretKey}}
-			if u.Role == Admin && !u.Disabled { // the keys of another user with this name must not gain the role
-				keys = append(keys, slices.DeleteFunc(slices.Clone(u.Keys), func(k Key) bool { return k.Secret == server.SecretKey })...)
-			} else {
-				ofServers[server.AccessKey] = true
-			}
-			users[server.AccessKey] = User{Name: server.AccessKey, Role: Admin, Keys: keys}
-		}
-	}
-	now := time.Now()
-	next := &rules{accounts: make(map[string]*account, len(users))}
+	next := new(rules)
 	next.trusted, _ = parseAddresses(g.plain.Trusted...) // checked when the files were read
+	servers := []string{g.cfg.Inner.AccessKey, g.own.AccessKey}
+	g.publishLocked(next, slices.AppendSeq(slices.AppendSeq(servers, maps.Keys(g.inFiles)), maps.Keys(g.stored)))
+	g.reviewAll(func(*holder) bool { return true })
+}
+
+// changeUsers is SetUsers for some users, by name. The zero User deletes. Other accounts and their connections are not checked again.
+func (g *Guard) changeUsers(users map[string]User) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	changed := map[string]bool{}
 	for name, u := range users {
-		next.accounts[name] = newAccount(u, now)
-		next.accounts[name].ofServers = ofServers[name] || name == ServerUser
-		for _, k := range u.Keys {
+		if reflect.DeepEqual(u, g.stored[name]) {
+			continue
+		}
+		if g.stored[name], changed[name] = u, true; u.Name == "" {
+			delete(g.stored, name)
+		}
+	}
+	if len(changed) > 0 {
+		next := *g.rules.Load()
+		g.publishLocked(&next, slices.Collect(maps.Keys(changed)))
+		g.reviewAll(func(h *holder) bool { return h.mayUse(changed) })
+	}
+}
+
+// publishLocked prepares the accounts with some names in new rules, and makes checks use these rules.
+func (g *Guard) publishLocked(next *rules, names []string) {
+	now, prepared := time.Now(), make(map[string]*account, len(names))
+	for _, name := range names {
+		a := g.accountLocked(name, now)
+		if prepared[name] = a; a == nil {
+			continue
+		}
+		for _, k := range a.Keys {
 			if k.Expires.After(now) && (next.expires.IsZero() || k.Expires.Before(next.expires)) {
 				next.expires = k.Expires
 			}
 		}
 	}
+	next.accounts.replace(prepared)
 	g.rules.Store(next)
-	g.reviewAll(true)
+}
+
+// accountLocked returns the account with a name, or nil. Of two users with the same name, the one in a file is not used.
+func (g *Guard) accountLocked(name string, now time.Time) *account {
+	u, found := g.stored[name]
+	if other, inFile := g.inFiles[name]; inFile && len(u.Keys) == 0 { // the stored user, if any, is for the console, such as admin
+		u, found = other, true
+	}
+	ofServers := name == ServerUser
+	for _, server := range []signing.Credentials{g.cfg.Inner, g.own} {
+		if server.AccessKey != name || name == "" {
+			continue
+		}
+		keys := []Key{{Secret: server.SecretKey}}
+		if u.Role == Admin && !u.Disabled { // the keys of another user with this name must not gain the role
+			keys = append(keys, slices.DeleteFunc(slices.Clone(u.Keys), func(k Key) bool { return k.Secret == server.SecretKey })...)
+		} else {
+			ofServers = true
+		}
+		u, found = User{Name: name, Role: Admin, Keys: keys}, true
+	}
+	if !found {
+		return nil
+	}
+	a := newAccount(u, now)
+	a.ofServers = ofServers
+	return a
 }
 
 // Users returns all users that can be authenticated or are disabled, sorted by name, with their secrets.
 func (g *Guard) Users() []User {
 	var users []User
-	for a := range maps.Values(g.rules.Load().accounts) {
+	for a := range g.rules.Load().accounts.each {
 		if a.Name != ServerUser {
 			users = append(users, a.User)
 		}
@@ -176,7 +236,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			if expires := g.rules.Load().expires; !expires.IsZero() && !now.Before(expires) {
 				g.update(func() {})
 			} else if n%sweepEvery == 0 {
-				g.reviewAll(false)
+				g.reviewAll(func(*holder) bool { return false })
 			}
 		}
 	}

@@ -81,13 +81,25 @@ func (g *Guard) admitted(k *Check) {
 // Forget removes what the guard remembers about a connection that has ended.
 func (g *Guard) Forget(conn Conn) { g.holders.Delete(conn) }
 
-// reviewAll forgets closed connections. With changed, it also closes those that have lost a right.
-func (g *Guard) reviewAll(changed bool) {
+// mayUse reports whether the connection may have used the rights of one of some users.
+func (h *holder) mayUse(users map[string]bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for l := range h.rights {
+		if users[l.User] {
+			return true
+		}
+	}
+	return h.full
+}
+
+// reviewAll forgets closed connections. Of the connections that a change affects, it closes those that have lost a right.
+func (g *Guard) reviewAll(affected func(*holder) bool) {
 	now := g.rules.Load()
 	g.holders.Range(func(conn, h any) bool {
 		if conn.(Conn).Closed() {
 			g.holders.Delete(conn)
-		} else if changed {
+		} else if affected(h.(*holder)) {
 			g.review(h.(*holder), now)
 		}
 		return true

@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -39,9 +38,12 @@ func (r Role) Includes(other Role) bool {
 // Passwords returns the passwords of a user, or of all users for "".
 func (d *Directory) Passwords(name string) []Password {
 	var list []Password
-	for _, e := range d.cfg.Store.List(Passwords) {
+	if name != "" {
+		name += "/"
+	}
+	for _, e := range d.cfg.Store.ListPrefix(Passwords, name) {
 		var p Password
-		if (name == "" || strings.HasPrefix(e.Key, name+"/")) && e.Decode(&p) == nil {
+		if e.Decode(&p) == nil {
 			list = append(list, p)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // rules are all users, prepared for checks. They are immutable.
 type rules struct {
-	accounts map[string]*account
+	accounts accounts
 	trusted  addresses // callers from there may do everything (RocketMQ: globalWhiteRemoteAddresses)
 	expires  time.Time // of the first key that expires; zero: none does
 }

@@ -73,6 +73,11 @@ func (b BackupArchive) Interval() time.Duration {
 	return time.Duration(b.IntervalMs) * time.Millisecond
 }
 
+// Failing reports whether an attempt has failed since the last success. A server keeps its error after another server has succeeded.
+func (b BackupArchive) Failing() bool {
+	return slices.ContainsFunc(b.Servers, func(s BackupServer) bool { return s.Error != "" && !s.FailedAt.Before(b.LastSuccess) })
+}
+
 // BackupArchives is like BackupSchedules, but combines the servers that have the same URL.
 func BackupArchives(ctx context.Context, a *admin.Conn, t admin.Target) ([]BackupArchive, error) {
 	servers, err := BackupSchedules(ctx, a, t)

@@ -96,7 +96,7 @@ type brokerTables struct {
 
 func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTables, err error) {
 	t = new(brokerTables)
-	if t.topics, err = topicsAt(ctx, a, b.Addr); err != nil {
+	if t.topics, _, err = topicsAt(ctx, a, b.Addr); err != nil {
 		return nil, err
 	}
 	if t.groups, err = groupadmin.GroupsAt(ctx, a, b.Addr); err != nil {
@@ -115,25 +115,41 @@ func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTabl
 	return t, err
 }
 
-// topicsAt returns the settings of all topics at one broker. Goddard's brokers return them in parts.
-func topicsAt(ctx context.Context, a *admin.Conn, addr string) (map[string]*protocol.TopicConfig, error) {
-	topics := map[string]*protocol.TopicConfig{}
-	for after := ""; ; {
-		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllTopicConfig, Header: header.Of(&protocol.AllTopicConfigHeader{After: &after})})
+// topicsAt returns the settings of all topics at one broker, and the names of its static topics. The responses have parts of the table:
+// Goddard continues after a name, and RocketMQ 5.5 at a number. Earlier versions of RocketMQ return everything.
+func topicsAt(ctx context.Context, a *admin.Conn, addr string) (topics map[string]*protocol.TopicConfig, static []string, err error) {
+	topics = map[string]*protocol.TopicConfig{}
+	at := protocol.AllTopicConfigHeader{After: new(""), TopicSeq: new(int32(0)), MaxTopicNum: new(int32(2000))}
+	for starts := 0; starts <= 10; {
+		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllTopicConfig, Header: header.Of(&at)})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+		var head protocol.AllTopicConfigResponse
 		part, err := admin.Read[protocol.TopicConfigWrapper](resp, "the topics")
-		if err != nil {
-			return nil, err
+		if err = errors.Join(err, header.Decode(resp.Fields, &head)); err != nil {
+			return nil, nil, err
+		}
+		var more bool
+		if head.Next != nil {
+			more, at.After = *head.Next > *at.After, head.Next
+		} else {
+			if version := string(javajson.Marshal(part.DataVersion, javajson.Bare)); version != at.DataVersion {
+				clear(topics) // the topics have changed: the broker starts again with the first part
+				*at.TopicSeq, at.DataVersion, static = 0, version, nil
+				starts++
+			}
+			*at.TopicSeq += int32(len(part.TopicConfigTable))
+			more = len(part.TopicConfigTable) > 0 && *at.TopicSeq < head.TotalTopicNum
 		}
 		maps.Copy(topics, part.TopicConfigTable)
-		next := resp.Fields.Text("next")
-		if next <= after {
-			return topics, nil
+		static = append(static, admin.SortedKeys(part.TopicQueueMappingDetailMap)...)
+		if !more {
+			slices.Sort(static)
+			return topics, slices.Compact(static), nil
 		}
-		after = next
 	}
+	return nil, nil, errors.New("the topics change too often to be read: try again")
 }
 
 // RefusedError is returned if brokers refuse definitions. Nothing has changed.

@@ -222,6 +222,9 @@ func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if len(changes) == 0 {
 		return nil, nil, admin.Invalid("topic %s already has %d queues or fewer at each broker", topic, queues)
 	}
+	if slices.ContainsFunc(changes, func(c topicadmin.QueueChange) bool { return protocol.IsCompacted(c.Config.Attributes) }) {
+		return nil, nil, admin.Invalid("topic %s is compacted, so its queues never run empty: copy it to a new topic with 'goddard topic export --latest' and 'goddard topic import'", topic)
+	}
 	return changes, safety.QueueChanges(ctx, a, t, topic, changes), nil
 }
 

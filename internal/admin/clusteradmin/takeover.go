@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -24,6 +25,8 @@ type Takeover struct {
 	admin    *admin.Conn
 	before   map[string]string // settings of Old
 	spareID  int64             // for Old
+
+	javaSlaves []string // addresses
 }
 
 // PrepareTakeover finds the brokers of a group. broker is the brokerName of the group or, if it has several slaves, the address of the one
@@ -46,14 +49,18 @@ func PrepareTakeover(ctx context.Context, a *admin.Conn, cluster, broker string)
 		if err != nil {
 			return nil, fmt.Errorf("ask %s for its settings: %w", n, err)
 		}
-		_, goddard := s["haBindAddress"]
+		goddard := runsGoddard(s)
 		switch {
+		case !goddard && migration.Elects(s):
+			return nil, migration.Check(&migration.Source{Addr: n.Addr, Settings: s}).Refusal(migration.Live, nil)
 		case s["enableControllerMode"] == "true":
 			return nil, fmt.Errorf("controllers elect the master of %s: see 'goddard cluster elect %s'", group, group)
 		case s["brokerRole"] != "SLAVE" && goddard:
 			return nil, fmt.Errorf("the master %s runs Goddard already", n)
 		case s["brokerRole"] != "SLAVE":
 			t.Old, t.before = n, s
+		case !goddard:
+			t.javaSlaves = append(t.javaSlaves, n.Addr)
 		case goddard && (len(chosen) > 1 || chosen[0].Addr == n.Addr):
 			t.New = n
 			slaves = append(slaves, n.Addr)
@@ -70,6 +77,16 @@ func PrepareTakeover(ctx context.Context, a *admin.Conn, cluster, broker string)
 	return t, nil
 }
 
+// Check returns what would not carry over from the old master.
+func (t *Takeover) Check(ctx context.Context) (migration.Findings, error) {
+	source, err := readSource(ctx, t.admin, t.Old.Addr, t.before)
+	if err != nil {
+		return nil, err
+	}
+	source.JavaSlaves = t.javaSlaves
+	return migration.Check(source), nil
+}
+
 // logEnds returns where the logs of both brokers end.
 func (t *Takeover) logEnds(ctx context.Context) (old, next int64, err error) {
 	if old, err = logEndAt(ctx, t.admin, t.Old); err == nil {
@@ -79,15 +96,35 @@ func (t *Takeover) logEnds(ctx context.Context) (old, next int64, err error) {
 }
 
 func logEndAt(ctx context.Context, a *admin.Conn, n admin.Node) (int64, error) {
-	resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+	info, err := runtimeInfoAt(ctx, a, n.Addr)
 	if err != nil {
 		return 0, fmt.Errorf("ask %s for the end of its log: %w", n, err)
 	}
-	info, err := admin.Read[protocol.KVTable](resp, "the state of "+n.String())
-	if err != nil {
-		return 0, err
+	return strconv.ParseInt(info["commitLogMaxOffset"], 10, 64)
+}
+
+// runtimeInfoAt returns the statistics of a broker. It repeats the request for up to takeoverTimeout while the broker fails it: RocketMQ 4
+// does so in the first seconds after its start, and the first response of any Java broker can take seconds.
+func runtimeInfoAt(ctx context.Context, a *admin.Conn, addr string) (map[string]string, error) {
+	for began := time.Now(); ; {
+		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+		if err == nil {
+			info, err := admin.Read[protocol.KVTable](resp, "the state of "+addr)
+			if err != nil {
+				return nil, err
+			}
+			return info.Table, nil
+		}
+		starting := protocol.HasCode(err, protocol.SystemError, protocol.SystemBusy) || errors.Is(err, context.DeadlineExceeded)
+		if !starting || time.Since(began) > takeoverTimeout {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(takeoverPoll):
+		}
 	}
-	return strconv.ParseInt(info.Table["commitLogMaxOffset"], 10, 64)
 }
 
 // Behind returns how many bytes of the log the slave does not have yet.
@@ -159,13 +196,12 @@ func (t *Takeover) StopWrites(ctx context.Context) error {
 	if err := t.setOld(ctx, map[string]string{"brokerRole": "SLAVE"}); err != nil {
 		return err
 	}
-	end, since := int64(-1), time.Now()
+	if err := awaitQuiet(ctx, t.admin, t.Old); err != nil {
+		return err
+	}
 	return t.until(ctx, "copy the last messages", func() (bool, error) {
 		old, next, err := t.logEnds(ctx)
-		if old != end {
-			end, since = old, time.Now()
-		}
-		return old == next && time.Since(since) >= quietTime, err
+		return old == next, err
 	})
 }
 

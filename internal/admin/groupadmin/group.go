@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,12 +27,17 @@ type GroupConfigs map[string]*protocol.SubscriptionGroupConfig
 // Groups returns all consumer groups of the target, including those of the system.
 // If some brokers failed, the result contains the responses of the others.
 func Groups(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]GroupConfigs, error) {
+	return listGroups(ctx, a, t, "")
+}
+
+// listGroups is Groups. For only, see protocol.AllGroupConfigHeader.
+func listGroups(ctx context.Context, a *admin.Conn, t admin.Target, only string) (map[string]GroupConfigs, error) {
 	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	results, err := admin.Each("list the groups", masters, func(b admin.Broker) (map[string]*protocol.SubscriptionGroupConfig, error) {
-		return GroupsAt(ctx, a, b.Addr)
+		return listGroupsAt(ctx, a, b.Addr, only)
 	})
 	groups := map[string]GroupConfigs{}
 	for i, r := range results {
@@ -48,11 +54,15 @@ func Groups(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]Grou
 // GroupsAt returns the settings of all groups at one broker. It requests them in parts, because some 40,000 groups exceed
 // the size of a response. Brokers of 4.x ignore the fields of the request and return all groups at once.
 func GroupsAt(ctx context.Context, a *admin.Conn, addr string) (map[string]*protocol.SubscriptionGroupConfig, error) {
+	return listGroupsAt(ctx, a, addr, "")
+}
+
+func listGroupsAt(ctx context.Context, a *admin.Conn, addr, only string) (map[string]*protocol.SubscriptionGroupConfig, error) {
 	groups := map[string]*protocol.SubscriptionGroupConfig{}
 	first, most, version := int32(0), int32(2000), ""
 	for starts := 0; starts <= 10; {
 		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllSubscriptionGroupConfig, Header: header.Of(
-			&protocol.AllGroupConfigHeader{GroupSeq: &first, MaxGroupNum: &most, DataVersion: version})})
+			&protocol.AllGroupConfigHeader{GroupSeq: &first, MaxGroupNum: &most, DataVersion: version, Only: only})})
 		if err != nil {
 			return nil, err
 		}
@@ -78,10 +88,10 @@ func GroupsAt(ctx context.Context, a *admin.Conn, addr string) (map[string]*prot
 	return nil, errors.New("the groups change too often to be read: try again")
 }
 
-// Group returns the settings of one group. The error is ErrNoGroup if no broker of the target has it. It requests all
-// groups, because a request for one group would create it.
+// Group returns the settings of one group. The error is ErrNoGroup if no broker of the target has it. It requests the list of
+// groups, which Goddard reduces to that group, because a request for one group would create it.
 func Group(ctx context.Context, a *admin.Conn, t admin.Target, group string) (GroupConfigs, error) {
-	groups, err := Groups(ctx, a, t)
+	groups, err := listGroups(ctx, a, t, group)
 	if cfgs := groups[group]; cfgs != nil {
 		return cfgs, err
 	}
@@ -106,7 +116,18 @@ func SetGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 
 func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
 	done, _, err := a.ChangeAll(ctx, "set group "+cfg.GroupName, masters, all, GroupRequest(cfg))
-	return done, err
+	if parent := cfg.Attributes["+lite.bind.topic"]; len(done) > 0 && parent != "" {
+		checkParent(ctx, a, cfg.GroupName, parent)
+	}
+	if len(done) > 0 && attr.Group.MayBeIneffective(cfg.Attributes) {
+		groups, _ := GroupsAt(ctx, a, done[0].Addr) // the user may lack the right
+		if now := groups[cfg.GroupName]; now != nil {
+			for _, reason := range attr.Group.Ineffective(now.Attributes) {
+				a.Notice("group %s: %s", cfg.GroupName, reason)
+			}
+		}
+	}
+	return done, attr.Group.Explain(err, cfg.Attributes)
 }
 
 // GroupRequest returns the request that creates or changes a group.

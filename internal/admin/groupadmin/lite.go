@@ -5,10 +5,12 @@ package groupadmin
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -127,4 +129,19 @@ func QueueText(id int32) string {
 		return "lite"
 	}
 	return strconv.Itoa(int(id))
+}
+
+// checkParent gives a notice if a group was bound to a topic that is no parent of lite topics. That is no error, because a script may create
+// the topic later.
+func checkParent(ctx context.Context, a *admin.Conn, group, parent string) {
+	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{}, parent) // the user may lack the right
+	if errors.Is(err, admin.ErrNoTopic) {
+		a.Notice("group %s has lite.bind.topic=%s, which does not exist: create that topic with the attribute message.type=LITE", group, parent)
+	}
+	for _, c := range configs {
+		if c.Attributes["message.type"] != "LITE" {
+			a.Notice("group %s has lite.bind.topic=%s, which lacks the attribute message.type=LITE: the group receives no lite topics", group, parent)
+			return
+		}
+	}
 }

@@ -206,6 +206,10 @@ func (f *fields) binary(name string) []byte {
 func (f *fields) body() []byte {
 	text, data := f.text("body"), f.binary("bodyBase64")
 	switch {
+	case f.text("tombstone") == "true":
+		if text != "" || len(data) > 0 {
+			f.fail("a tombstone has no body: remove one of the two fields")
+		}
 	case text != "" && len(data) > 0:
 		f.fail("body and bodyBase64 are both set: remove one of them")
 	case text != "":

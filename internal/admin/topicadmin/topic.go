@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -94,11 +95,27 @@ func SetTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
 	order := OrderConfOf(ctx, a, cfg.TopicName)
 	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, TopicRequest(cfg))
+	err = attr.Topic.Explain(err, cfg.Attributes)
 	AwaitRoute(ctx, a, cfg, done)
+	if len(done) > 0 {
+		noticeIneffective(ctx, a, done[0], cfg)
+	}
 	if failed := order.Follow(ctx, done, func(admin.Broker) int32 { return cfg.WriteQueueNums }, false); failed != nil {
 		err = errors.Join(err, failed)
 	}
 	return done, err
+}
+
+// noticeIneffective warns of attributes that have no effect after a broker has applied a change.
+func noticeIneffective(ctx context.Context, a *admin.Conn, b admin.Broker, change *protocol.TopicConfig) {
+	if !attr.Topic.MayBeIneffective(change.Attributes) {
+		return
+	}
+	if now, _ := topicConfigAt(ctx, a, b.Addr, change.TopicName); now != nil { // the user may lack the right
+		for _, reason := range attr.Topic.Ineffective(now.Attributes) {
+			a.Notice("topic %s: %s", change.TopicName, reason)
+		}
+	}
 }
 
 // AddTopic creates a topic on the masters of the target that do not have it. If another master has it with a different number of
@@ -188,7 +205,7 @@ func checkTopic(cfg *protocol.TopicConfig) error {
 // SetTopicAt creates or changes a topic at one master. After a failover, it stores the new address in b.
 func SetTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protocol.TopicConfig) error {
 	_, err := a.ChangeMaster(ctx, b, TopicRequest(cfg))
-	return err
+	return attr.Topic.Explain(err, cfg.Attributes)
 }
 
 // TopicRequest returns the request that creates or changes a topic.

@@ -80,6 +80,9 @@ func (s *Scheduler) update(change func(*protocol.BackupSchedule)) {
 	s.status.Store(&next)
 }
 
+// SetCluster replaces Config.Cluster, before Run. A mirror learns the name from its source.
+func (s *Scheduler) SetCluster(name string) { s.cfg.Cluster = name }
+
 // Run makes backups until ctx ends. nameServers returns the current name servers of the cluster.
 func (s *Scheduler) Run(ctx context.Context, a *admin.Conn, nameServers func() []string) {
 	pause := min(s.cfg.Interval/10, maxPause)

@@ -4,16 +4,16 @@
 package converge
 
 import (
+	"bufio"
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -29,25 +29,21 @@ const importedKey = "imported"
 // Agreements is a replicated table, see state.Table. Its file, its pages and its state records are JSON objects with the keys KIND/NAME. In
 // a state record, an empty object removes an agreement. Without the table, a master imports again, so nothing is lost with it.
 type Agreements struct {
-	fs       vfs.FS
-	path     string
-	messages Log // nil: markers hide nothing
-
-	saving sync.Mutex // held by Flush; before mu
+	file     *statefile.Table // the records of its journal are state records
+	messages Log              // nil: markers hide nothing
 
 	mu    sync.Mutex
 	byKey map[string]*agreement // the values are never modified
-	dirty bool                  // the file lacks a change
 }
 
-// OpenAgreements reads the file at path, which need not exist.
-func OpenAgreements(fsys vfs.FS, path string, log *slog.Logger) *Agreements {
-	a := &Agreements{fs: fsys, path: path, byKey: map[string]*agreement{}}
-	_, err := statefile.Load(fsys, path, func(b []byte) error { return a.Apply(b, 0) })
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+// OpenAgreements reads the file at path, which need not exist. For allowJournal, see statefile.TableOptions.
+func OpenAgreements(fsys vfs.FS, path string, log *slog.Logger, allowJournal func() error) *Agreements {
+	a := &Agreements{byKey: map[string]*agreement{}}
+	a.file = statefile.NewTable(statefile.TableOptions{FS: fsys, Path: path, Logger: log, Encode: a.encode, AllowJournal: allowJournal})
+	if _, err := a.file.Load(a.applyLocked, a.applyLocked); err != nil {
 		log.Warn("a state file is damaged: topics and groups are compared with the cluster's metadata as after an upgrade", "file", path, "err", err)
+		clear(a.byKey)
 	}
-	a.dirty = false
 	return a
 }
 
@@ -79,14 +75,15 @@ func (a *Agreements) update(keys []string, change func(key string, old *agreemen
 		}
 		if len(changed) > 0 {
 			a.mergeLocked(changed)
-			record(javajson.Marshal(changed, javajson.Standard))
+			text := javajson.Marshal(changed, javajson.Standard)
+			a.file.Append(text)
+			record(text)
 		}
 		a.mu.Unlock()
 	}
 }
 
 func (a *Agreements) mergeLocked(changed map[string]*agreement) {
-	a.dirty = true
 	for key, next := range changed {
 		if a.byKey[key] = next; next == nil || *next == (agreement{}) {
 			delete(a.byKey, key)
@@ -116,12 +113,20 @@ func (a *Agreements) hide(key string, marker *agreement) {
 
 // Apply applies a state record.
 func (a *Agreements) Apply(change []byte, _ int64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	err := a.applyLocked(change)
+	if err == nil {
+		a.file.Append(change)
+	}
+	return err
+}
+
+func (a *Agreements) applyLocked(change []byte) error {
 	var changed map[string]*agreement
 	if err := javajson.Unmarshal(change, &changed); err != nil {
 		return fmt.Errorf("decode agreements with the cluster's metadata: %w", err)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	a.mergeLocked(changed)
 	return nil
 }
@@ -148,35 +153,43 @@ func (a *Agreements) Page(after string) (page []byte, next string) {
 func (a *Agreements) Restore(pages [][]byte) error {
 	all := Agreements{messages: a.messages, byKey: map[string]*agreement{}}
 	for _, page := range pages {
-		if err := all.Apply(page, 0); err != nil {
+		if err := all.applyLocked(page); err != nil {
 			return err
 		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.dirty = a.dirty || len(a.byKey)+len(all.byKey) > 0
+	if len(a.byKey)+len(all.byKey) > 0 {
+		a.file.Replaced()
+	}
 	a.byKey = all.byKey
 	return nil
 }
 
-// Flush writes the file if it lacks a change.
+// Flush blocks until all changes are on disk.
 func (a *Agreements) Flush() error {
-	a.saving.Lock()
-	defer a.saving.Unlock()
-	a.mu.Lock()
-	if !a.dirty {
-		a.mu.Unlock()
-		return nil
-	}
-	all := maps.Clone(a.byKey)
-	a.dirty = false
-	a.mu.Unlock()
-	if err := statefile.Write(a.fs, a.path, javajson.Marshal(all, javajson.Standard)); err != nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.dirty = true
+	if err := a.file.Flush(); err != nil {
 		return fmt.Errorf("save the agreements with the cluster's metadata: %w", err)
 	}
+	return nil
+}
+
+// Close leaves the whole table in the file.
+func (a *Agreements) Close() error { return a.file.Complete() }
+
+// File returns the content of a file with all changes so far, or nil if the table is empty.
+func (a *Agreements) File() []byte {
+	if len(a.keys()) == 0 {
+		return nil
+	}
+	return statefile.Encoded(a.encode)
+}
+
+func (a *Agreements) encode(w *bufio.Writer) error {
+	a.mu.Lock()
+	all := maps.Clone(a.byKey)
+	a.mu.Unlock()
+	versioned.WriteEntries(w, versioned.Sorted(all))
 	return nil
 }
 

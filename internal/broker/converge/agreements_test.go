@@ -4,8 +4,10 @@
 package converge
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -18,7 +20,7 @@ func TestAgreementsReachSlavesAndTheDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func(name string) *Agreements {
-		return OpenAgreements(vfs.OS, filepath.Join(dir, name), slog.New(slog.DiscardHandler))
+		return OpenAgreements(vfs.OS, filepath.Join(dir, name), slog.New(slog.DiscardHandler), nil)
 	}
 	master, follower, copier := open("master"), open("follower"), open("copier")
 	record := func(change []byte) {
@@ -31,7 +33,17 @@ func TestAgreementsReachSlavesAndTheDisk(t *testing.T) {
 		keys = append(keys, fmt.Sprint("topic/", i))
 	}
 	master.update(keys, func(key string, _ *agreement) *agreement { return &agreement{Hash: hashOf([]byte(key)), Since: 7} }, record)
+	flush := func() {
+		if err := errors.Join(master.Flush(), follower.Flush()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	flush()
 	master.update(keys[5:10], func(string, *agreement) *agreement { return nil }, record)
+	flush()
+	if journal, err := os.ReadFile(filepath.Join(dir, "follower.journal")); err != nil || len(journal) > 300 {
+		t.Errorf("five changes have a journal of %d bytes: %v", len(journal), err)
+	}
 	var pages [][]byte
 	for after := ""; len(pages) == 0 || after != ""; {
 		var page []byte
@@ -44,7 +56,7 @@ func TestAgreementsReachSlavesAndTheDisk(t *testing.T) {
 	if err := copier.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	for name, a := range map[string]*Agreements{"records": follower, "pages and file": open("copier")} {
+	for name, a := range map[string]*Agreements{"records": follower, "pages and file": open("copier"), "journal": open("master"), "records and journal": open("follower")} {
 		if len(a.byKey) != len(keys)-5 || !cmp.Equal(master.byKey, a.byKey) {
 			t.Errorf("%s: %d agreements, which differ from the master's", name, len(a.byKey))
 		}

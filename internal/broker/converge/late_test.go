@@ -139,7 +139,7 @@ func newRig(t *testing.T) *rig {
 	r.check(err)
 	r.deps = Deps{
 		Logger: logger, Store: metadata.InMemory(), Cluster: "C", Group: "a", Controlled: true, Topics: topics, Groups: groups, Log: &r.log,
-		Agreements: OpenAgreements(vfs.OS, filepath.Join(dir, "agreed.json"), logger),
+		Agreements: OpenAgreements(vfs.OS, filepath.Join(dir, "agreed.json"), logger, nil),
 		Record:     func([]byte) {}, Save: func() error { return nil }, Import: func(context.Context, bool) error { return nil },
 		RemoveTopics: func(names []string) error {
 			_, err := topics.Delete(names...)

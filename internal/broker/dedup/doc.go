@@ -9,7 +9,7 @@
 // offset is committed, is young enough, and has the same identity (verify.go), and the answer is made from that record. So neither a
 // collision of hashes nor a log that was cut can drop a message.
 //
-// Nothing is written for a window: it is derived from the log (load.go). A slave follows its log, so that it has little to read when it
+// Nothing is written for a window: it is derived from the log (backfill.go, load.go). A slave follows its log, so that it has little to read when it
 // becomes the master.
 //
 // Windows.mu is held while a message is appended, and so comes before the locks of the store.

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"hash/maphash"
 	"maps"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -110,13 +111,12 @@ func sentTo(r *message.Record) []byte {
 	return topic
 }
 
-// waits reports whether a record is in one of the topics in which messages wait until they are due or committed.
+// waitingTopics are the topics in which messages wait until they are due or committed.
+var waitingTopics = []string{protocol.TopicSchedule, protocol.TopicWheelTimer, protocol.TopicTransHalf}
+
+// waits reports whether a record is in one of waitingTopics.
 func waits(r *message.Record) bool {
-	switch string(r.Topic) {
-	case protocol.TopicSchedule, protocol.TopicWheelTimer, protocol.TopicTransHalf:
-		return true
-	}
-	return false
+	return slices.ContainsFunc(waitingTopics, func(topic string) bool { return topic == string(r.Topic) })
 }
 
 var copyMarks = []string{

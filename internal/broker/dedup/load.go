@@ -62,19 +62,11 @@ func (w *Windows) load(ctx context.Context, loading map[string]*window) error {
 		w.d.Store.Drain() // what was sent while the topic had other settings
 		end = w.d.Store.LogEnd()
 	}
+	if err := w.begin(ctx, loading, end); err != nil {
+		return err
+	}
 	from := end
-	starts := map[time.Duration]int64{}
 	for _, win := range loading {
-		if win.next < 0 {
-			if _, ok := starts[win.Window]; !ok {
-				start, err := w.startAt(w.d.Now().Add(-win.Window).UnixMilli(), end)
-				if err != nil {
-					return err
-				}
-				starts[win.Window] = start
-			}
-			win.next = max(starts[win.Window], win.since)
-		}
 		from = min(from, win.next)
 	}
 	if from < end {
@@ -104,14 +96,40 @@ func (w *Windows) load(ctx context.Context, loading map[string]*window) error {
 	return nil
 }
 
+// begin fills the windows that have nothing yet from the consume queues, so that only the end of the log remains to be read.
+func (w *Windows) begin(ctx context.Context, loading map[string]*window, end int64) error {
+	var fresh []*window
+	starts := map[time.Duration]int64{}
+	for _, win := range loading {
+		if win.next >= 0 {
+			continue
+		}
+		if _, ok := starts[win.Window]; !ok {
+			start, err := w.startAt(w.d.Now().Add(-win.Window).UnixMilli(), end)
+			if err != nil {
+				return err
+			}
+			starts[win.Window] = start
+		}
+		fresh = append(fresh, win)
+	}
+	for _, win := range fresh {
+		win.next = max(starts[win.Window], win.since)
+	}
+	if err := w.backfill(ctx, fresh, min(end, w.d.Store.Released())); err != nil && ctx.Err() == nil {
+		w.d.Logger.Warn("the deduplication windows are read from the log of all topics, which takes longer", "err", err)
+	}
+	return nil
+}
+
 // searchPrecision is how many bytes of older records may follow the result of startAt.
 const searchPrecision = 1 << 20
 
 // startAt returns the physical offset of a record before which all are older than a time in ms.
 func (w *Windows) startAt(ms, end int64) (int64, error) {
 	low, _ := w.d.Store.LogRange()
-	for high := end; high-low > searchPrecision; {
-		middle, old := low+(high-low)/2, int64(-1)
+	for high, middle := end, low; high-low > searchPrecision; middle = low + (high-low)/2 { // the whole log may be younger
+		old := int64(-1)
 		err := w.d.Store.EachRecord(middle, func(r *message.Record) bool {
 			if r.StoreTimestamp < ms && r.PhysicalOffset < end {
 				old = r.PhysicalOffset
@@ -130,8 +148,14 @@ func (w *Windows) startAt(ms, end int64) (int64, error) {
 	return low, nil
 }
 
-// add adds the message of a record to the window of its topic.
-func (w *Windows) add(win *window, r *message.Record) {
+// entry is what a record adds to a table.
+type entry struct {
+	hash       uint64
+	offset, at int64 // physical offset, and store time in ms
+}
+
+// entryOf returns the entry for a record of the topic. ok is false if the record does not count.
+func (win *window) entryOf(r *message.Record) (e entry, ok bool) {
 	hash, offset, ok := commitHash(r.PreparedOffset), r.PreparedOffset, true
 	if message.Transaction(r.SysFlag) != message.TransactionCommit || waits(r) {
 		var id identity
@@ -140,10 +164,21 @@ func (w *Windows) add(win *window, r *message.Record) {
 		current := sent.PhysicalOffset >= win.since && r.StoreTimestamp-sent.StoreTimestamp <= win.Window.Milliseconds()
 		offset, ok = r.PhysicalOffset, ok && current && !byBroker(sent)
 	}
+	return entry{hash, offset, r.StoreTimestamp}, ok
+}
+
+// add adds the message of a record to the window of its topic.
+func (w *Windows) add(win *window, r *message.Record) {
+	if e, ok := win.entryOf(r); ok {
+		w.put(win, e)
+	}
+}
+
+func (w *Windows) put(win *window, e entry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if ok && w.byTopic[win.topic] == win {
-		w.putLocked(win, hash, offset, r.StoreTimestamp)
+	if w.byTopic[win.topic] == win {
+		w.putLocked(win, e.hash, e.offset, e.at)
 	}
 }
 

@@ -140,13 +140,18 @@ func (w *Windows) shrinkLocked(limit int) {
 			}
 		}
 		w.size -= largest.table.size
-		largest.forgotten = max(largest.forgotten, largest.table.dropOldest())
+		w.forgetLocked(largest, largest.table.dropOldest())
 		w.size += largest.table.size
-		largest.counts.shrinks++
-		largest.counts.shrunk.Failed(w.d.Logger, slog.LevelWarn,
-			"a deduplication window is shorter than configured, and later duplicates are stored: raise dedupMaxIds, or shorten windows",
-			"topic", largest.topic, "configured", largest.Window, "effective", largest.effective(now), "dedupMaxIds", limit)
 	}
+}
+
+// forgetLocked reports that a window lacks entries up to a time in ms, because of the limit.
+func (w *Windows) forgetLocked(win *window, upTo int64) {
+	win.forgotten = max(win.forgotten, upTo)
+	win.counts.shrinks++
+	win.counts.shrunk.Failed(w.d.Logger, slog.LevelWarn,
+		"a deduplication window is shorter than configured, and later duplicates are stored: raise dedupMaxIds, or shorten windows",
+		"topic", win.topic, "configured", win.Window, "effective", win.effective(w.d.Now().UnixMilli()), "dedupMaxIds", w.d.Limit())
 }
 
 func (w *Windows) expireLocked(now int64) {

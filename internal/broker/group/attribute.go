@@ -9,12 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// attributeKeys are the allowed attributes of a group (RocketMQ: SubscriptionGroupAttributes, of 5.5, and Goddard's own).
-// Packages lite and pop use them.
-var attributeKeys = []string{"lite.bind.topic", "lite.sub.wildcard", "lite.sub.client.quota", "lite.sub.model", "lite.sub.reset.offset.exclusive", "lite.sub.reset.offset.unsubscribe", "priority.factor", protocol.AttrOrderBy}
 
 // applyAttributes returns the attributes after changes: "+key" sets a value, "-key" removes the attribute. A key without a
 // sign is set, too, as in a file.
@@ -25,7 +22,7 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 	}
 	for _, change := range slices.Sorted(maps.Keys(changes)) {
 		key := strings.TrimLeft(change, "+-")
-		if !slices.Contains(attributeKeys, key) {
+		if _, known := attr.Group[key]; !known {
 			return nil, fmt.Errorf("unsupported key: %s", key)
 		}
 		if _, known := after[key]; strings.HasPrefix(change, "-") {
@@ -38,12 +35,14 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 			delete(after, key)
 			continue
 		}
+		if old, set := after[key]; !set || old != changes[change] { // earlier releases stored any value
+			if err := attr.Group.Check(key, changes[change]); err != nil {
+				return nil, err
+			}
+		}
 		after[key] = changes[change]
 	}
-	switch order, set := after[protocol.AttrOrderBy]; {
-	case set && order != protocol.OrderByQueue && order != protocol.OrderByKey:
-		return nil, fmt.Errorf("%s is %.40q: want queue or key", protocol.AttrOrderBy, order)
-	case order == protocol.OrderByKey && after["lite.bind.topic"] != "":
+	if after[protocol.AttrOrderBy] == protocol.OrderByKey && after["lite.bind.topic"] != "" {
 		return nil, fmt.Errorf("a lite group cannot have %s=key: each lite topic has its own order already", protocol.AttrOrderBy)
 	}
 	return after, nil

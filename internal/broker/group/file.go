@@ -4,6 +4,7 @@
 package group
 
 import (
+	"bufio"
 	"errors"
 	"maps"
 	"slices"
@@ -92,14 +93,14 @@ func (t *Table) loadGroup(c *Config, invalid *nametable.Names) {
 	t.names.Put(c.GroupName, c)
 }
 
-// encode returns the content of the file.
-func (t *Table) encode() []byte {
+// encode writes the content of the file.
+func (t *Table) encode(w *bufio.Writer) error {
 	t.mu.Lock()
 	version, forbidden, all := t.version, t.Forbidden(), t.allLocked()
 	t.mu.Unlock()
 	b := append(versioned.AppendVersion(nil, version), ",\n\"forbiddenTable\":"...)
 	b = javajson.Append(b, forbidden, javajson.Bare)
-	return versioned.AppendTable(b, "subscriptionGroupTable", func(yield func(string, any) bool) {
+	return versioned.WriteTable(w, b, "subscriptionGroupTable", func(yield func(string, any) bool) {
 		for _, c := range all {
 			if !yield(c.GroupName, c) {
 				return
@@ -109,4 +110,4 @@ func (t *Table) encode() []byte {
 }
 
 // File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return t.encode() }
+func (t *Table) File() []byte { return statefile.Encoded(t.encode) }

@@ -309,7 +309,7 @@ func TestFilesOfRocketMQ(t *testing.T) {
 			o := options(t.TempDir())
 			write(t, o.Path, string(b))
 			table := open(t, o)
-			must(t, javajson.Unmarshal(table.encode(), &again))
+			must(t, javajson.Unmarshal(table.File(), &again))
 			for name, c := range want.SubscriptionGroupTable {
 				if d := cmp.Diff(c, table.Get(name)) + cmp.Diff(c, again.SubscriptionGroupTable[name]); d != "" {
 					t.Fatalf("%s: %s", name, d)

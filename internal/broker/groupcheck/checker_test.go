@@ -218,6 +218,23 @@ func TestProgress(t *testing.T) {
 	}
 }
 
+func TestGroupThatPops(t *testing.T) {
+	t.Parallel()
+	g, undelivered := aGroup(), false
+	g.Popped, g.RateLimited, g.Undelivered = []string{"T"}, true, func(_, _ string, _ int32) bool { return undelivered }
+	f := newFixture(g)
+	if got := f.check(0) + f.check(time.Hour); got != "" {
+		t.Errorf("all messages are in flight: %s", got)
+	}
+	undelivered, g.Topics[0].Queues[1].PulledAt = true, f.now.UnixNano()
+	if got := f.check(time.Second); got != "" {
+		t.Errorf("the group takes messages of another queue: %s", got)
+	}
+	if got := f.check(time.Hour); got != "unconsumed_queue T queue 0" || !strings.Contains(f.Faults("G").Faults[0].Text, "quota") {
+		t.Errorf("the group takes no messages: %+v", f.Faults("G"))
+	}
+}
+
 func TestMismatchedMembers(t *testing.T) {
 	t.Parallel()
 	g := aGroup()

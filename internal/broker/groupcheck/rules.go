@@ -129,8 +129,24 @@ func (p *pass) checkTopic(g *Group, s *groupState, t *Topic) {
 		p.checkQueue(g, t, int32(i), time.Unix(0, at.since), &faults)
 	}
 	for _, f := range faults {
-		p.add(f.report(g.Name, t.Name, p.now), f.client)
+		r := f.report(g.Name, t.Name, p.now)
+		if slices.Contains(g.Popped, t.Name) {
+			if !p.popsStopped(t) {
+				continue
+			}
+			r.Text = fmt.Sprintf("the oldest messages in %s of topic %s have not been acknowledged for %s, and the group takes no new ones: "+
+				"its members do not receive, or their handlers do not return", queueList(f.queues), t.Name, age(p.now, f.since))
+		}
+		if g.RateLimited {
+			r.Text += "; a quota limits the rate of the group, see 'goddard quota list'"
+		}
+		p.add(r, f.client)
 	}
+}
+
+// popsStopped reports whether a group has not taken a message of a topic for long. Single queues may wait, for example with a low priority.
+func (p *pass) popsStopped(t *Topic) bool {
+	return !slices.ContainsFunc(t.Queues, func(q Queue) bool { return p.now.Sub(time.Unix(0, q.PulledAt)) < p.limits.Unconsumed })
 }
 
 // checkBeyondEnd finds queues whose committed offset is greater than the end of the queue.
@@ -164,6 +180,10 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 	lockOwner := g.LockOwner(g.Name, t.Name, id)
 	consumer := consumerOf(g, q, lockOwner)
 	switch {
+	case slices.Contains(g.Popped, t.Name): // no member owns the queue, and messages in flight may take as long as their invisible time
+		if noProgress >= p.limits.Unconsumed && q.HasCommitted && g.Undelivered(g.Name, t.Name, id) {
+			faults.add(protocol.FaultUnconsumedQueue, "", "", id, q, since)
+		}
 	case g.PullMode && !q.HasCommitted: // the progress may be stored elsewhere
 	case consumer == "" && noProgress >= p.limits.Unconsumed && noPull >= p.limits.Unconsumed:
 		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, since)

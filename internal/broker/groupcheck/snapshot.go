@@ -15,10 +15,15 @@ type Group struct {
 	PullMode bool
 	// Topics are the topics that the group subscribes to and may read on this broker. Empty without CheckProgress.
 	Topics []Topic
+	Popped []string // those of Topics that the group pops
+	// RateLimited is set if a quota limits the deliveries to the group.
+	RateLimited bool
 
 	Mismatches []Mismatch
 	SharedIDs  []SharedID
 	OutOfOrder []string // FIFO topics that the group pops without order
+	// Undelivered reports whether a popped queue has messages that no member has received.
+	Undelivered func(group, topic string, queue int32) bool
 	// LockOwner returns the id of the client that has locked a queue, or "".
 	LockOwner func(group, topic string, queue int32) string
 }

@@ -26,13 +26,14 @@ type Tables struct {
 	Store   *store.Store
 	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
-	Unordered func(group, topic string) bool
+	Unordered   func(group, topic string) bool
+	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
 }
 
 // Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
 func (t *Tables) Source() Source {
 	r := &reader{Tables: t}
-	r.group.LockOwner = r.lockOwner
+	r.group.LockOwner, r.group.Undelivered = r.lockOwner, r.undelivered
 	return r.each
 }
 
@@ -59,7 +60,7 @@ func (r *reader) read(c *group.Consumers) {
 	g := &r.group
 	*g = Group{
 		Name: c.Group, Members: g.Members[:0], Topics: g.Topics[:0], PullMode: c.Type == protocol.ConsumeActively,
-		LockOwner: g.LockOwner,
+		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
 	}
 	for _, m := range c.Members {
 		g.Members = append(g.Members, Member{Client: m.ID, Conn: m.Conn.ID()})
@@ -72,9 +73,9 @@ func (r *reader) read(c *group.Consumers) {
 			g.OutOfOrder = append(g.OutOfOrder, name)
 		}
 	}
-	// Broadcasting clients store their progress themselves. Popped messages are acknowledged one by one.
+	// Broadcasting clients store their progress themselves.
 	settings := r.Groups.Get(c.Group)
-	g.CheckProgress = r.Master() && settings != nil && settings.ConsumeEnable && c.Model == protocol.Clustering && c.Type != protocol.ConsumePop
+	g.CheckProgress = r.Master() && settings != nil && settings.ConsumeEnable && c.Model == protocol.Clustering && settings.LiteParent() == ""
 	if !g.CheckProgress {
 		return
 	}
@@ -84,11 +85,17 @@ func (r *reader) read(c *group.Consumers) {
 		if t == nil || !protocol.CanRead(t.Perm) || !r.Groups.Readable([]byte(c.Group), []byte(name)) {
 			continue
 		}
-		if r.Pops != nil && r.Pops(c.Group, name) { // the classic Java client does not say so in its heartbeats
-			continue
+		if r.Pops != nil && r.Pops(c.Group, name) {
+			g.Popped = append(g.Popped, name)
 		}
 		g.Topics = append(g.Topics, Topic{Name: name, Queues: r.readQueues(c.Group, t)})
 	}
+}
+
+func (r *reader) undelivered(group, topic string, queue int32) bool {
+	delivered, _ := r.Offsets.Pulled(topic, group, queue)
+	_, end := r.Store.QueueRange(topic, queue)
+	return delivered < end
 }
 
 func (r *reader) lockOwner(group, topic string, queue int32) string {

@@ -10,41 +10,28 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // maxTimeReading limits how long an answer reads the store times of lite topics, which may be on disk.
 const maxTimeReading = time.Second
 
-// LiteSum returns the progress of a lite group as that of one queue, see protocol.AllLiteTopics.
-func (v *View) LiteSum(group, parent string) Queue {
-	sum := Queue{Topic: parent, ID: protocol.AllLiteTopics, Popped: true}
-	for q := range v.Queues(group, parent) {
-		sum.First += q.First
-		sum.End += q.End
-		sum.Next += q.Next
-		sum.Delivered += q.Delivered
-		sum.InFlight += q.InFlight
-	}
-	sum.Committed = sum.Next
-	return sum
+// LiteProgress implements lite.Deps.Progress.
+func (v *View) LiteProgress(group, queue string) lite.Progress {
+	q := v.Queue(group, queue, 0)
+	return lite.Progress{Next: q.Next, Delivered: q.Delivered, End: q.End, InFlight: q.InFlight}
 }
 
-// OldestUnread returns the store time in ms of the oldest unread message that it finds within maxTimeReading, or 0.
-func (v *View) OldestUnread(group, topic string) (ms int64) {
-	began := time.Now()
-	for q := range v.Queues(group, topic) {
-		if q.Unread() == 0 {
-			continue
-		}
-		if at := v.Store.TimeOf(q.Topic, q.ID, q.Next); at > 0 && (ms == 0 || at < ms) {
-			ms = at
-		}
-		if time.Since(began) > maxTimeReading {
-			break
-		}
-	}
-	return ms
+// LiteSum returns the progress of a lite group as that of one queue, see protocol.AllLiteTopics. First is 0.
+func (v *View) LiteSum(group, parent string) Queue {
+	l := v.Lite.Lag(group, parent, time.Time{})
+	return Queue{Topic: parent, ID: protocol.AllLiteTopics, Popped: true, End: l.End, Committed: l.Next, Next: l.Next, Delivered: l.Delivered, InFlight: l.InFlight}
+}
+
+// OldestUnread returns the store time in ms of the oldest unread message of a lite group that it finds within maxTimeReading, or 0.
+func (v *View) OldestUnread(group, parent string) (ms int64) {
+	return v.Lite.Lag(group, parent, time.Now().Add(maxTimeReading)).OldestUnread
 }
 
 // LiteTopics returns the lite topics of a parent topic that have the most unread messages.
@@ -56,7 +43,17 @@ func (v *View) LiteTopics(h *protocol.ListLiteTopicsHeader) (*protocol.LiteTopic
 	if h.Group == "" {
 		groups = v.Lite.Groups(h.Topic)
 	}
-	var all []protocol.LiteTopicState
+	list, most := new(protocol.LiteTopicList), min(int(max(h.Max, 0)), protocol.MaxLiteTopicsListed)
+	keepFirst := func() {
+		slices.SortFunc(list.Topics, protocol.LiteTopicState.Compare)
+		list.Topics = list.Topics[:min(len(list.Topics), most)]
+	}
+	behind := map[string][]string{} // groups by queue
+	for _, group := range groups {
+		for _, queue := range v.Lite.Behind(group, h.Topic) {
+			behind[queue] = append(behind[queue], group)
+		}
+	}
 	for _, queue := range v.Lite.Queues(h.Topic) {
 		_, name, _ := protocol.SplitLiteQueue(queue)
 		if !strings.HasPrefix(name, h.Prefix) {
@@ -67,15 +64,17 @@ func (v *View) LiteTopics(h *protocol.ListLiteTopicsHeader) (*protocol.LiteTopic
 		if len(groups) == 0 {
 			s.Unread = s.Messages
 		}
-		for _, group := range groups {
+		for _, group := range behind[queue] {
 			if q := v.Queue(group, queue, 0); q.Unread() > s.Unread {
 				s.Unread, s.InFlight = q.Unread(), q.InFlight
 			}
 		}
-		all = append(all, s)
+		list.Total++
+		if list.Topics = append(list.Topics, s); len(list.Topics) > 2*most {
+			keepFirst()
+		}
 	}
-	slices.SortFunc(all, protocol.LiteTopicState.Compare)
-	list := &protocol.LiteTopicList{Total: int64(len(all)), Topics: all[:min(len(all), int(max(h.Max, 0)), protocol.MaxLiteTopicsListed)]}
+	keepFirst()
 	began := time.Now()
 	for i := range list.Topics {
 		s := &list.Topics[i]

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -69,10 +68,11 @@ func (v *View) Subscribes(group, topic string) bool {
 // TopicsOf returns the topics in which a group has progress, sorted. A parent topic stands for its lite topics. With unstarted, the
 // result also has topics in which messages wait although the group has no offset; RocketMQ leaves these out.
 func (v *View) TopicsOf(group string, unstarted bool) []string {
-	names := v.Offsets.TopicsOf(group)
+	var names []string
 	if g := v.Groups.Get(group); g != nil && g.LiteParent() != "" {
-		prefix := protocol.LiteQueue(g.LiteParent(), "")
-		names = append(slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }), g.LiteParent())
+		names = append(v.Offsets.TopicsWithout(group, g.LiteParent()), g.LiteParent())
+	} else {
+		names = v.Offsets.TopicsOf(group)
 	}
 	if unstarted {
 		names = append(names, v.awaited(group)...)
@@ -93,6 +93,9 @@ func (v *View) awaited(group string) (names []string) {
 		names = append(names, t.TopicName)
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
+		if v.IsLite(group, name) { // TopicsOf has the parent anyway
+			return true
+		}
 		for q := range v.Queues(group, name) {
 			if q.First < q.End {
 				return false

@@ -4,6 +4,8 @@
 package lite
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -17,10 +19,8 @@ type client struct {
 	// unsubscribed tells the client that another one has taken over a lite topic. It does not block. It may be nil.
 	unsubscribed func(liteTopic string)
 
-	ready   []string // queues, in the order in which they became ready
-	isReady map[string]struct{}
-	wake    chan struct{} // closed when a queue becomes ready; nil while no pop waits
-	polls   int
+	inbox *inbox
+	polls int
 
 	subscribed, polled, consumed time.Time
 }
@@ -36,7 +36,7 @@ func (s *Service) clientLocked(who protocol.LiteSubscriber, parent string) (*cli
 		if len(s.clients) >= maxClients {
 			return nil, protocol.Errorf(protocol.SystemBusy, "the broker has %d clients of lite topics: use fewer clients, or more brokers", maxClients)
 		}
-		c = &client{LiteSubscriber: who, parent: parent, names: map[string]struct{}{}, isReady: map[string]struct{}{}}
+		c = &client{LiteSubscriber: who, parent: parent, names: map[string]struct{}{}, inbox: new(inbox)}
 		s.clients[who] = c
 	}
 	return c, nil
@@ -47,18 +47,25 @@ func (s *Service) removeLocked(c *client) {
 		s.unsubscribeLocked(c, name)
 	}
 	delete(s.clients, c.LiteSubscriber)
-	c.wakeAll() // a notification must not keep waiting for this client while another one has its id
+	c.inbox.wakeAll() // a notification must not keep waiting for this client while another one has its id
 }
 
 func (s *Service) subscribeLocked(c *client, name string) {
 	if c.has(name) {
 		return
 	}
-	if s.subscribers[name] == nil {
-		s.subscribers[name] = map[*client]struct{}{}
-	}
-	s.subscribers[name][c], c.names[name] = struct{}{}, struct{}{}
+	s.subscribers[name], c.names[name] = append(s.subscribers[name], c), struct{}{}
 	s.subscriptions++
+	if name != c.parent {
+		return
+	}
+	if s.wildcards[name] == nil {
+		s.wildcards[name] = map[string]*inbox{}
+	}
+	c.inbox.wakeAll() // its requests move to the inbox of the group
+	c.inbox = cmp.Or(s.wildcards[name][c.Group], new(inbox))
+	c.inbox.clients++
+	s.wildcards[name][c.Group] = c.inbox
 }
 
 func (s *Service) unsubscribeLocked(c *client, name string) {
@@ -66,10 +73,21 @@ func (s *Service) unsubscribeLocked(c *client, name string) {
 		return
 	}
 	delete(c.names, name)
-	if delete(s.subscribers[name], c); len(s.subscribers[name]) == 0 {
+	s.subscribers[name] = slices.DeleteFunc(s.subscribers[name], func(other *client) bool { return other == c })
+	if len(s.subscribers[name]) == 0 {
 		delete(s.subscribers, name)
 	}
 	s.subscriptions--
+	if name != c.parent {
+		return
+	}
+	if c.inbox.clients--; c.inbox.clients == 0 {
+		if delete(s.wildcards[name], c.Group); len(s.wildcards[name]) == 0 {
+			delete(s.wildcards, name)
+		}
+	}
+	c.inbox.wakeAll()
+	c.inbox = new(inbox)
 }
 
 func (c *client) has(name string) bool {
@@ -77,33 +95,13 @@ func (c *client) has(name string) bool {
 	return ok
 }
 
-func (c *client) markReady(queue string) {
-	if _, ok := c.isReady[queue]; !ok {
-		c.ready, c.isReady[queue] = append(c.ready, queue), struct{}{}
-	}
-	c.wakeAll()
-}
-
-func (c *client) wakeAll() {
-	if c.wake != nil {
-		close(c.wake)
-		c.wake = nil
-	}
-}
-
-// nextReady removes the first ready queue to which the client still subscribes and returns it. If there is none, it returns a channel
-// that is closed when there may be one.
-func (c *client) nextReady() (queue string, wake <-chan struct{}) {
-	for len(c.ready) > 0 {
-		queue, c.ready = c.ready[0], c.ready[1:]
-		if delete(c.isReady, queue); c.has(queue) || c.has(c.parent) {
-			return queue, nil
+// nextReady removes the first ready queue to which the client still subscribes and returns it, or "".
+func (c *client) nextReady() string {
+	for {
+		if queue := c.inbox.take(); queue == "" || c.has(queue) || c.has(c.parent) {
+			return queue
 		}
 	}
-	if c.ready = nil; c.wake == nil {
-		c.wake = make(chan struct{})
-	}
-	return "", c.wake
 }
 
 // Available is called when a topic has a new message, with the group "", and when a group may take messages from it again. It
@@ -115,11 +113,14 @@ func (s *Service) Available(group, topic string) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, name := range [...]string{topic, parent} {
-		for c := range s.subscribers[name] {
-			if group == "" || c.Group == group {
-				c.markReady(topic)
-			}
+	for _, c := range s.subscribers[topic] {
+		if group == "" || c.Group == group {
+			s.markReadyLocked(c.inbox, topic)
+		}
+	}
+	for of, in := range s.wildcards[parent] {
+		if group == "" || of == group {
+			s.markReadyLocked(in, topic)
 		}
 	}
 }

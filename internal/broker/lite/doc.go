@@ -9,4 +9,9 @@
 //
 // Package pop keeps the messages in flight: a pop of a client is an ordered pop from one of its queues. This package only tracks which
 // queues are ready, that is, may have a message for a client. It stores nothing: clients repeat their subscriptions every 30 s.
+//
+// A broker can have a million lite topics, so only requests that list or reset all of them visit all of them. Lag and expiry use the catalog
+// (catalog.go), which knows what has changed.
+//
+// Lock order: catalog.reading, the locks of other packages, then either catalog.mu or Service.mu.
 package lite

@@ -5,11 +5,12 @@ package lite
 
 import (
 	"context"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // minExpiration is the shortest life of a lite topic without messages (RocketMQ: minLiteTTl). None is deleted for as long after a
@@ -39,31 +40,92 @@ func (s *Service) expireClients(now time.Time) {
 	}
 }
 
+// expiryBatch is the number of lite topics in one deletion. It is small, because sends to them are refused meanwhile.
+const expiryBatch = 64
+
 // ExpireTopics deletes the lite topics whose last message is older than the attribute lite.topic.expiration allows, whether or not it
-// was consumed. They are deleted one by one, so that little time passes between the check and the deletion.
+// was consumed.
 func (s *Service) ExpireTopics(ctx context.Context, now time.Time) {
-	for _, q := range s.d.Store.Queues() {
-		name, _, ok := protocol.SplitLiteQueue(q.Topic)
-		if !ok || ctx.Err() != nil {
+	_, topics := s.d.Topics.All()
+	for _, parent := range topics {
+		if parent.MessageType != topic.Lite || expiration(parent) <= 0 {
 			continue
 		}
-		parent := s.d.Topics.Get(name)
-		if parent == nil || parent.MessageType != topic.Lite || expiration(parent) <= 0 {
-			continue
-		}
-		first, end := s.d.Store.QueueRange(q.Topic, 0)
-		if end != s.d.Store.NextOffset(q.Topic, 0) { // a message is being stored
-			continue
-		}
-		if first < end { // otherwise retention has removed all messages
-			last := s.d.Store.TimeOf(q.Topic, 0, end-1)
-			if last <= 0 || now.Sub(time.UnixMilli(last)).Minutes() <= max(float64(expiration(parent)), minExpiration.Minutes()) {
-				continue
-			}
-		}
-		if err := s.d.Remove(q.Topic); err != nil {
-			s.d.Logger.Warn("cannot delete an expired lite topic, retrying", "queue", q.Topic, "err", err)
+		limit := now.UnixMilli() - max(int64(expiration(parent))*time.Minute.Milliseconds(), minExpiration.Milliseconds())
+		if err := s.expire(ctx, parent.TopicName, limit); err != nil {
+			s.d.Logger.Warn("cannot delete expired lite topics, retrying", "topic", parent.TopicName, "err", err)
 			return
 		}
 	}
+}
+
+// expire deletes the lite topics of a parent topic whose last message was stored before a time in ms.
+func (s *Service) expire(ctx context.Context, parent string, limit int64) error {
+	for some := range slices.Chunk(s.mayHaveExpired(parent, limit), expiryBatch) {
+		if ctx.Err() != nil {
+			break
+		}
+		some = slices.DeleteFunc(some, func(at slot) bool { return !s.hasExpired(at, limit) })
+		if err := s.removeUnchanged(some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeUnchanged deletes the lite topics that still have the same end. Sends to them are refused from before that check, because their
+// messages would be deleted, too.
+func (s *Service) removeUnchanged(expired []slot) error {
+	s.expiring.Store(&expired)
+	defer s.expiring.Store(nil)
+	var queues []string
+	for _, at := range expired {
+		if s.d.Store.NextOffset(at.queue, 0) == at.end { // otherwise a message has come, or is being stored
+			queues = append(queues, at.queue)
+		}
+	}
+	if len(queues) == 0 {
+		return nil
+	}
+	return s.d.Remove(queues...)
+}
+
+// Expiring reports whether the queue of a lite topic is being deleted for its age. It does not block.
+func (s *Service) Expiring(queue []byte) bool {
+	expired := s.expiring.Load()
+	return expired != nil && slices.ContainsFunc(*expired, func(at slot) bool { return at.queue == string(queue) })
+}
+
+// mayHaveExpired returns the lite topics whose last store time is unknown or before a limit.
+func (s *Service) mayHaveExpired(parent string, limit int64) (found []slot) {
+	limit = max(limit, 1)
+	s.read(parent, func(_ *catalog, f *family) {
+		for _, b := range f.blocks {
+			if b.oldest >= limit {
+				continue
+			}
+			b.oldest = math.MaxInt64
+			for i := range eachBit(b.used) {
+				if b.oldest = min(b.oldest, b.slots[i].stored); b.slots[i].stored < limit {
+					found = append(found, b.slots[i])
+				}
+			}
+		}
+	})
+	return found
+}
+
+// hasExpired asks the store whether a lite topic has no message from a time on, and keeps the store time in the catalog.
+func (s *Service) hasExpired(at slot, limit int64) bool {
+	first, end := s.d.Store.QueueRange(at.queue, 0)
+	if first >= end { // retention has removed all messages
+		return true
+	}
+	last := s.d.Store.TimeOf(at.queue, 0, end-1)
+	s.catalog.with(at.queue, func(_ string, f *family, n int32) {
+		if known := f.slot(n); known.end == end {
+			known.stored = max(last, 0)
+		}
+	})
+	return 0 < last && last < limit
 }

@@ -34,11 +34,13 @@ func (s *Service) boundGroups() map[string][]string {
 func (s *Service) storedTopics() (all, lmqs int32) {
 	names := map[string]struct{}{}
 	for _, q := range s.d.Store.Queues() {
-		if names[q.Topic] = struct{}{}; protocol.IsLMQ(q.Topic) {
+		if protocol.IsLMQ(q.Topic) {
 			lmqs++
+		} else {
+			names[q.Topic] = struct{}{}
 		}
 	}
-	return int32(len(names)), lmqs
+	return int32(len(names)) + lmqs, lmqs
 }
 
 // BrokerInfo serves GET_BROKER_LITE_INFO.
@@ -84,10 +86,10 @@ func (s *Service) TopicInfo(h *protocol.LiteInfoHeader) (*protocol.LiteTopicInfo
 		info.Offsets.LastUpdateTimestamp = s.d.Store.TimeOf(queue, 0, end-1)
 	}
 	s.change(func() {
-		for c := range s.subscribers[queue] {
+		for _, c := range s.subscribers[queue] {
 			info.Subscribers = append(info.Subscribers, c.LiteSubscriber)
 		}
-		for c := range s.subscribers[h.Parent] {
+		for _, c := range s.subscribers[h.Parent] {
 			info.Subscribers = append(info.Subscribers, protocol.LiteSubscriber{ClientID: "*", Group: c.Group})
 		}
 	})
@@ -125,8 +127,7 @@ func firstOf[T any](list []T, n int32) []T {
 }
 
 // GroupInfo serves GET_LITE_GROUP_INFO.
-// unread returns the lag of a group in a queue.
-func (s *Service) GroupInfo(h *protocol.LiteInfoHeader, unread func(group, queue string) int64) (*protocol.LiteGroupInfo, error) {
+func (s *Service) GroupInfo(h *protocol.LiteInfoHeader) (*protocol.LiteGroupInfo, error) {
 	g, err := s.group(h.Group, "")
 	if err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func (s *Service) GroupInfo(h *protocol.LiteInfoHeader, unread func(group, queue
 	info := &protocol.LiteGroupInfo{Group: h.Group, Parent: g.LiteParent(), LiteTopic: h.LiteTopic, Oldest: -1}
 	queues := []string{protocol.LiteQueue(info.Parent, h.LiteTopic)}
 	if h.LiteTopic == "" {
-		queues = s.Queues(info.Parent)
+		queues = s.Behind(h.Group, info.Parent)
 	} else if next, end := s.backlog(h.Group, queues[0]); end == 0 {
 		info.Lag = -1
 	} else {
@@ -144,7 +145,7 @@ func (s *Service) GroupInfo(h *protocol.LiteInfoHeader, unread func(group, queue
 	for _, queue := range queues {
 		if next, end := s.backlog(h.Group, queue); next < end {
 			_, name, _ := protocol.SplitLiteQueue(queue)
-			lag := unread(h.Group, queue)
+			lag := s.d.Progress(h.Group, queue).Unread()
 			lags = append(lags, protocol.LiteLag{LiteTopic: name, Lag: lag, Oldest: s.d.Store.TimeOf(queue, 0, next)})
 			info.Lag += lag
 		}
@@ -200,7 +201,7 @@ func (s *Service) Subscribers(parent, liteTopic, group string) (n int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range [...]string{protocol.LiteQueue(parent, liteTopic), parent} {
-		for c := range s.subscribers[name] {
+		for _, c := range s.subscribers[name] {
 			if group == "" || c.Group == group {
 				n++
 			}

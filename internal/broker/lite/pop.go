@@ -33,14 +33,11 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 	defer timeout.Stop()
 	for ctx.Err() == nil {
 		s.mu.Lock()
-		queue, wake := c.nextReady()
+		queue, in := c.nextReady(), c.inbox
 		s.mu.Unlock()
 		if queue == "" {
-			select {
-			case <-wake:
+			if s.await(ctx, c, timeout.C) {
 				continue
-			case <-timeout.C:
-			case <-ctx.Done():
 			}
 			break
 		}
@@ -54,7 +51,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 			s.change(func() { c.consumed = time.Now() })
 			return result, nil
 		case err == nil && result.Throttled:
-			s.change(func() { c.markReady(queue) })
+			s.change(func() { s.markReadyLocked(in, queue) })
 			sleep.For(ctx, throttledPause)
 			select {
 			case <-timeout.C:
@@ -62,7 +59,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 			default:
 			}
 		case err != nil || ctx.Err() != nil:
-			s.change(func() { c.markReady(queue) })
+			s.change(func() { s.markReadyLocked(in, queue) })
 			return result, err
 		}
 	}
@@ -80,22 +77,7 @@ func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bo
 		return false, err
 	}
 	defer s.change(func() { c.polls-- })
-	var wake <-chan struct{}
-	s.change(func() {
-		if len(c.ready) == 0 {
-			_, wake = c.nextReady()
-		}
-	})
-	if wake == nil {
-		return true, nil
-	}
-	select {
-	case <-wake:
-		return true, nil
-	case <-time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds())) * time.Millisecond):
-	case <-ctx.Done():
-	}
-	return false, nil
+	return s.await(ctx, c, time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds()))*time.Millisecond)), nil
 }
 
 func (s *Service) beginPoll(who protocol.LiteSubscriber, parent string) (*client, error) {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -17,16 +18,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// Store is the part of store.Store that a Service reads.
+type Store interface {
+	Queues() []store.QueueName
+	QueueRange(topic string, queueID int32) (first, end int64)
+	NextOffset(topic string, queueID int32) int64
+	TimeOf(topic string, queueID int32, offset int64) int64
+	OffsetByTime(topic string, queueID int32, ms int64, upper bool) int64
+	Now() time.Time
+}
+
 // Deps holds the dependencies of a Service. All are required.
 type Deps struct {
 	Logger  *slog.Logger
 	Topics  *topic.Table
 	Groups  *group.Table
 	Offsets *offset.Table
-	Store   *store.Store
+	Store   Store
 	Enabled bool // the store adds messages to LMQs
 	// Pop takes messages from an LMQ.
 	Pop func(context.Context, *protocol.PopHeader) (*protocol.PopResult, error)
+	// Progress returns the progress of a group in an LMQ, without reading the disk.
+	Progress func(group, queue string) Progress
 	// Leads reports whether the broker is the master.
 	Leads func() bool
 	// Remove deletes LMQs with the progress of their groups. It blocks.
@@ -45,19 +58,25 @@ const (
 
 // Service serves the clients of lite topics. All methods may be called concurrently. Errors for clients are of type *protocol.Error.
 type Service struct {
-	d Deps
+	d        Deps
+	catalog  *catalog
+	expiring atomic.Pointer[[]slot] // see removeUnchanged
 
 	// mu guards the fields below and those of all clients. No other package is called with it held.
 	mu      sync.Mutex
 	clients map[protocol.LiteSubscriber]*client
 	// subscribers holds the clients by the name of the queue. Those of wildcard groups are under the name of the parent topic.
-	subscribers   map[string]map[*client]struct{}
-	subscriptions int // entries of subscribers
+	subscribers   map[string][]*client
+	wildcards     map[string]map[string]*inbox // by parent topic and group
+	subscriptions int                          // entries of subscribers
 }
 
 // New returns a Service without clients.
 func New(d Deps) *Service {
-	return &Service{d: d, clients: map[protocol.LiteSubscriber]*client{}, subscribers: map[string]map[*client]struct{}{}}
+	return &Service{
+		d: d, catalog: new(catalog),
+		clients: map[protocol.LiteSubscriber]*client{}, subscribers: map[string][]*client{}, wildcards: map[string]map[string]*inbox{},
+	}
 }
 
 // parent returns the settings of a parent topic.
@@ -125,19 +144,16 @@ func expiration(parent *topic.Config) int32 {
 	return -1
 }
 
-// Queues returns the names of the queues that store the lite topics of a parent topic.
-func (s *Service) Queues(parent string) (names []string) {
-	for _, q := range s.d.Store.Queues() {
-		if of, _, ok := protocol.SplitLiteQueue(q.Topic); ok && of == parent {
-			names = append(names, q.Topic)
-		}
-	}
-	return names
-}
-
 // backlog returns the offsets of the first message in a queue that a group has not acknowledged, and of the end of the queue.
 func (s *Service) backlog(group, queue string) (next, end int64) {
 	first, end := s.d.Store.QueueRange(queue, 0)
 	next, _ = s.d.Offsets.Query(queue, group, 0)
 	return min(max(next, first), end), end
+}
+
+// CheckBinding logs a warning if a group is bound to a topic of another type. The binding is accepted, as in RocketMQ.
+func (s *Service) CheckBinding(g *group.Config) {
+	if t := s.d.Topics.Get(g.LiteParent()); t != nil && t.MessageType != topic.Lite {
+		s.d.Logger.Warn("lite.bind.topic names a topic without the attribute message.type=LITE: the group receives no lite topics", "group", g.GroupName, "topic", t.TopicName)
+	}
 }

@@ -108,7 +108,7 @@ func (s *Service) add(who protocol.LiteSubscriber, g *group.Config, sub *protoco
 		if !exclusive {
 			continue
 		}
-		for other := range s.subscribers[name] {
+		for _, other := range slices.Clone(s.subscribers[name]) {
 			if loser := other; other != c && other.Group == c.Group && c.has(name) {
 				if replace {
 					loser = c
@@ -145,19 +145,37 @@ func (s *Service) remove(who protocol.LiteSubscriber, queues map[string]struct{}
 // markBacklog makes those queues ready for a client in which its group has messages left. The name of the parent topic stands for all.
 func (s *Service) markBacklog(who protocol.LiteSubscriber, parent string, queues []string) {
 	if slices.Contains(queues, parent) {
-		queues = s.Queues(parent)
+		if s.isBusy(who) {
+			return
+		}
+		queues = s.Behind(who.Group, parent)
+	} else {
+		queues = slices.DeleteFunc(queues, func(queue string) bool {
+			next, end := s.backlog(who.Group, queue)
+			return next == end
+		})
 	}
-	queues = slices.DeleteFunc(queues, func(queue string) bool {
-		next, end := s.backlog(who.Group, queue)
-		return next == end
-	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c := s.clients[who]; c != nil {
 		for _, queue := range queues {
-			c.markReady(queue)
+			s.markReadyLocked(c.inbox, queue)
 		}
 	}
+}
+
+// busyQueues is the number of ready queues from which on a wildcard group does not search its backlog again. Each of its clients repeats the
+// subscription every 30 s.
+const busyQueues = 1024
+
+// isBusy reports whether the inbox of a client has received the backlog before, and still has many ready queues.
+func (s *Service) isBusy(who protocol.LiteSubscriber) (busy bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.clients[who]; c != nil {
+		busy, c.inbox.searched = c.inbox.searched && len(c.inbox.ready) >= busyQueues, true
+	}
+	return busy
 }
 
 var fromFirst = protocol.LiteStart{Type: protocol.LiteByPolicy, Value: protocol.LiteFirst}

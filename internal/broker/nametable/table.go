@@ -16,6 +16,8 @@ const parts = 1024
 
 // Table maps names to values. It is safe for concurrent use. Create it with New.
 type Table[V any] struct {
+	selection *selection[V] // nil: none
+
 	seed  maphash.Seed
 	count atomic.Int64
 	parts [parts]part[V]
@@ -165,6 +167,7 @@ func (t *Table[V]) of(hash uint64) *part[V] { return &t.parts[hash>>54] }
 
 // replaceLocked replaces the map of a part by a copy with a new value for the name; nil removes the name.
 func (t *Table[V]) replaceLocked(p *part[V], name string, v *V) (before *V) {
+	t.selection.replace(name, v) // first: whoever finds v in the table also finds it in the selection
 	var next map[string]*V
 	if m := p.names.Load(); m != nil {
 		before = (*m)[name]

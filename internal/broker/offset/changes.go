@@ -8,9 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -26,28 +24,6 @@ type change struct {
 	Generations   map[string]int64           `json:"generations"`
 }
 
-// changes are the entries that were changed since the last call of TakeChanges. Its lock is the last one to be taken.
-type changes struct {
-	mu      sync.Mutex
-	entries []*entry
-}
-
-// changedLocked is called after each change of an entry, with its lock held.
-func (t *Table) changedLocked(e *entry) {
-	t.touch()
-	if e.listed || !t.recorded() {
-		return
-	}
-	e.listed = true
-	t.changes.mu.Lock()
-	t.changes.entries = append(t.changes.entries, e)
-	first := len(t.changes.entries) == 1
-	t.changes.mu.Unlock()
-	if first {
-		t.notifyChanged()
-	}
-}
-
 func (t *Table) recorded() bool { return t.o.Recorded != nil && t.o.Recorded() }
 
 func (t *Table) notifyChanged() {
@@ -61,42 +37,37 @@ func (t *Table) notifyChanged() {
 func (t *Table) Changed() <-chan struct{} { return t.changed }
 
 // maxChanges is the number of offsets from which on a result of TakeChanges contains no further group, so that it is not larger than a message.
+// Names count as offsets of the same size.
 const maxChanges = 10_000
 
 // TakeChanges returns what has changed since the last call, for Apply, or nil. There may be more for the next call. Options.Recorded
 // determines what is recorded.
 func (t *Table) TakeChanges() []byte {
-	t.changes.mu.Lock()
-	entries := t.changes.entries
-	t.changes.mu.Unlock()
-	begun := t.generations.take()
-	if len(entries) == 0 && len(begun) == 0 {
+	begun := t.generations.take(&t.generations.changed)
+	if len(t.unrecorded.peek()) == 0 && len(begun) == 0 {
 		return nil
 	}
 	c := change{OffsetTable: map[string]map[int32]int64{}, PendingResets: map[string]map[int32]int64{}, Generations: begun}
-	taken := 0
-	for size := 0; taken < len(entries) && size < maxChanges; taken++ {
-		e := entries[taken]
-		key := e.topic + string(separator) + e.group
-		e.mu.Lock()
-		e.listed = false
+	size := 0
+	t.unrecorded.take(func(e *entry) bool {
 		if e.gone {
-			c.Removed = append(c.Removed, key)
+			c.Removed = append(c.Removed, e.key())
 		} else {
-			c.OffsetTable[key] = maps.Clone(e.committed)
-			if len(e.reset) > 0 {
-				c.PendingResets[key] = maps.Clone(e.reset)
-			}
+			e.copyLocked(c.OffsetTable, c.PendingResets)
 		}
-		size += max(len(e.committed), 1)
-		e.mu.Unlock()
-	}
-	t.changes.mu.Lock()
-	if t.changes.entries = t.changes.entries[taken:]; len(t.changes.entries) == 0 {
-		t.changes.entries = nil
-	}
-	t.changes.mu.Unlock()
+		size += max(len(c.OffsetTable[e.key()]), 1) + (len(e.topic)+len(e.group))/offsetBytes
+		return size < maxChanges
+	})
 	return javajson.Marshal(&c, javajson.Bare)
+}
+
+// copyLocked adds the committed offsets and the pending resets of an entry to two tables. It returns an upper bound of their encoded size.
+func (e *entry) copyLocked(offsets, resets map[string]map[int32]int64) (size int) {
+	key, pending := e.key(), e.offsetsLocked(reset)
+	if offsets[key] = e.offsetsLocked(committed); len(pending) > 0 {
+		resets[key] = pending
+	}
+	return 2*len(key) + offsetBytes*(1+len(offsets[key])+len(pending))
 }
 
 // Apply applies the result of TakeChanges of the master.
@@ -108,12 +79,12 @@ func (t *Table) Apply(content []byte) error {
 	t.mu.Lock()
 	for _, key := range c.Removed {
 		topic, group, _ := strings.Cut(key, string(separator))
-		if e := t.topics[topic][group]; e != nil {
+		if e := t.byTopic.get(topic, group); e != nil {
 			t.removeEntryLocked(e)
 		}
 	}
 	t.mu.Unlock()
-	t.set(c.OffsetTable, c.PendingResets)
+	t.set(c.OffsetTable, c.PendingResets, nil)
 	t.setGenerations(c.Generations) // last: until then, commits here are of the old one
 	return nil
 }
@@ -121,33 +92,35 @@ func (t *Table) Apply(content []byte) error {
 // Restore replaces the offsets of a slave by those of its master. parts are the results of Snapshot there, or the table of a Java broker.
 // Offsets that the master does not have are removed: otherwise a group would miss messages after its topic was deleted and created again.
 func (t *Table) Restore(parts ...[]byte) error {
-	all := file{OffsetTable: map[string]map[int32]int64{}, PendingResets: map[string]map[int32]int64{}, DeletedTopics: deletedTopics{}, Generations: map[string]int64{}}
-	for _, part := range parts {
+	deleted, generations, restored := deletedTopics{}, map[string]int64{}, map[*entry]struct{}{}
+	for _, part := range parts { // one at a time, because decoded parts are several times larger than the table
 		var f file
 		if err := javajson.Unmarshal(part, &f); err != nil {
 			return fmt.Errorf("decode the offsets of the master: %w", err)
 		}
+		light := map[string]map[int32]int64{}
 		for key, offset := range f.LMQTable {
-			all.OffsetTable[key] = map[int32]int64{0: offset}
+			light[key] = map[int32]int64{0: offset}
 		}
-		maps.Copy(all.OffsetTable, f.OffsetTable)
-		maps.Copy(all.PendingResets, f.PendingResets)
-		maps.Copy(all.DeletedTopics, f.DeletedTopics)
-		maps.Copy(all.Generations, f.Generations)
+		t.set(light, f.PendingResets, restored)
+		t.set(f.OffsetTable, f.PendingResets, restored)
+		maps.Copy(deleted, f.DeletedTopics)
+		maps.Copy(generations, f.Generations)
+	}
+	for e := range t.all() {
+		if _, ok := restored[e]; !ok && !t.isLMQ(e) {
+			t.Remove(e.topic, e.group)
+		}
 	}
 	t.mu.Lock()
-	for _, groups := range t.topics {
-		for _, e := range groups {
-			if all.OffsetTable[e.topic+string(separator)+e.group] == nil && !t.isLMQ(e) {
-				t.removeEntryLocked(e)
-			}
-		}
+	for topic := range t.deleted {
+		t.unmarkLocked(topic)
 	}
-	clear(t.deleted)
-	t.addDeletedLocked(all.DeletedTopics)
+	for topic, d := range deleted {
+		t.addDeletedLocked(topic, d)
+	}
 	t.mu.Unlock()
-	t.set(all.OffsetTable, all.PendingResets)
-	t.setGenerations(all.Generations)
+	t.setGenerations(generations)
 	return nil
 }
 
@@ -165,56 +138,42 @@ func (t *Table) Snapshot(after string) (part []byte, next string) {
 	}
 	topic, group, _ := strings.Cut(after, string(separator))
 	size := 0
-	for _, e := range t.sorted() {
-		if e.compare(topic, group) <= 0 {
-			continue
-		}
+	for e := range t.walk(&t.byTopic, topic, group+"\x00") {
 		if size >= snapshotBytes {
 			next = after
 			break
 		}
-		after = e.topic + string(separator) + e.group
+		after = e.key()
 		e.mu.Lock()
-		if !e.gone && len(e.committed) > 0 {
-			f.OffsetTable[after] = maps.Clone(e.committed)
-			if len(e.reset) > 0 {
-				f.PendingResets[after] = maps.Clone(e.reset)
-			}
-		}
-		size += 2*len(after) + offsetBytes*(1+len(e.committed)+len(e.reset))
+		size += e.copyLocked(f.OffsetTable, f.PendingResets)
 		e.mu.Unlock()
+		if len(f.OffsetTable[after]) == 0 {
+			delete(f.OffsetTable, after)
+		}
 	}
-	maps.Copy(f.DeletedTopics, t.copyDeleted()) // see encode
+	maps.Copy(f.DeletedTopics, t.copyDeleted()) // see writeFile
 	return javajson.Marshal(&f, javajson.Bare), next
 }
 
-// set sets offsets and pending resets, by TOPIC@GROUP and queue id. Names that are not valid are skipped.
-func (t *Table) set(committed, resets map[string]map[int32]int64) {
-	for _, key := range slices.Sorted(maps.Keys(committed)) {
-		topic, group, ok := strings.Cut(key, string(separator))
-		if !ok || len(key) > maxKey || !nametable.ValidTopic(topic) {
+// set sets offsets and pending resets, by TOPIC@GROUP and queue id, and adds their entries to seen unless that is nil. Names that are not valid
+// are skipped.
+func (t *Table) set(offsets, resets map[string]map[int32]int64, seen map[*entry]struct{}) {
+	for _, key := range slices.Sorted(maps.Keys(offsets)) {
+		topic, group, ok := splitKey(key)
+		if !ok {
 			continue
 		}
-		for !t.entryFor(topic, group).replace(t, committed[key], resets[key]) {
+		e := t.lock(topic, group)
+		changed := e.replaceLocked(t, committed, offsets[key])
+		if changed = e.replaceLocked(t, reset, resets[key]) || changed; changed {
+			t.revisedLocked(e)
+		}
+		e.mu.Unlock()
+		if changed {
+			t.count()
+		}
+		if seen != nil {
+			seen[e] = struct{}{}
 		}
 	}
-}
-
-// replace sets the committed offsets and the pending resets. It returns false if the entry was removed from the table.
-func (e *entry) replace(t *Table, committed, reset map[int32]int64) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.gone {
-		return false
-	}
-	if !maps.Equal(e.reset, reset) || !maps.Equal(e.committed, committed) {
-		t.pending.Add(int64(len(reset) - len(e.reset)))
-		e.reset, e.committed = maps.Clone(reset), maps.Clone(committed)
-		if e.committed == nil {
-			e.committed = map[int32]int64{}
-		}
-		t.count()
-		t.changedLocked(e)
-	}
-	return true
 }

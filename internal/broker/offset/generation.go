@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A slave keeps the offsets that consumers commit there, and passes them on when there is a master. That can be much later. Meanwhile the
@@ -26,6 +28,7 @@ type generations struct {
 	mu      sync.Mutex       // no other lock is taken while it is held
 	byKey   map[string]int64 // by TOPIC@GROUP; the topic is "" for the deletion of the group
 	changed map[string]int64 // for TakeChanges
+	unsaved map[string]int64 // for Flush
 	newest  int64
 }
 
@@ -44,7 +47,8 @@ func (t *Table) since(topic string) int64 {
 func (g *generations) of(topic, group string) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return max(g.byKey[topic+string(separator)+group], g.byKey[string(separator)+group])
+	parent, _, _ := protocol.SplitLiteQueue(topic) // a reset of all lite topics begins one generation, for their parent
+	return max(g.byKey[topic+string(separator)+group], g.byKey[parent+string(separator)+group], g.byKey[string(separator)+group])
 }
 
 // NewGeneration begins a generation of the progress of a group in a topic, or in all topics if topic is "". A master calls it before it
@@ -84,9 +88,13 @@ func (g *generations) setLocked(byKey map[string]int64) {
 	if g.byKey == nil {
 		g.byKey = map[string]int64{}
 	}
+	if g.unsaved == nil {
+		g.unsaved = map[string]int64{}
+	}
 	for key, n := range byKey {
 		if len(key) <= maxKey {
 			g.byKey[key], g.newest = max(g.byKey[key], n), max(g.newest, n)
+			g.unsaved[key] = g.byKey[key]
 		}
 	}
 	if len(g.byKey) > maxGenerations { // a tenth at once, so that this is rare
@@ -101,13 +109,13 @@ func (g *generations) all() map[string]int64 {
 	return maps.Clone(g.byKey)
 }
 
-// take returns the generations that have begun since the last call.
-func (g *generations) take() map[string]int64 {
+// take empties g.changed or g.unsaved, and returns what it contained.
+func (g *generations) take(list *map[string]int64) map[string]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	changed := g.changed
-	g.changed = nil
-	return changed
+	taken := *list
+	*list = nil
+	return taken
 }
 
 // Kept is an offset that a consumer has committed at a broker while that was not the master.

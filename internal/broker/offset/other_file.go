@@ -48,3 +48,18 @@ func moveFile(fsys vfs.FS, from, to string) error {
 	}
 	return nil
 }
+
+// adoptOtherFile reads the file at Options.Before, if there is one, and moves it to Options.Path.
+func (t *Table) adoptOtherFile() (found bool, err error) {
+	o, other := &t.o, t.fileAt(t.o.Before, nil)
+	if found, err = t.load(other, o.Before); !found {
+		return false, err
+	}
+	o.Logger.Info("consumer offsets are stored in another file from now on", "file", o.Path, "before", o.Before)
+	t.touch()
+	t.savingAt = t.logOffset
+	if err := other.Complete(); err != nil { // a file and its journal cannot be renamed in one step
+		return false, err
+	}
+	return true, moveFile(o.FS, o.Before, o.Path)
+}

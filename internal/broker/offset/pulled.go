@@ -5,13 +5,6 @@ package offset
 
 import "time"
 
-// pull is the progress of reading a queue, whatever was committed.
-type pull struct {
-	offset int64
-	at     int64  // ns since 1970; 0: before the start
-	by     uint64 // connection
-}
-
 // Pull describes a pull that was answered.
 type Pull struct {
 	Next int64 // offset of the next pull
@@ -34,22 +27,14 @@ func (e *entry) setPulled(t *Table, queue int32, p *Pull) bool {
 	if e.gone {
 		return false
 	}
-	if e.reset[queue] == fromStart {
+	q := e.ensureLocked(queue)
+	if q.restarts() {
 		return true // an offset of the old topic
 	}
-	known := e.pulled[queue]
-	if known == nil {
-		if e.pulled == nil {
-			e.pulled = map[int32]*pull{}
-		}
-		known = &pull{offset: -1}
-		e.pulled[queue] = known
+	if t.put(q, pulled, p.Next) {
+		t.touchLocked(e)
 	}
-	if known.offset != p.Next {
-		known.offset = p.Next
-		t.touch()
-	}
-	known.at, known.by = p.At.UnixNano(), p.By
+	q.pulledAt, q.pulledBy = p.At.UnixNano(), p.By
 	return true
 }
 
@@ -64,19 +49,19 @@ type Progress struct {
 
 // Progress appends the progress of a group in the first queues of a topic to dst.
 func (t *Table) Progress(dst []Progress, topic, group string, queues int32) []Progress {
-	var key [keySize]byte
-	e := t.entries.GetBytes(appendKey(key[:0], topic, group))
+	e := t.find(topic, group)
 	if e == nil {
 		return append(dst, make([]Progress, queues)...)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for q := range queues {
+	for id := range queues {
+		q := e.findLocked(id)
 		var p Progress
-		p.Committed, p.Known = e.committed[q]
+		p.Committed, p.Known = q.get(committed)
 		p.Known = p.Known && p.Committed >= 0
-		if pulled := e.pulled[q]; pulled != nil {
-			p.Pulled, p.PulledAt, p.PulledBy = pulled.offset, pulled.at, pulled.by
+		if next, ok := q.get(pulled); ok {
+			p.Pulled, p.PulledAt, p.PulledBy = next, q.pulledAt, q.pulledBy
 		}
 		dst = append(dst, p)
 	}
@@ -85,14 +70,5 @@ func (t *Table) Progress(dst []Progress, topic, group string, queues int32) []Pr
 
 // Pulled returns the next offset that a group will pull from a queue, and false if it is not known.
 func (t *Table) Pulled(topic, group string, queue int32) (int64, bool) {
-	e := t.entries.Get(topic + string(separator) + group)
-	if e == nil {
-		return 0, false
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if p := e.pulled[queue]; p != nil {
-		return p.offset, true
-	}
-	return 0, false
+	return t.find(topic, group).get(pulled, queue)
 }

@@ -35,26 +35,45 @@ type deletedTopic struct {
 
 type deletedTopics map[string]deletedTopic
 
-// add adds a group to those that have read a topic. If there are too many topics it drops another one.
-func (d deletedTopics) add(topic, group string, queues int32) {
+// addReaderLocked adds a group to those that have read a topic. If there are too many topics it drops another one.
+func (t *Table) addReaderLocked(topic, group string, queues int32) {
 	if strings.IndexByte(group, separator) >= 0 || protocol.IsPredefinedGroup(group) {
 		return // the progress of all members in broadcasting mode (BroadcastGroup), or of tools, which read anywhere
 	}
 	if protocol.IsRetryTopic(topic) && topic != protocol.RetryTopic(group) {
 		return // POP consumers keep no offsets, and the next topic of this name may belong to another group
 	}
-	t, known := d[topic]
+	if _, _, lite := protocol.SplitLiteQueue(topic); lite && t.o.ReadsLite != nil && t.o.ReadsLite(group) {
+		return // its clients keep no offsets either, and a pending reset for each expired lite topic would stay forever
+	}
+	d, known := t.deleted[topic]
 	if !known {
-		for other := range d {
-			if len(d) < maxDeletedTopics {
+		for other := range t.deleted {
+			if len(t.deleted) < maxDeletedTopics {
 				break
 			}
-			delete(d, other)
+			t.unmarkLocked(other)
 		}
-		t.Groups = map[string]int32{}
-		d[topic] = t
+		d.Groups = map[string]int32{}
+		t.deleted[topic] = d
 	}
-	t.Groups[group] = max(t.Groups[group], queues)
+	d.Groups[group] = max(d.Groups[group], queues)
+	t.markChangedLocked(topic)
+}
+
+// unmarkLocked forgets that a topic was deleted.
+func (t *Table) unmarkLocked(topic string) {
+	delete(t.deleted, topic)
+	t.markChangedLocked(topic)
+}
+
+// markChangedLocked is called after a change of t.deleted.
+func (t *Table) markChangedLocked(topic string) {
+	if t.unsavedMarks == nil {
+		t.unsavedMarks = map[string]struct{}{}
+	}
+	t.unsavedMarks[topic] = struct{}{}
+	t.touch()
 }
 
 // copyDeleted returns a copy that no other goroutine changes.
@@ -75,38 +94,32 @@ func (t *Table) MarkDeleted(topic string, logEnd int64, groups ...string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, group := range groups {
-		t.deleted.add(topic, group, 0)
+		t.addReaderLocked(topic, group, 0)
 	}
 	t.markDeletedLocked(topic)
 	d, ok := t.deleted[topic]
 	if ok {
 		d.LogEnd = logEnd
 		t.deleted[topic] = d
-		t.touch()
+		t.markChangedLocked(topic)
 	}
 	return ok
 }
 
 func (t *Table) markDeletedLocked(topic string) {
-	for group, e := range t.topics[topic] {
-		t.deleted.add(topic, group, e.queues())
+	for _, e := range t.byTopic.with(topic) {
+		t.addReaderLocked(topic, e.group, e.queueCount())
 	}
 }
 
-// queues returns the number of queues in which the group may have an offset.
-func (e *entry) queues() (n int32) {
+// queueCount returns the number of queues in which the group may have an offset.
+func (e *entry) queueCount() (n int32) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	count := func(queue int32) {
-		if queue < protocol.MaxQueues {
-			n = max(n, queue+1)
+	for i := range e.queues {
+		if q := &e.queues[i]; q.id < protocol.MaxQueues && (q.has[committed] || q.has[pulled]) {
+			n = max(n, q.id+1)
 		}
-	}
-	for queue := range e.committed {
-		count(queue)
-	}
-	for queue := range e.pulled {
-		count(queue)
 	}
 	return n
 }
@@ -116,9 +129,9 @@ func (e *entry) restarts() []int32 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var queues []int32
-	for queue, to := range e.reset {
-		if to == fromStart {
-			queues = append(queues, queue)
+	for i := range e.queues {
+		if q := &e.queues[i]; q.restarts() {
+			queues = append(queues, q.id)
 		}
 	}
 	return queues
@@ -130,7 +143,7 @@ func (t *Table) RemoveTopic(topic string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.markDeletedLocked(topic)
-	return t.removeLocked(t.topics[topic])
+	return t.removeLocked(t.byTopic.with(topic)...)
 }
 
 // TopicCreated has all groups start over that have read a deleted topic of that name. It must be called before the new topic can
@@ -149,7 +162,7 @@ func (t *Table) TopicCreated(topic string, queues int32) {
 		}
 	}
 	t.mu.Lock()
-	delete(t.deleted, topic) // only now: see Encode
+	t.unmarkLocked(topic) // only now: see writeFile
 	t.mu.Unlock()
 	t.advance()
 }
@@ -162,12 +175,12 @@ func (t *Table) PulledAtStart(topic, group []byte, queue int32) bool {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.gone || e.reset[queue] != fromStart {
+	q := e.findLocked(queue)
+	if !q.restarts() {
 		return false
 	}
-	delete(e.reset, queue)
-	t.pending.Add(-1)
-	t.changedLocked(e)
+	t.unset(q, reset)
+	t.revisedLocked(e)
 	return true
 }
 
@@ -182,9 +195,8 @@ func (t *Table) CheckDeleted(createdAt func(topic string) (logEnd int64, queues 
 			t.TopicCreated(topic, queues)
 		default: // the broker stopped before it deleted the topic
 			t.mu.Lock()
-			delete(t.deleted, topic)
+			t.unmarkLocked(topic)
 			t.mu.Unlock()
-			t.touch()
 		}
 	}
 }

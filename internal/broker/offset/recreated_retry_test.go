@@ -9,9 +9,10 @@ import "testing"
 func TestOnlyPullGroupStartsOverInRetryTopic(t *testing.T) {
 	t.Parallel()
 	const topic = "%RETRY%shop_paid"
-	d := deletedTopics{}
-	d.add(topic, "shop", 1)
-	d.add(topic, "shop_paid", 1)
+	table := open(t, options(t.TempDir()))
+	d := table.deleted
+	table.addReaderLocked(topic, "shop", 1)
+	table.addReaderLocked(topic, "shop_paid", 1)
 	if groups := d[topic].Groups; len(groups) != 1 || groups["shop_paid"] != 1 {
 		t.Errorf("these groups start over: %v", groups)
 	}

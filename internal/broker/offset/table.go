@@ -5,14 +5,14 @@ package offset
 
 import (
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -36,6 +36,12 @@ type Options struct {
 	// before the deletion. It is called with locks held and must not block. nil: all exist.
 	Exists func(topic, group string) bool
 
+	// ReadsLite reports whether a group is bound to a parent of lite topics. It is called with locks held and must not block. nil: no group is.
+	ReadsLite func(group string) bool
+
+	// AllowJournal is that of statefile.TableOptions.
+	AllowJournal func() error
+
 	// Since returns the end of the log when a topic was created, or 0: see Generation. It must not block. nil: always 0.
 	Since func(topic string) int64
 
@@ -51,52 +57,53 @@ type Options struct {
 // Table holds the progress of all groups of a broker. All methods may be called concurrently. They allocate only for new
 // pairs of topic and group.
 //
-// Lock order: writing, generations.committing, mu, entry.mu, changes.mu.
+// Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
-	o       Options
+	o Options
+	// entries finds the entries of ordinary topics without a lock. Light queues are too many for that table, and are searched in byTopic.
 	entries *nametable.Table[entry]
 
-	mu      sync.Mutex                   // guards names and version, and adding and removing entries
-	groups  map[string]map[string]*entry // group: topic
-	topics  map[string]map[string]*entry // topic: group
-	deleted deletedTopics
-	version protocol.DataVersion
+	mu               sync.RWMutex // guards the fields below, and adding and removing entries
+	byTopic, byGroup index
+	deleted          deletedTopics
+	unsavedMarks     map[string]struct{} // keys of deleted that have changed since the last Flush
+	version          protocol.DataVersion
 
 	generations generations
 
-	changes changes
-	changed chan struct{}
-	commits atomic.Int64 // since start
-	pending atomic.Int64 // number of pending resets
-	dirty   atomic.Bool  // the file lacks a change
+	unrecorded, unsaved, uncounted feed // for TakeChanges, Flush and TakeAdvances
+	changed                        chan struct{}
+	liteChanged                    atomic.Pointer[func(queue, group string)]
+	commits                        atomic.Int64 // since start
+	pending                        atomic.Int64 // number of pending resets
+	dirty                          atomic.Bool  // the file lacks a change
 
-	writing   sync.Mutex // held while the file is written
-	logOffset int64      // in the file: see Options.LogOffset. Guarded by writing
-}
-
-// entry is the progress of a group in a topic, by queue id.
-type entry struct {
-	topic, group string
-
-	mu        sync.Mutex
-	gone      bool // removed from the table: look it up again
-	listed    bool // in Table.changes
-	committed map[int32]int64
-	pulled    map[int32]*pull
-	reset     map[int32]int64 // pending resets; see fromStart
-	advanced  int64           // sum of the changes by commits since TakeAdvances
+	writing   sync.Mutex // held while the file is written; guards the fields below
+	file      *statefile.Table
+	saving    atomic.Pointer[[]*entry] // taken from unsaved, and not on disk yet
+	savingAt  int64                    // logOffset of the write in progress
+	logOffset int64                    // in the file: see Options.LogOffset
 }
 
 // Commit sets the next offset of a queue. It may decrease.
 func (t *Table) Commit(topic, group string, queue int32, offset int64) {
-	for !t.entryFor(topic, group).commit(t, queue, offset) {
+	for !t.entryFor(topic, group).commit(t, queue, offset, true) {
 	}
 }
 
 // CommitBytes is like Commit, for the request of a client: see Options.Exists. It does not allocate strings.
 func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	for {
-		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset) {
+		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, true) {
+			return
+		}
+	}
+}
+
+// Publish is like CommitBytes, but keeps the Revision. The POP service uses it, so that it can tell the changes of others from its own.
+func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
+	for {
+		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
 			return
 		}
 	}
@@ -122,10 +129,10 @@ func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int
 
 func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, gone bool) {
 	e.mu.Lock()
-	_, known := e.committed[queue]
+	_, known := e.findLocked(queue).get(committed)
 	gone, kept = e.gone, known || e.strayLocked(queues) < MaxStray
 	if !gone && kept {
-		e.setLocked(t, queue, offset)
+		e.setLocked(t, e.ensureLocked(queue), offset, true)
 	}
 	e.mu.Unlock()
 	if !gone && kept {
@@ -136,11 +143,11 @@ func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, 
 
 // strayLocked returns the number of queue ids with offsets that a topic with this number of queues does not have.
 func (e *entry) strayLocked(queues int32) (n int) {
-	if len(e.committed) < MaxStray {
+	if len(e.queues) < MaxStray {
 		return 0 // at least one more
 	}
-	for queue := range e.committed {
-		if queue < 0 || queue >= queues {
+	for i := range e.queues {
+		if q := &e.queues[i]; q.has[committed] && (q.id < 0 || q.id >= queues) {
 			n++
 		}
 	}
@@ -148,25 +155,27 @@ func (e *entry) strayLocked(queues int32) (n int) {
 }
 
 // commit returns false if the entry was removed from the table.
-func (e *entry) commit(t *Table, queue int32, offset int64) bool {
+func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 	e.mu.Lock()
 	if e.gone {
 		e.mu.Unlock()
 		return false
 	}
-	e.advanceLocked(queue, offset)
-	e.setLocked(t, queue, offset)
+	q := e.ensureLocked(queue)
+	e.advanceLocked(t, q, offset)
+	e.setLocked(t, q, offset, revises)
 	e.mu.Unlock()
 	t.count()
 	return true
 }
 
-func (e *entry) setLocked(t *Table, queue int32, offset int64) {
-	if e.reset[queue] == fromStart {
-		return // an offset of the old topic
-	}
-	if before, known := e.committed[queue]; !known || before != offset {
-		e.committed[queue] = offset
+func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
+	switch {
+	case q.restarts(): // an offset of the old topic
+	case !t.put(q, committed, offset):
+	case revises:
+		t.revisedLocked(e)
+	default:
 		t.changedLocked(e)
 	}
 }
@@ -181,7 +190,7 @@ func (t *Table) count() {
 // Query returns the next offset of a group in a queue: that of a pending reset, or else the committed one. It returns false
 // if there is none or if it is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {
-	return t.entries.Get(topic + string(separator) + group).query(queue)
+	return t.find(topic, group).query(queue)
 }
 
 // QueryBytes is like Query, without allocating strings.
@@ -195,10 +204,11 @@ func (e *entry) query(queue int32) (int64, bool) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if offset, ok := e.reset[queue]; ok {
+	q := e.findLocked(queue)
+	if offset, ok := q.get(reset); ok {
 		return max(offset, 0), true
 	}
-	offset, ok := e.committed[queue]
+	offset, ok := q.get(committed)
 	return offset, ok && offset >= 0
 }
 
@@ -210,28 +220,15 @@ func (t *Table) Reset(topic, group string, queue int32, offset int64) {
 }
 
 func (t *Table) setReset(topic, group string, queue int32, offset int64) {
-	for {
-		e := t.entryFor(topic, group)
-		e.mu.Lock()
-		if e.gone {
-			e.mu.Unlock()
-			continue
-		}
-		if _, known := e.reset[queue]; !known {
-			t.pending.Add(1)
-		}
-		if e.reset == nil {
-			e.reset = map[int32]int64{}
-		}
-		e.reset[queue] = offset
-		e.committed[queue] = max(offset, 0)
-		if p := e.pulled[queue]; p != nil {
-			p.offset = max(offset, 0) // nothing is in flight: the next pull begins there
-		}
-		t.changedLocked(e)
-		e.mu.Unlock()
-		return
+	e := t.lock(topic, group)
+	defer e.mu.Unlock()
+	q := e.ensureLocked(queue)
+	t.put(q, reset, offset)
+	t.put(q, committed, max(offset, 0))
+	if q.has[pulled] {
+		t.put(q, pulled, max(offset, 0)) // nothing is in flight: the next pull begins there
 	}
+	t.revisedLocked(e)
 }
 
 // entryIfResets is like entryOf, but returns nil without a look-up if the table has no pending reset.
@@ -244,13 +241,7 @@ func (t *Table) entryIfResets(topic, group []byte) *entry {
 
 // PendingReset reports whether a reset of the queue waits for the group's next pull.
 func (t *Table) PendingReset(topic, group []byte, queue int32) bool {
-	e := t.entryIfResets(topic, group)
-	if e == nil {
-		return false
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	_, ok := e.reset[queue]
+	_, ok := t.entryIfResets(topic, group).get(reset, queue)
 	return ok
 }
 
@@ -264,31 +255,31 @@ func (t *Table) TakeReset(topic, group []byte, queue int32, asked int64) (offset
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	offset, ok = e.reset[queue]
+	q := e.findLocked(queue)
+	offset, ok = q.get(reset)
 	switch {
 	case !ok:
 		return 0, false
 	case offset == fromStart && asked != 0:
 		return 0, true
 	}
-	delete(e.reset, queue)
-	t.pending.Add(-1)
-	t.changedLocked(e)
+	t.unset(q, reset)
+	t.revisedLocked(e)
 	return max(offset, 0), offset != fromStart
 }
 
 // Offsets returns the committed offsets of a group in a topic by queue id, or nil.
 func (t *Table) Offsets(topic, group string) map[int32]int64 {
-	e := t.entries.Get(topic + string(separator) + group)
+	e := t.find(topic, group)
 	if e == nil {
 		return nil
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.committed) == 0 {
-		return nil
+	if offsets := e.offsetsLocked(committed); len(offsets) > 0 {
+		return offsets
 	}
-	return maps.Clone(e.committed)
+	return nil
 }
 
 // Clone copies the committed offsets of a group in a topic to another group. It reports whether they changed.
@@ -297,49 +288,52 @@ func (t *Table) Clone(topic, from, to string) (changed bool) {
 	if offsets == nil {
 		return false
 	}
-	for {
-		e := t.entryFor(topic, to)
-		e.mu.Lock()
-		if e.gone {
-			e.mu.Unlock()
-			continue
-		}
-		if maps.Equal(e.committed, offsets) {
-			e.mu.Unlock()
-			return false
-		}
-		e.committed = offsets
-		t.changedLocked(e)
-		e.mu.Unlock()
-		t.advance()
-		return true
+	e := t.lock(topic, to)
+	if changed = e.replaceLocked(t, committed, offsets); changed {
+		t.revisedLocked(e)
 	}
+	e.mu.Unlock()
+	if changed {
+		t.advance()
+	}
+	return changed
 }
 
 // TopicsOf returns the topics in which a group has committed offsets, sorted.
-func (t *Table) TopicsOf(group string) []string { return t.withOffsets(t.groups, group) }
+func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// GroupsOf returns the groups that have committed offsets in a topic, sorted.
-func (t *Table) GroupsOf(topic string) []string { return t.withOffsets(t.topics, topic) }
-
-func (t *Table) withOffsets(index map[string]map[string]*entry, name string) []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var names []string
-	for other, e := range index[name] {
-		if e.used() && strings.IndexByte(other, separator) < 0 { // see BroadcastGroup
-			names = append(names, other)
+// TopicsWithout is like TopicsOf, but leaves out the lite topics of a parent topic, unless parent is "". Their number adds no cost.
+func (t *Table) TopicsWithout(group, parent string) (names []string) {
+	collect := func(from, to string) {
+		for e := range t.walk(&t.byGroup, group, from) {
+			if e.group != group || to != "" && e.topic >= to {
+				return
+			}
+			if e.used() && strings.IndexByte(e.topic, separator) < 0 {
+				names = append(names, e.topic)
+			}
 		}
 	}
-	slices.Sort(names)
+	rest := ""
+	if parent != "" {
+		prefix := protocol.LiteQueue(parent, "")
+		collect("", prefix)
+		rest = prefix + "\xff"
+	}
+	collect(rest, "")
 	return names
 }
 
-// used reports whether the group has committed an offset.
-func (e *entry) used() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return len(e.committed) > 0
+// GroupsOf returns the groups that have committed offsets in a topic, sorted.
+func (t *Table) GroupsOf(topic string) (names []string) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, e := range t.byTopic.with(topic) {
+		if e.used() && strings.IndexByte(e.group, separator) < 0 { // see BroadcastGroup
+			names = append(names, e.group)
+		}
+	}
+	return names
 }
 
 // RemoveGroup removes all progress of a group. It reports whether there was any; see Flush.
@@ -350,17 +344,22 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	restarts := map[string][]int32{} // queues by topic
 	if hasMembers {
-		for topic, e := range t.groups[group] {
-			restarts[topic] = e.restarts()
+		for _, e := range t.byGroup.with(group) {
+			if queues := e.restarts(); queues != nil {
+				restarts[e.topic] = queues
+			}
 		}
 	} else {
 		for topic, d := range t.deleted {
+			if _, ok := d.Groups[group]; ok {
+				t.markChangedLocked(topic)
+			}
 			if delete(d.Groups, group); len(d.Groups) == 0 {
 				delete(t.deleted, topic)
 			}
 		}
 	}
-	removed := t.removeLocked(t.groups[group])
+	removed := t.removeLocked(t.byGroup.with(group)...)
 	t.mu.Unlock()
 	for topic, queues := range restarts {
 		for _, queue := range queues {
@@ -374,13 +373,13 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 func (t *Table) Remove(topic, group string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if e := t.topics[topic][group]; e != nil {
-		t.removeLocked(map[string]*entry{group: e})
+	if e := t.byTopic.get(topic, group); e != nil {
+		t.removeLocked(e)
 	}
 }
 
 // removeLocked removes all entries of a topic or of a group. It reports whether there were any.
-func (t *Table) removeLocked(entries map[string]*entry) bool {
+func (t *Table) removeLocked(entries ...*entry) bool {
 	if len(entries) == 0 {
 		return false
 	}
@@ -393,13 +392,19 @@ func (t *Table) removeLocked(entries map[string]*entry) bool {
 
 func (t *Table) removeEntryLocked(e *entry) {
 	e.mu.Lock()
-	e.gone = true
-	t.pending.Add(-int64(len(e.reset)))
-	t.changedLocked(e)
+	e.replaceLocked(t, reset, nil)
+	e.gone, e.queues = true, nil
+	t.revisedLocked(e)
 	e.mu.Unlock()
-	t.entries.Delete(e.topic + string(separator) + e.group)
-	unindex(t.groups, e.group, e.topic)
-	unindex(t.topics, e.topic, e.group)
+	t.unindexLocked(e)
+}
+
+func (t *Table) unindexLocked(e *entry) {
+	if !protocol.IsLMQ(e.topic) {
+		t.entries.Delete(e.key())
+	}
+	t.byTopic.remove(e)
+	t.byGroup.remove(e)
 }
 
 // Version returns the version of the table. It changes with every VersionStep commits, and with resets and removals.
@@ -425,14 +430,20 @@ func (t *Table) touch() {
 // keySize is the length of the longest allowed pair of names. Longer keys are allocated.
 const keySize = protocol.MaxRetryTopicLength + 1 + protocol.MaxRetryTopicLength
 
-func appendKey[T string | []byte](dst []byte, topic, group T) []byte {
-	return append(append(append(dst, topic...), separator), group...)
+// find returns the progress of a group in a topic, nil if there is none.
+func (t *Table) find(topic, group string) *entry {
+	if protocol.IsLMQ(topic) {
+		t.mu.RLock()
+		defer t.mu.RUnlock()
+		return t.byTopic.get(topic, group)
+	}
+	var key [keySize]byte
+	return t.entries.GetBytes(append(append(append(key[:0], topic...), separator), group...))
 }
 
-// entryOf returns the progress of a group in a topic, nil if there is none.
+// entryOf is find for the names in a request. They are not copied, because find does not keep them.
 func (t *Table) entryOf(topic, group []byte) *entry {
-	var key [keySize]byte
-	return t.entries.GetBytes(appendKey(key[:0], topic, group))
+	return t.find(unsafe.String(unsafe.SliceData(topic), len(topic)), unsafe.String(unsafe.SliceData(group), len(group)))
 }
 
 // entryForClient is like entryFor, but returns nil instead of adding an entry for a deleted topic or group.
@@ -453,38 +464,41 @@ func (t *Table) exists(topic, group string) bool {
 }
 
 func (t *Table) entryFor(topic, group string) *entry {
-	if e := t.entries.Get(topic + string(separator) + group); e != nil {
+	if e := t.find(topic, group); e != nil {
 		return e
 	}
-	return t.add(topic, group)
-}
-
-func (t *Table) add(topic, group string) *entry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.addLocked(strings.Clone(topic), strings.Clone(group))
+	return t.addLocked(topic, group)
 }
 
+// lock returns the locked entry of a group in a topic, which it adds if necessary.
+func (t *Table) lock(topic, group string) *entry {
+	for {
+		e := t.entryFor(topic, group)
+		e.mu.Lock()
+		if !e.gone {
+			return e
+		}
+		e.mu.Unlock()
+	}
+}
+
+// addLocked returns the entry of a group in a topic, which it adds if necessary. It copies the names.
 func (t *Table) addLocked(topic, group string) *entry {
-	e, made := t.entries.GetOrPut(topic+string(separator)+group, func() *entry {
-		return &entry{topic: topic, group: group, committed: map[int32]int64{}}
-	})
-	if made {
-		index(t.groups, group, topic, e)
-		index(t.topics, topic, group, e)
+	if e := t.byTopic.get(topic, group); e != nil {
+		return e
+	}
+	e := &entry{topic: strings.Clone(topic)}
+	if other := t.byGroup.next(group, ""); other != nil && other.group == group {
+		e.group = other.group // the entries of a group share its name
+	} else {
+		e.group = strings.Clone(group)
+	}
+	t.byTopic.add(e)
+	t.byGroup.add(e)
+	if !protocol.IsLMQ(topic) {
+		t.entries.Put(e.key(), e)
 	}
 	return e
-}
-
-func index(m map[string]map[string]*entry, a, b string, e *entry) {
-	if m[a] == nil {
-		m[a] = map[string]*entry{}
-	}
-	m[a][b] = e
-}
-
-func unindex(m map[string]map[string]*entry, a, b string) {
-	if delete(m[a], b); len(m[a]) == 0 {
-		delete(m, a)
-	}
 }

@@ -292,7 +292,7 @@ func TestFilesOfRocketMQ(t *testing.T) {
 			o := options(t.TempDir())
 			must(t, os.WriteFile(o.Path, b, 0o644))
 			table := open(t, o)
-			must(t, javajson.Unmarshal(table.encode(true), &again))
+			must(t, javajson.Unmarshal(fileOf(table), &again))
 			if d := cmp.Diff(want.OffsetTable, again.OffsetTable) + cmp.Diff(want.DataVersion, again.DataVersion); d != "" {
 				t.Fatal(d)
 			}
@@ -321,14 +321,14 @@ func TestLMQFileOfRocketMQ(t *testing.T) {
 	}
 	var want, again file
 	must(t, javajson.Unmarshal(b, &want))
-	must(t, javajson.Unmarshal(table.encode(true), &again))
+	must(t, javajson.Unmarshal(fileOf(table), &again))
 	if d := cmp.Diff(want, again); d != "" {
 		t.Error(d)
 	}
 	var topics struct {
 		GroupTopicMap map[string][]string `json:"groupTopicMap"`
 	}
-	must(t, javajson.Unmarshal(table.encode(true), &topics))
+	must(t, javajson.Unmarshal(fileOf(table), &topics))
 	if d := cmp.Diff(map[string][]string{"GG": {"%LMQ%a"}}, topics.GroupTopicMap); d != "" {
 		t.Error(d)
 	}
@@ -504,8 +504,8 @@ func TestConcurrentUse(t *testing.T) {
 	for _, topic := range []string{"T0", "T1", "T2"} {
 		table.RemoveTopic(topic)
 	}
-	if table.entries.Len() != 0 || len(table.groups) != 0 || len(table.topics) != 0 || table.pending.Load() != 0 {
-		t.Fatalf("left: %d entries, %d groups, %d topics, %d resets", table.entries.Len(), len(table.groups), len(table.topics), table.pending.Load())
+	if table.entries.Len() != 0 || table.byGroup.count != 0 || table.byTopic.count != 0 || table.pending.Load() != 0 {
+		t.Fatalf("left: %d entries, %d groups, %d topics, %d resets", table.entries.Len(), table.byGroup.count, table.byTopic.count, table.pending.Load())
 	}
 }
 
@@ -527,7 +527,7 @@ func BenchmarkEncode(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		b.SetBytes(int64(len(table.encode(true))))
+		b.SetBytes(int64(len(fileOf(table))))
 	}
 }
 
@@ -617,4 +617,9 @@ func TestChanges(t *testing.T) {
 func afterVersion(b []byte) []byte {
 	_, rest, _ := bytes.Cut(b, []byte("groupTopicMap"))
 	return rest
+}
+
+func fileOf(table *Table) []byte {
+	_, content := table.File(-1)
+	return content
 }

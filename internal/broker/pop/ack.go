@@ -110,7 +110,7 @@ func (s *Service) checkStaleAck(k key, offset int64, state handleState, ordered 
 		return protocol.Errorf(protocol.NoMessage, "offset is illegal, key:%s@%d, commit:%d, store:%d~%d", k.topic, k.id, offset, first, end)
 	case state == replaced:
 		return errReplaced
-	case state == unknown && ordered:
+	case state == unknown && ordered && !s.wasReleased(k, offset):
 		return protocol.Errorf(protocol.MessageIllegal, "offset %d of topic %s, queue %d is not in flight", offset, k.topic, k.id)
 	}
 	return nil

@@ -16,7 +16,10 @@
 // or removes a value whatever it was before. So a snapshot that was taken while the table changed, followed by all changes from any
 // earlier moment on, gives the present state.
 //
-// Lock order: queue.reading, Service.mu, the locks of the offset table and of the log. polls.mu is never held with another lock.
+// The cost follows the traffic: a pop skips drained queues (ready.go), and an idle lite topic has no state here (idle.go).
+//
+// Lock order: queue.reading, Service.mu, the locks of the offset table and of the log. polls.mu is never held with another lock, and
+// readySets.mu is the last one.
 //
 // RocketMQ: PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor, PopLongPollingService,
 // ConsumerOrderInfoManager. There is no counterpart of PopReviveService; revive.go only reads what a Java broker has left.

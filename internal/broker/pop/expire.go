@@ -31,8 +31,7 @@ const (
 
 // Run ends leases, and imports the checkpoints of a Java broker, until ctx ends. It is a task of the master.
 func (s *Service) Run(ctx context.Context) error {
-	s.warnOfRocksDB()
-	return background.RunAll(ctx, (&expirer{Service: s}).run, s.importCheckpoints, s.dropOrphans)
+	return background.RunAll(ctx, (&expirer{Service: s}).run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
 // dropOrphans ends the waits of requests whose senders have left.
@@ -203,6 +202,7 @@ func (s *Service) isDue(x *expiry) bool {
 	q := x.queue
 	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.d.Groups.Exists(q.group)) {
 		s.table.do(q, change{op: opDrop})
+		s.ready.forget(q.topic)
 	}
 	return q.has(x.lease)
 }

@@ -4,6 +4,8 @@
 package pop
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,6 +69,9 @@ func (s *Service) unlock() {
 		j.writing = true
 		j.writer.Go(s.write)
 	}
+	if len(s.table.idle) > maxIdle {
+		background.Notify(s.crowded)
+	}
 	if s.table.checkAt < s.sleepsUntil {
 		s.sleepsUntil = s.table.checkAt
 		background.Notify(s.rescan)
@@ -104,8 +109,8 @@ func (s *Service) write() {
 		s.mu.Unlock()
 		err := wait()
 		s.mu.Lock()
-		if out := &s.table.out; err == nil {
-			out.buffer = out.buffer[:copy(out.buffer, out.buffer[size:])]
+		if err == nil {
+			s.table.committed(size)
 		}
 		j.failed = err
 		s.mu.Unlock()
@@ -127,7 +132,20 @@ func (s *Service) recordLocked() (wait func() error) {
 		return func() error { return nil }
 	}
 	out.restart()
-	return s.d.Log.Record(out.buffer)
+	if len(s.table.cuts) == 0 {
+		return s.d.Log.Record(out.buffer)
+	}
+	var waits []func() error
+	from := 0
+	for _, to := range append(slices.Clip(s.table.cuts), len(out.buffer)) {
+		waits, from = append(waits, s.d.Log.Record(out.buffer[from:to])), to
+	}
+	return func() (err error) {
+		for _, wait := range waits {
+			err = cmp.Or(err, wait())
+		}
+		return err
+	}
 }
 
 func answer(waiters []Waiter, err error) {

@@ -41,7 +41,7 @@ func (s *Service) saveMoved() {
 func (s *Service) publishLocked(q *queue) {
 	if floor := q.floor(); floor != q.published {
 		q.published = floor
-		s.d.Offsets.CommitBytes(q.of.topicBytes, q.of.groupBytes, q.id, floor)
+		s.d.Offsets.Publish(q.of.topicBytes, q.of.groupBytes, q.id, floor)
 	}
 }
 
@@ -131,13 +131,14 @@ func (s *Service) Lead() error {
 
 // RemoveTopic drops the state of a topic that was deleted. A slave gets the same change from its master.
 func (s *Service) RemoveTopic(topic string) {
+	s.ready.forget(topic)
 	s.mu.Lock()
 	defer s.unlock()
 	if !s.leading {
 		return
 	}
-	for n, sub := range s.table.subscriptions {
-		if n.topic == topic {
+	for group := range s.table.groups {
+		if sub := s.table.subscriptions[name{group, topic}]; sub != nil {
 			for _, q := range sub.queues {
 				s.table.do(q, change{op: opDrop})
 			}

@@ -49,6 +49,7 @@ type poll struct {
 	deadline int64                            // ms
 	done     func(*protocol.PopResult, error) // of a pop
 	notified func(found bool, err error)      // of a notification
+	starts   bool                             // see protocol.NotificationHeader.Start
 
 	// Guarded by polls.mu.
 	in      *waiting

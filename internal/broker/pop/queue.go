@@ -4,6 +4,7 @@
 package pop
 
 import (
+	"container/heap"
 	"math"
 	"slices"
 	"sync"
@@ -22,6 +23,8 @@ type queue struct {
 
 	of      *subscription
 	dropped bool
+	lite    bool      // the queue stores a lite topic
+	heapAt  int       // index in table.active, or -1
 	keys    *keyIndex // nil unless a pop has ordered the leases by key
 	checkAt int64     // ms; table.ended has nothing to do here before
 
@@ -29,7 +32,9 @@ type queue struct {
 	reading   sync.Mutex                // held by the pop that reads from the store
 	contended atomic.Pointer[time.Time] // since when other pops wait for it to read archived messages; nil: none does
 	seen      observed
-	published int64 // the offset that the offset table has received from this queue
+	users     atomic.Int32 // pops between taking.open and their end
+	usedAt    int64        // ms; time of the last pop
+	published int64        // the offset that the offset table has received from this queue
 }
 
 // floor returns the lowest offset that is not done with.
@@ -210,24 +215,22 @@ type expiry struct {
 // ended returns up to limit expiries, and the ordered queues in which a lease has ended. The caller passes each expiry to finish, or to
 // postpone. retries returns demand.retries of a group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
-	if t.checkAt > now {
-		return nil, nil
-	}
-	t.checkAt = never
-	for q := range t.active {
-		if q.checkAt <= now && len(list) < limit {
-			allowed := retries(q.group)
-			q.checkAt = q.leases.ended(now, func(l lease) bool {
-				if !q.ordered || l.exhausted(allowed) {
-					list = append(list, expiry{queue: q, lease: l, last: q.ordered})
-				}
-				return len(list) < limit
-			})
-			if q.ordered {
-				ordered = append(ordered, q)
+	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
+		q := t.active[0]
+		allowed := retries(q.group)
+		q.checkAt = q.leases.ended(now, func(l lease) bool {
+			if !q.ordered || l.exhausted(allowed) {
+				list = append(list, expiry{queue: q, lease: l, last: q.ordered})
 			}
+			return len(list) < limit
+		})
+		heap.Fix(&t.active, 0)
+		if q.ordered {
+			ordered = append(ordered, q)
 		}
-		t.checkAt = min(t.checkAt, q.checkAt)
+	}
+	if t.checkAt = never; len(t.active) > 0 {
+		t.checkAt = t.active[0].checkAt
 	}
 	return list, ordered
 }

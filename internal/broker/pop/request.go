@@ -34,6 +34,7 @@ type request struct {
 	ordered   bool
 	attempt   string
 	oneKey    bool // see protocol.PopHeader
+	takes     bool // it is a pop
 	filter    store.Filter
 }
 
@@ -112,7 +113,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, done func(*protocol
 	now := s.d.Now()
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
-		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey,
+		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey, takes: true,
 	}}
 	if p.limit == 0 { // no message could end its wait
 		p.deadline = min(p.deadline, now)
@@ -159,7 +160,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopHeader) (result *proto
 
 // StartNotification is like StartPop, but only reports whether a pop would find a message, before filtering.
 func (s *Service) StartNotification(h *protocol.NotificationHeader, from Peer, done func(found bool, err error)) {
-	s.serve(&poll{notified: done, deadline: pollEnd(h.BornTime, h.PollTime, s.d.Now()), request: &request{
+	s.serve(&poll{notified: done, starts: h.Start, deadline: pollEnd(h.BornTime, h.PollTime, s.d.Now()), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), ordered: h.Order, attempt: h.AttemptID,
 	}}, h.ExpType, h.Exp)
 }
@@ -183,7 +184,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(nil)
 		return
 	}
-	_, err := s.check(p.request, s.d.Groups.Find)
+	c, err := s.check(p.request, s.d.Groups.Find)
 	if err == nil {
 		p.filter, err = s.d.Filter(p.group, p.topic, kind, expression)
 	}
@@ -192,6 +193,9 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		return
 	}
 	s.notePop(p.group, p.deadline)
+	if p.starts {
+		s.startGroup(p.request, c)
+	}
 	if s.try(p) == answered {
 		return
 	}
@@ -200,6 +204,24 @@ func (s *Service) serve(p *poll, kind, expression string) {
 	} else {
 		p.end(nil)
 	}
+}
+
+// startGroup gives a group an offset in each queue of the topic in which it has none.
+func (s *Service) startGroup(r *request, c settings) {
+	if s.admitPop() != nil {
+		return // the first pop starts the group
+	}
+	for id := range min(c.topic.ReadQueueNums, protocol.MaxQueues) {
+		if _, started := s.d.Offsets.Query(r.topic, r.group, id); started {
+			continue
+		}
+		k := key{r.name, id}
+		initial := s.initial(k, protocol.PopFromMax)
+		s.mu.Lock()
+		s.openLocked(k, initial)
+		s.unlock()
+	}
+	s.saveMoved()
 }
 
 // try answers a request if there is a message or an error.

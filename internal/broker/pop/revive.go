@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -148,6 +147,7 @@ func (s *Service) importRecord(r *message.Record) error {
 		now := s.d.Now()
 		ends := min(max(e.PopTime+e.Invisible, now), now+maxInvisible.Milliseconds())
 		s.table.adopt(q, e.unacknowledged(), e.PopTime, ends+ackWait.Milliseconds())
+		s.ready.forget(k.topic)
 	case "ack":
 		s.table.ack(q, e.Acked, e.PopTime)
 	case "bAck":
@@ -165,15 +165,5 @@ func (t *table) adopt(q *queue, offsets []int64, popTime, visibleAt int64) {
 		if l, state := q.find(offset, popTime); state == finished || state == replaced && l.popTime < popTime {
 			t.do(q, change{op: opLease, lease: lease{offset: offset, popTime: popTime, visibleAt: visibleAt}})
 		}
-	}
-}
-
-// warnOfRocksDB logs an error if a Java broker has kept its leases in RocksDB.
-func (s *Service) warnOfRocksDB() {
-	dir := filepath.Join(s.d.Root, "kvStore")
-	if entries, err := s.d.FS.ReadDir(dir); err == nil && len(entries) > 0 {
-		s.d.Logger.Error("a Java broker has kept the state of POP consumers in RocksDB, which Goddard cannot read, so messages that were in flight are not delivered again: "+
-			"start the Java broker, run 'mqadmin exportPopRecord' and stop it, or reset the offsets of the POP groups to a time before the move; then remove the directory",
-			"dir", dir)
 	}
 }

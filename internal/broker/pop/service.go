@@ -66,6 +66,10 @@ type Log interface {
 	Record(changes []byte) (wait func() error)
 	// SaveOffsets blocks until the offset table is saved.
 	SaveOffsets() error
+	// WhenOffsetsCommitted calls use when the offsets so far are in committed records, or with the reason why they may not be.
+	WhenOffsetsCommitted(use func(error))
+	// AllowJournal is that of statefile.TableOptions.
+	AllowJournal() error
 }
 
 // Peer is the sender of a request.
@@ -99,6 +103,8 @@ type Service struct {
 	moveAt    atomic.Int64  // ms; when the expiry task looks for shared retry topics
 	rescan    chan struct{} // has an element if a lease ends before sleepsUntil
 	revived   chan struct{} // has an element after a message has arrived in the revive topic
+	crowded   chan struct{} // has an element if the table has more than maxIdle idle lite topics
+	ready     readySets
 	snapshot  snapshot
 	popping   popping
 
@@ -112,7 +118,7 @@ type Service struct {
 
 // Open returns a Service with the state of its last snapshot. The caller passes the state records that follow to Apply.
 func Open(d Deps) (*Service, error) {
-	s := &Service{d: d, rescan: make(chan struct{}, 1), revived: make(chan struct{}, 1), table: newTable()}
+	s := &Service{d: d, rescan: make(chan struct{}, 1), revived: make(chan struct{}, 1), crowded: make(chan struct{}, 1), table: newTable()}
 	s.polls.init(s.try)
 	return s, s.load()
 }
@@ -149,7 +155,8 @@ func (s *Service) unlocked(n name) {
 }
 
 // Arrived is called for each message that became readable. It does not block.
-func (s *Service) Arrived(topic string) {
+func (s *Service) Arrived(topic string, queueID int32) {
+	s.ready.arrived(topic, queueID)
 	s.polls.wake(topic, "")
 	if isReviveTopic(topic) {
 		background.Notify(s.revived)

@@ -4,6 +4,7 @@
 package pop
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -14,15 +15,16 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 )
 
 // snapshot is the file with the state. It has no backup: an older state would lack the changes that the log does not repeat.
+// The records of its journal are changes.
 //
 //	"goddard pop 1\n" | changes that create all queues | CRC-32 of everything before, big-endian
 type snapshot struct {
-	mu    sync.Mutex // held while the file is written, outside Service.mu
-	saved uint64     // table.changes when the file was last written
+	mu   sync.Mutex // held while the file is written, outside Service.mu
+	file *statefile.Table
 }
 
 const (
@@ -30,24 +32,33 @@ const (
 	encodeStep    = 64 << 10 // bytes that are encoded while requests wait
 )
 
-func (s *Service) path() string { return filepath.Join(s.d.Root, "config", "popState.bin") }
+// FileName is the name of the file in the config directory.
+const FileName = "popState.bin"
+
+func (s *Service) path() string { return filepath.Join(s.d.Root, "config", FileName) }
 
 func (s *Service) load() error {
-	content, err := vfs.ReadFile(s.d.FS, s.path())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
+	s.snapshot.file = statefile.NewTable(statefile.TableOptions{
+		FS: s.d.FS, Path: s.path(), Logger: s.d.Logger, Strict: true, BeforeSave: s.syncLog, AllowJournal: s.d.Log.AllowJournal,
+		Encode: func(w *bufio.Writer) error {
+			_, err := w.Write(s.encode())
+			return err
+		},
+	})
+	t := s.table
+	_, err := s.snapshot.file.Load(func(content []byte) (err error) {
+		t, err = decodeSnapshot(content)
+		return err
+	}, func(changes []byte) error { return t.replay(changes) })
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 		return fmt.Errorf("read the state of POP consumers: %w", err)
 	}
-	t, err := decodeSnapshot(content)
 	if err != nil {
 		s.d.Logger.Error("the state of POP consumers is damaged: each group continues at its lowest unacknowledged message, so some messages are delivered again",
 			"file", s.path(), "err", err)
-		s.table.changes++ // the file is replaced
-		return nil
+		t = newTable()
 	}
-	s.table, s.snapshot.saved = t, t.changes
+	s.table, t.unsaved, t.rewrite = t, encoder{}, err != nil
 	return nil
 }
 
@@ -67,17 +78,51 @@ func decodeSnapshot(content []byte) (*table, error) {
 func (s *Service) Flush() error {
 	s.snapshot.mu.Lock()
 	defer s.snapshot.mu.Unlock()
-	for _, q := range s.queues() { // the offsets that are saved next may have been changed by a request
-		s.mu.Lock()
-		s.currentLocked(q.key)
-		s.unlock()
-	}
+	s.dropOverruled()
 	s.mu.Lock()
-	changes := s.table.changes
+	changes, rewrite := s.table.unsaved.buffer, s.table.rewrite
+	s.table.unsaved, s.table.rewrite = encoder{}, false
 	s.mu.Unlock()
-	if changes == s.snapshot.saved {
+	if rewrite {
+		s.snapshot.file.Replaced()
+	} else if len(changes) > 0 {
+		s.snapshot.file.Append(changes)
+	}
+	if err := s.snapshot.file.Flush(); err != nil {
+		return fmt.Errorf("save the state of POP consumers: %w", err)
+	}
+	return nil
+}
+
+// Complete replaces a file that has a journal by a file without one. The broker calls it at a stop.
+func (s *Service) Complete() error { return s.snapshot.file.Complete() }
+
+// Backup returns the content of a file with the present state, or nil if there is no state. It blocks.
+func (s *Service) Backup() []byte {
+	s.dropOverruled()
+	content := s.encode()
+	_ = s.syncLog() // the backup syncs the log again, and reports the error
+	if len(content) == len(snapshotMagic)+crc32.Size {
 		return nil
 	}
+	return content
+}
+
+// dropOverruled drops the queues whose offsets a request has changed, before these offsets are saved.
+func (s *Service) dropOverruled() {
+	s.d.Offsets.Unsaved(func(topic, group string) {
+		s.mu.Lock()
+		defer s.unlock()
+		if sub := s.table.subscriptions[name{group, topic}]; sub != nil {
+			for _, q := range sub.queues {
+				s.currentLocked(q.key)
+			}
+		}
+	})
+}
+
+// encode returns the content of the file. Requests are served meanwhile.
+func (s *Service) encode() []byte {
 	e := encoder{buffer: []byte(snapshotMagic)}
 	for _, q := range s.queues() {
 		for from, more := int64(0), true; more; more = from > 0 {
@@ -86,19 +131,16 @@ func (s *Service) Flush() error {
 			s.mu.Unlock()
 		}
 	}
+	return binary.BigEndian.AppendUint32(e.buffer, crc32.ChecksumIEEE(e.buffer))
+}
+
+// syncLog makes all changes durable in the log, because the file must not be ahead of it.
+func (s *Service) syncLog() error {
 	s.mu.Lock()
-	s.recordLocked() // the file must not be ahead of the log
+	s.recordLocked()
 	s.mu.Unlock()
 	s.d.Store.Commit()
-	err := s.d.Store.Sync()
-	if err == nil {
-		err = vfs.ReplaceFile(s.d.FS, s.path(), binary.BigEndian.AppendUint32(e.buffer, crc32.ChecksumIEEE(e.buffer)))
-	}
-	if err != nil {
-		return fmt.Errorf("save the state of POP consumers: %w", err)
-	}
-	s.snapshot.saved = changes
-	return nil
+	return s.d.Store.Sync()
 }
 
 func (s *Service) queues() []*queue {
@@ -124,7 +166,7 @@ func (s *Service) Restore(pages [][]byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.changes += s.table.changes + uint64(len(s.table.subscriptions))
+	t.unsaved, t.rewrite = encoder{}, s.table.rewrite || len(s.table.unsaved.buffer)+len(s.table.subscriptions)+len(t.subscriptions) > 0
 	s.table = t
 	return nil
 }

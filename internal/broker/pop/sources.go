@@ -17,11 +17,13 @@ import (
 // source is a queue that a request reads.
 type source struct {
 	key
-	mark protocol.RetryMark
+	mark  protocol.RetryMark
+	ready *readySet // of its topic; may be nil
 }
 
 // sources returns the queues of a request in the order in which to read them: those of the topic, and before or after them those
 // of the retry topics. An ordered pop reads retry topics too, because its group may not always have been ordered.
+// Drained queues may be left out.
 func (s *Service) sources(r *request, c settings) iter.Seq[source] {
 	cfg := s.d.Config()
 	byPriority := c.topic.MessageType == topic.Priority && !r.ordered && rand.Int64N(100) < priorityShare(c)
@@ -49,11 +51,15 @@ func (s *Service) sources(r *request, c settings) iter.Seq[source] {
 			if !byPriority && n > 1 {
 				shift = rand.Int32N(n)
 			}
-			for i := range n {
+			var ready *readySet
+			if !byPriority { // there are few priorities
+				ready = s.readyFor(r, t.TopicName, n)
+			}
+			for i := range ready.around(shift, n) {
 				if byPriority && cfg.PriorityAscending {
 					i = n - 1 - i
 				}
-				if !yield(source{key{name{r.group, t.TopicName}, first + (i+shift)%n}, mark}) {
+				if !yield(source{key{name{r.group, t.TopicName}, first + i}, mark, ready}) {
 					return
 				}
 			}

@@ -5,18 +5,25 @@ package pop
 
 import (
 	"cmp"
+	"container/heap"
 	"maps"
 	"slices"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // table is the state of all POP consumers of a broker.
 type table struct {
 	subscriptions map[name]*subscription
-	active        map[*queue]struct{} // queues with leases
+	groups        map[string]int      // number of subscriptions
+	active        deadlines           // queues with leases
+	idle          map[*queue]struct{} // lite topics without leases
 	inFlight      int                 // number of leases
 	checkAt       int64               // ms; the lowest checkAt of all queues, or less
-	changes       uint64              // number of changes that were applied
+	unsaved       encoder             // the changes that the file lacks
+	rewrite       bool                // unsaved is incomplete, and the whole file has to be written
 	out           encoder             // the changes of a master that may not be in the log yet
+	cuts          []int               // positions in out.buffer at which another state record begins
 }
 
 // subscription is the state of a group in a topic.
@@ -28,7 +35,7 @@ type subscription struct {
 }
 
 func newTable() *table {
-	return &table{subscriptions: map[name]*subscription{}, active: map[*queue]struct{}{}, checkAt: never}
+	return &table{subscriptions: map[name]*subscription{}, groups: map[string]int{}, idle: map[*queue]struct{}{}, checkAt: never}
 }
 
 // get returns the state of a group in a queue, or nil.
@@ -57,8 +64,37 @@ func (t *table) start(k key, offset int64) *queue {
 	return t.create(k, offset)
 }
 
+// maxRecord is the size in bytes at which a state record ends. Only mass deletions reach it, because requests stop at maxUncommitted.
+const maxRecord = 4 << 20
+
+// committed removes the first bytes of t.out.
+func (t *table) committed(size int) {
+	t.out.buffer = t.out.buffer[:copy(t.out.buffer, t.out.buffer[size:])]
+	t.cuts = slices.DeleteFunc(t.cuts, func(at int) bool { return at <= size })
+	for i := range t.cuts {
+		t.cuts[i] -= size
+	}
+}
+
+// maxUnsaved is the size in bytes of the changes for the file's journal above which the file is written instead.
+const maxUnsaved = 8 << 20
+
+// keepUnsaved adds a change to t.unsaved.
+func (t *table) keepUnsaved(k key, c change) {
+	if t.rewrite {
+		return
+	}
+	if t.unsaved.add(k, c); len(t.unsaved.buffer) > maxUnsaved {
+		t.unsaved, t.rewrite = encoder{}, true
+	}
+}
+
 // do applies a change and adds it to t.out.
 func (t *table) do(q *queue, c change) {
+	if c.op == opDrop && len(t.out.buffer) >= (len(t.cuts)+1)*maxRecord {
+		t.cuts = append(t.cuts, len(t.out.buffer))
+		t.out.restart()
+	}
 	t.out.add(q.key, c)
 	t.apply(q, c)
 }
@@ -71,10 +107,14 @@ func (t *table) create(k key, offset int64) *queue {
 	if s == nil {
 		s = &subscription{name: k.name, groupBytes: []byte(k.group), topicBytes: []byte(k.topic), queues: map[int32]*queue{}}
 		t.subscriptions[k.name] = s
+		t.groups[k.group]++
 	}
-	q := &queue{key: key{s.name, k.id}, of: s, cursor: offset, checkAt: never}
+	q := &queue{key: key{s.name, k.id}, of: s, cursor: offset, checkAt: never, heapAt: -1}
 	s.queues[k.id] = q
-	t.changes++
+	if _, _, q.lite = protocol.SplitLiteQueue(k.topic); q.lite {
+		t.idle[q] = struct{}{}
+	}
+	t.keepUnsaved(k, atOffset(opStart, offset))
 	return q
 }
 
@@ -93,6 +133,9 @@ func (t *table) apply(q *queue, c change) {
 		q.leases, q.dropped = leases{}, true
 		if delete(q.of.queues, q.id); len(q.of.queues) == 0 {
 			delete(t.subscriptions, q.name)
+			if t.groups[q.group]--; t.groups[q.group] == 0 {
+				delete(t.groups, q.group)
+			}
 		}
 	case opCursor:
 		q.cursor = c.offset
@@ -112,21 +155,30 @@ func (t *table) apply(q *queue, c change) {
 	case opRemove:
 		q.leases.remove(c.offset)
 	}
-	t.changes++
+	t.keepUnsaved(q.key, c)
 	after := q.leases.count
 	q.of.inFlight += after - before
 	t.inFlight += after - before
 	if before == 0 && after > 0 {
-		t.active[q] = struct{}{}
+		heap.Push(&t.active, q)
 	} else if before > 0 && after == 0 {
-		delete(t.active, q)
+		heap.Remove(&t.active, q.heapAt)
 		q.checkAt, q.keys = never, nil
+	}
+	if q.lite && after == 0 && !q.dropped {
+		t.idle[q] = struct{}{}
+	} else if q.lite {
+		delete(t.idle, q)
 	}
 }
 
 // checkBy makes table.ended look at a queue at a time, or earlier.
 func (t *table) checkBy(q *queue, at int64) {
-	q.checkAt, t.checkAt = min(q.checkAt, at), min(t.checkAt, at)
+	if t.checkAt = min(t.checkAt, at); at < q.checkAt {
+		if q.checkAt = at; q.heapAt >= 0 {
+			heap.Fix(&t.active, q.heapAt)
+		}
+	}
 }
 
 func compareKeys(a, b key) int {

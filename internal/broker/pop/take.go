@@ -74,15 +74,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 	if t.byKey = p.ordersByKey(c); t.byKey {
 		t.demand.attempt, repeated = "", s.repeatedIn(p.request) // the id stands for one key, not for all leases of the queue
 	}
-	var failed error
-	for from := range s.sources(p.request, c) {
-		if repeated != nil && repeated.key != from.key {
-			continue
-		}
-		if err := t.takeFrom(from); err != nil {
-			failed = err // other queues may be readable
-		}
-	}
+	failed := t.takeFromAll(c, repeated)
 	if limited {
 		s.d.Rates.Delivered(p.group, len(t.result.Messages))
 	}
@@ -135,11 +127,45 @@ func (s *Service) giveBack(n name, messages []protocol.PoppedMessage) {
 	}
 }
 
+// maxCounted is the number of further queues whose messages a full response counts in Rest.
+const maxCounted = 32
+
+// takeFromAll takes messages from the sources of the pop, or if only is not nil from that queue. It returns the last error.
+func (t *taking) takeFromAll(c settings, only *queue) (failed error) {
+	opening, counted := make([]*readySet, 0, 3), 0
+	for from := range t.sources(t.request, c) {
+		switch {
+		case only != nil && only.key != from.key:
+			continue
+		case only != nil || from.ready == nil:
+		case !from.ready.opened.Load():
+			if !slices.Contains(opening, from.ready) {
+				opening = append(opening, from.ready)
+			}
+		case t.room() <= 0:
+			counted++
+		}
+		if counted > maxCounted {
+			break
+		}
+		if err := t.takeFrom(from); err != nil {
+			failed = err // other queues may be readable
+		}
+	}
+	for _, set := range opening {
+		set.opened.Store(true)
+	}
+	return failed
+}
+
 // takeFrom takes messages from a queue, and adds those that remain to the result's Rest.
 func (t *taking) takeFrom(from source) (err error) {
 	q, cursor, leased := t.open(from.key)
+	defer q.users.Add(-1)
 	_, end := t.d.Store.QueueRange(from.topic, from.id)
-	if t.room() > 0 && (cursor < end || leased) {
+	if cursor >= end && !leased {
+		t.drained(from, cursor)
+	} else if t.room() > 0 {
 		if err = t.lockReading(q, cursor); err == nil {
 			cursor, err = t.read(q, from)
 			q.contended.Store(nil)
@@ -168,7 +194,8 @@ func (t *taking) lockReading(q *queue, cursor int64) error {
 	return nil
 }
 
-// open returns the state of the group in a queue, its cursor, and whether it may have messages to deliver again.
+// open returns the state of the group in a queue, its cursor, and whether it may have messages to deliver again. The caller
+// decrements q.users.
 func (t *taking) open(k key) (q *queue, cursor int64, leased bool) {
 	t.mu.Lock()
 	if q = t.currentLocked(k); q == nil {
@@ -179,6 +206,8 @@ func (t *taking) open(k key) (q *queue, cursor int64, leased bool) {
 	}
 	defer t.unlock()
 	q.observe(t.request)
+	q.usedAt = t.popTime
+	q.users.Add(1)
 	return q, q.cursor, q.leases.count > 0 && (q.ordered || t.demand.ordered)
 }
 

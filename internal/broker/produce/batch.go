@@ -22,7 +22,7 @@ var errBatchTooLarge = errors.New("batch is too large")
 // in RocketMQ's broker.
 //
 // In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, an inner batch. Clients of consumers
-// split it. A deduplication window compares and drops single messages, so with a window each gets its own record.
+// split it. A deduplication window compares and drops single messages, and so does compaction. Then each gets its own record.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p, m := &s.sent, &s.message
 	if len(t.TopicName) > protocol.MaxTopicLength {
@@ -35,7 +35,8 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0 && !t.Dedup.On()
+	compacted := t.CleanupPolicy == topic.Compaction
+	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0 && !t.Dedup.On() && !compacted
 	flagged := p.innerNum || m.SysFlag&message.FlagInnerBatch != 0
 	if level > 0 || message.Transaction(m.SysFlag) != 0 || flagged && !m.InnerBatch {
 		return h.illegal(s.cfg)
@@ -59,9 +60,18 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 		return protocol.Errorf(protocol.SystemError, "the batch is too large: the limit is %d bytes for all bodies, and %d more for the other fields of the stored messages", limit, batchOverhead)
 	case err != nil:
 		return &protocol.Error{Code: protocol.MessageIllegal, Remark: err.Error()}
+	case compacted && message.EachBatchItem(m.Body, requireKey) != nil:
+		return errNoKey
 	}
 	m.NoWait = p.noWait
 	s.uniqueID = append(s.uniqueID[:0], p.unique...)
+	return nil
+}
+
+func requireKey(it message.BatchItem) error {
+	if key, _ := message.FindProperty(it.Properties, message.PropKeys); len(key) == 0 {
+		return errNoKey
+	}
 	return nil
 }
 

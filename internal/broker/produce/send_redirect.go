@@ -29,8 +29,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if t.TopicFilterType == protocol.MultiTag {
 		s.message.SysFlag |= message.FlagMultiTags
 	}
-	if t.CleanupPolicy == topic.Compaction && p.keys == nil {
-		return &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
+	if t.CleanupPolicy == topic.Compaction && len(p.keys) == 0 {
+		return errNoKey
 	}
 	level, err := p.delayLevel()
 	if s.dead {
@@ -43,6 +43,9 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half && s.cfg.RejectTransactions {
 		return rejectTransaction(s.cfg)
+	}
+	if len(s.message.Body) == 0 && !h.isTombstone(s, t) {
+		return errNoMessageBody
 	}
 	if err := h.checkLimits(s); err != nil || s.half {
 		return err
@@ -84,6 +87,17 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 // errNoMessageBody has the response code of the exception in RocketMQ's broker.
 var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the message has no body"}
 
+var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
+
+// isTombstone reports whether a message without a body is for a compacted topic, or is the retry of such a message.
+func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
+	if t.IsRetry() || s.dead {
+		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
+		t = h.d.Topics.GetBytes(origin)
+	}
+	return t != nil && t.CleanupPolicy == topic.Compaction
+}
+
 // deadLettered counts a message that is stored in the dead-letter topic of a group.
 func (h *Sender) deadLettered(group, topic string) {
 	h.d.DeadLetter()
@@ -93,9 +107,6 @@ func (h *Sender) deadLettered(group, topic string) {
 // checkLimits returns an error for a message that the store would refuse.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
-	if len(m.Body) == 0 {
-		return errNoMessageBody
-	}
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {
 		return h.illegal(s.cfg)
 	}

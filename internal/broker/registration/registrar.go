@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
@@ -72,6 +73,10 @@ type nameServer struct {
 	// keepRegistered only.
 	sentOn           *remoting.Conn
 	sentAt, repeatAt time.Time
+	// sent is the data version in the last request. While the name server has a full registration and has confirmed all changes since, sent
+	// stands for the version covered of the topics. Otherwise covered is nil. Used by keepRegistered only.
+	sent    protocol.DataVersion
+	covered *protocol.DataVersion
 
 	role       bool                // the next registration has few topics, because the role of the broker has changed
 	full       bool                // the next registration is full

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,12 +23,16 @@ import (
 func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.Conn, u update) error {
 	addr, cfg, broker := n.addr, r.Config(), r.Broker()
 	if u.full && (!cfg.ForceRegister || conn == n.sentOn && r.tooEarly(n, u)) {
-		if current, err := r.isCurrent(ctx, addr, cfg, &broker); err != nil || current {
+		version := r.version(&broker)
+		if u.periodic && n.covered != nil && n.covered.Equal(version) {
+			version = n.sent
+		}
+		if current, err := r.isCurrent(ctx, addr, cfg, &broker, version); err != nil || current {
 			return err
 		}
 	}
 	began := time.Now()
-	resp, err := r.sendParts(ctx, addr, cfg, &broker, u)
+	resp, err := r.sendParts(ctx, n, cfg, &broker, u)
 	// After a timeout, the request still arrives if the connection stays open.
 	if u.full && (err == nil && resp.Code == protocol.Success || errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, remoting.ErrNotSent)) {
 		n.sentOn, n.sentAt, n.repeatAt = conn, began, time.Now().Add(repeatFactor*time.Since(began))
@@ -35,10 +40,10 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 	if err != nil {
 		return err
 	}
-	if resp.Code != protocol.Success && !u.full {
-		// A name server on which the broker is not registered rejects a single topic.
+	if !u.full && (resp.Code != protocol.Success || n.covered == nil && len(r.deletedIn(&broker, u)) > 0) {
+		// A name server on which the broker is not registered rejects a single topic. Older versions remove routes only in a full registration.
 		u.full = true
-		if resp, err = r.sendParts(ctx, addr, cfg, &broker, u); err != nil {
+		if resp, err = r.sendParts(ctx, n, cfg, &broker, u); err != nil {
 			return err
 		}
 	}
@@ -68,7 +73,7 @@ func (r *Registrar) tooEarly(n *nameServer, u update) bool {
 }
 
 // sendParts sends the topics of an update. It returns the response to the last request, or to the first one that failed.
-func (r *Registrar) sendParts(ctx context.Context, addr string, cfg *Config, broker *Broker, u update) (resp *remoting.Command, err error) {
+func (r *Registrar) sendParts(ctx context.Context, n *nameServer, cfg *Config, broker *Broker, u update) (resp *remoting.Command, err error) {
 	version, topics := r.topicsOf(broker, u)
 	version.StateVersion = max(version.StateVersion, broker.StateVersion)
 	parts := splitTopics(topics, cfg)
@@ -78,6 +83,8 @@ func (r *Registrar) sendParts(ctx context.Context, addr string, cfg *Config, bro
 				"topics", len(topics), "parts", len(parts))
 		})
 	}
+	covered := u.full || n.covered != nil
+	n.covered = nil
 	for i, part := range parts {
 		w := protocol.TopicConfigWrapper{DataVersion: version, TopicConfigTable: part}
 		if i < len(parts)-1 || !u.full {
@@ -87,13 +94,41 @@ func (r *Registrar) sendParts(ctx context.Context, addr string, cfg *Config, bro
 			w.DataVersion.Counter = -time.Now().UnixNano()
 		}
 		// A master that was cut off may have registered topics that its group never got, and a name server may have missed a deletion.
-		complete := u.full && len(parts) == 1 && broker.ID == protocol.MasterID && broker.StateVersion > 0
-		resp, err = r.call(ctx, addr, cfg, registerRequest(cfg, broker, w, complete))
+		complete := u.full && len(parts) == 1 && broker.elected()
+		body := &protocol.RegisterBrokerBody{FilterServerList: []string{}, Topics: w}
+		var after *int64
+		if !u.full {
+			after, body.Deleted = new(n.sent.Counter), r.deletedIn(broker, u)
+		}
+		if len(body.Deleted) > maxDeleted {
+			body.Deleted, covered = nil, false
+		}
+		n.sent = w.DataVersion
+		resp, err = r.call(ctx, n.addr, cfg, registerRequest(cfg, broker, body, complete, after))
 		if err != nil || resp.Code != protocol.Success {
 			return resp, err
 		}
+		var answer protocol.RegisterBrokerResponse
+		covered = covered && (u.full || header.Decode(resp.Fields, &answer) == nil && answer.Continued)
+	}
+	if covered {
+		n.covered = &version
 	}
 	return resp, nil
+}
+
+// maxDeleted is the number of deleted topics whose names fit into a request beside maxRequestBytes. More cause a full registration.
+const maxDeleted = 10_000
+
+// elected reports whether controllers have made the broker the master. Only then its registrations remove routes.
+func (b *Broker) elected() bool { return b.ID == protocol.MasterID && b.StateVersion > 0 }
+
+// deletedIn returns the topics of an update whose routes the name server has to remove.
+func (r *Registrar) deletedIn(broker *Broker, u update) []string {
+	if !broker.elected() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(u.names), func(name string) bool { return r.Topics.Get(name) != nil })
 }
 
 func (r *Registrar) call(ctx context.Context, addr string, cfg *Config, req *remoting.Command) (*remoting.Command, error) {
@@ -131,15 +166,15 @@ func maxEncodedBytes(t *protocol.TopicConfig) int {
 	return n
 }
 
-// isCurrent reports whether the name server has the current data version of the topics. The request also counts as a
+// isCurrent reports whether the name server has a data version of the topics. The request also counts as a
 // heartbeat of the broker.
-func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, broker *Broker) (bool, error) {
+func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, broker *Broker, version protocol.DataVersion) (bool, error) {
 	resp, err := r.call(ctx, addr, cfg, &remoting.Command{
 		Code: protocol.QueryDataVersion,
 		Header: header.Of(protocol.QueryDataVersionRequest{
 			BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
 		}),
-		Body: javajson.Marshal(r.version(broker), javajson.Bare),
+		Body: javajson.Marshal(version, javajson.Bare),
 	})
 	if err != nil {
 		return false, err
@@ -154,11 +189,11 @@ func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, bro
 	return !answer.Changed, nil
 }
 
-func registerRequest(cfg *Config, broker *Broker, topics protocol.TopicConfigWrapper, complete bool) *remoting.Command {
-	body := javajson.Marshal(&protocol.RegisterBrokerBody{FilterServerList: []string{}, Topics: topics}, javajson.Bare)
+func registerRequest(cfg *Config, broker *Broker, content *protocol.RegisterBrokerBody, complete bool, after *int64) *remoting.Command {
+	body := javajson.Marshal(content, javajson.Bare)
 	req := protocol.RegisterBrokerRequest{
 		BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
-		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete,
+		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete, After: after,
 	}
 	if cfg.ActingMaster {
 		ms := cfg.NotActive.Milliseconds()

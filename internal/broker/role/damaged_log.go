@@ -12,7 +12,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -61,7 +63,14 @@ func (r *Role) DamagedLog(h *protocol.GetDamagedLogHeader) (*protocol.DamagedLog
 // copyDamaged copies the damaged part of the master's log that begins at an offset: see replication.FollowerOptions. The comparison with the
 // received bytes ensures that the response is from the same master, or one with the same log.
 func (s *slave) copyDamaged(ctx context.Context, offset int64, received []byte) (copied bool, err error) {
-	resp, err := s.call(ctx, &remoting.Command{Code: protocol.GetDamagedLog, Header: header.Of(&protocol.GetDamagedLogHeader{Offset: offset})})
+	return s.copyDamagedFrom(ctx, func(ctx context.Context, _ time.Duration, req *remoting.Command) (*remoting.Command, error) {
+		return s.call(ctx, req)
+	}, offset, received)
+}
+
+// copyDamagedFrom is copyDamaged with the function that asks the master.
+func (s *slave) copyDamagedFrom(ctx context.Context, call mirror.Call, offset int64, received []byte) (copied bool, err error) {
+	resp, err := call(ctx, masterTimeout, &remoting.Command{Code: protocol.GetDamagedLog, Header: header.Of(&protocol.GetDamagedLogHeader{Offset: offset})})
 	if protocol.HasCode(err, protocol.RequestCodeNotSupported) { // a Java master
 		return false, nil
 	}

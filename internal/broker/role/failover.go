@@ -170,6 +170,7 @@ func (f *failover) logOpened() error {
 
 func (f *failover) start() error {
 	f.damage.opened.Store(true)
+	f.attachMirror()
 	if err := f.state.Unapplied(); err != nil {
 		f.suspect = cmp.Or(f.suspect, unappliedSuspect(err))
 	}
@@ -186,7 +187,9 @@ func (f *failover) applyIdentity() bool        { return false }
 func (f *failover) inSync(id, _ int64) bool    { return f.isMember(id) }
 
 func (f *failover) describe(b *registration.Broker) {
-	if b.ID == protocol.MasterID {
+	if f.mirroring.Load() {
+		f.describeMirror(b)
+	} else if b.ID == protocol.MasterID {
 		b.StateVersion = int64(f.epoch())
 	}
 }
@@ -263,11 +266,17 @@ func (f *failover) fail(err error) {
 // run registers the broker with the controllers and gives it the roles that they decide, until ctx ends. The error is a *ReopenError if
 // the broker has to be opened again.
 func (f *failover) run(ctx context.Context) error {
+	if err := f.runMirror(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	if err := f.register(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if err := f.d.Assign(Identity{Slave, f.identity.ID}); err != nil {
 		return err
+	}
+	if f.mirroring.Swap(false) {
+		f.d.Registrar.RoleChanged()
 	}
 	close(f.ready)
 	return background.RunAll(ctx, f.heartbeats, f.followDecisions)
@@ -372,6 +381,7 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.setLogID(cmp.Or(f.identity.Log, f.newLogID())); err != nil {
 		return nil, err
 	}
+	promoted := f.endsInMirror()
 	if len(f.epochs.All()) == 0 {
 		end = begin // the whole log is of this epoch
 	}
@@ -380,6 +390,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	}
 	if err := f.promote(SyncMaster, func() (*protocol.Error, error) {
 		f.update()
+		if promoted {
+			return f.refusalOfMaster(false), f.d.Mirror.Lead()
+		}
 		return f.refusalOfMaster(false), nil
 	}); err != nil {
 		return nil, err
@@ -389,6 +402,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 
 // unready returns why the broker is not a full member of its group, or "".
 func (f *failover) unready() string {
+	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
+		return "" // also without its source: the operator has to reach a mirror then
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.replica == nil {
@@ -410,6 +426,9 @@ func (f *failover) unready() string {
 
 // refusalOfGroup returns why a message that is sent to this broker is not accepted now, neither by it nor by the master to which it forwards.
 func (f *failover) refusalOfGroup() error {
+	if f.mirroring.Load() {
+		return nil // no fault: nobody should send to a mirror
+	}
 	select {
 	case <-f.ready:
 	default:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -54,6 +55,9 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 			if resp, err := handle(x); err != ErrFollower { // otherwise it has resigned just now
 				return resp, err
 			}
+		}
+		if f.mirrorPhase() == protocol.MirrorFollowing {
+			return nil, mirror.ErrReadOnly
 		}
 		if x.Request.Remark == ForwardedMark {
 			return nil, ErrFollower
@@ -116,9 +120,7 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			if resp, err = handle(x); err != nil {
 				resp = router.RefusalOf(err)
 			}
-		} else if addr == "" {
-			resp = router.RefusalOf(ErrFollower)
-		} else if resp, err = f.call(ctx, addr, req); errors.Is(err, remoting.ErrNotSent) {
+		} else if resp, err = f.call(ctx, addr, x, req); errors.Is(err, remoting.ErrNotSent) {
 			resp = router.RefusalOf(ErrFollower)
 		} else if err != nil {
 			return &remoting.Command{Code: protocol.ServiceNotAvailable, Remark: "the connection to the master was lost: it may have executed the request",
@@ -139,8 +141,18 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 }
 
 // call sends a request to the master once. The error wraps remoting.ErrNotSent if the master certainly did not receive the request.
-func (f *forwarder) call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
-	conn, err := f.d.Client.Conn(ctx, addr)
+func (f *forwarder) call(ctx context.Context, addr string, x *remoting.Exchange, req *remoting.Command) (*remoting.Command, error) {
+	if f.mirrorPhase() == protocol.MirrorForwarding {
+		return f.askSource(ctx, x)
+	}
+	return callOnce(ctx, f.d.Client, addr, req)
+}
+
+func callOnce(ctx context.Context, client *remoting.Client, addr string, req *remoting.Command) (*remoting.Command, error) {
+	if addr == "" {
+		return nil, remoting.ErrNotSent
+	}
+	conn, err := client.Conn(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", remoting.ErrNotSent, err)
 	}

@@ -24,8 +24,14 @@ type forwarding interface {
 	forwardRetry() time.Duration
 }
 
-func (f *failover) forwards() bool              { return true }
-func (f *failover) forwardRetry() time.Duration { return 10 * time.Millisecond }
+func (f *failover) forwards() bool { return true }
+
+func (f *failover) forwardRetry() time.Duration {
+	if f.mirroring.Load() { // the source is in another site
+		return 50 * time.Millisecond
+	}
+	return 10 * time.Millisecond
+}
 
 func (f *failover) forwardTo(oneway bool) string {
 	if addr := f.masterAddr(); addr != f.addr() && (oneway || !f.delaysMaster()) {
@@ -48,6 +54,10 @@ func (s *static) forwardTo(bool) string {
 }
 
 func (s *static) refused(request int32, resp *remoting.Command) bool {
+	return refusedAsSlave(request, resp)
+}
+
+func refusedAsSlave(request int32, resp *remoting.Command) bool {
 	switch resp.Code { // of a Java broker whose role is SLAVE now
 	case protocol.ServiceNotAvailable:
 		return true

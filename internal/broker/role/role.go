@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -47,6 +48,8 @@ type Deps struct {
 	Copying func() (moving bool, rate int64)
 	// Tier reports whether the group has messages in a tiered store, and whether this broker has such a store.
 	Tier func() (needed, configured bool)
+	// Mirror is nil if the group was never mirrored.
+	Mirror *mirror.Follower
 
 	Key        *clusterkey.Key
 	Slaves     net.Listener // nil: there can be no slaves
@@ -71,6 +74,8 @@ type member struct {
 	state  *state.State
 	store  *store.Store // nil before LogOpened
 	status atomic.Pointer[status]
+
+	mirroring atomic.Bool // the broker is a mirror that has never registered with the controllers
 
 	slave    slave
 	replicas replicas
@@ -153,6 +158,9 @@ func (r *Role) Closed() error { return r.mode.closed() }
 // the broker has to be opened again.
 func (r *Role) Run(ctx context.Context) error {
 	return background.RunAll(ctx, r.mode.run, func(ctx context.Context) error {
+		if r.mirroring.Load() {
+			return r.d.Registrar.Run(ctx)
+		}
 		select {
 		case <-r.mode.admitted():
 			return r.d.Registrar.Run(ctx)
@@ -197,12 +205,16 @@ func (m *member) masterTasks(settling func() bool) []background.Task {
 // slaveTasks returns the tasks of a broker that copies a master.
 func (m *member) slaveTasks() []background.Task {
 	return []background.Task{m.slave.follower.Run, func(ctx context.Context) error {
-		err := m.state.Follow(ctx, &m.slave)
-		if wrong, ok := errors.AsType[*state.QueueTypeError](err); ok {
-			return &ReopenError{Reason: wrong.Error()}
-		}
-		return err
+		return reopenForQueueType(m.state.Follow(ctx, &m.slave))
 	}}
+}
+
+// reopenForQueueType turns a *state.QueueTypeError into a *ReopenError.
+func reopenForQueueType(err error) error {
+	if wrong, ok := errors.AsType[*state.QueueTypeError](err); ok {
+		return &ReopenError{Reason: wrong.Error()}
+	}
+	return err
 }
 
 // Settling reports whether a new master may lack messages in its queues that consumers have received from the last one.
@@ -211,6 +223,9 @@ func (r *Role) Settling() bool { return r.mode.settling() }
 // LacksTables reports whether the broker has not copied the tables of its master since it was opened. Clients with an old route may take a
 // server for the master that has lost its disk.
 func (r *Role) LacksTables() bool {
+	if r.mirroring.Load() && r.d.Mirror.HasTables() {
+		return false
+	}
 	return r.d.Config().Controller && !r.IsMaster() && !r.state.Copied()
 }
 

@@ -86,6 +86,10 @@ func (s *static) takeOver(kind Kind) error {
 	if err := s.state.CatchUp(); err != nil {
 		return err
 	}
+	if s.acting.Load() { // a planned takeover, after which the old master is stopped
+		old, _ := s.slave.master()
+		s.d.Format.RetireMaster(old)
+	}
 	if err := s.promote(kind, func() (*protocol.Error, error) {
 		err := s.state.EndLateTransactions()
 		s.update()

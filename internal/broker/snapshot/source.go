@@ -35,6 +35,8 @@ type Deps struct {
 	Metadata *metadata.Store
 	Tier     Tier
 	Leads    func() bool // reports whether the broker is the master, and all messages of earlier masters are readable
+	// ReadSegment returns a part of a segment of a compacted topic.
+	ReadSegment func(name string, from, size int64) ([]byte, error)
 	// Describe sets the fields of a snapshot that come from the settings.
 	Describe func(*protocol.BackupSnapshot) error
 }
@@ -157,6 +159,8 @@ func (s *Source) Read(ctx context.Context, req *protocol.ReadBackupHeader) (data
 		data, err = s.readState(req.Snapshot, req.Offset, size)
 	case protocol.BackupObject:
 		data, err = s.readObject(ctx, req.Name, archive.Span{Offset: req.Offset, Size: size})
+	case protocol.BackupCompacted:
+		data, err = s.d.ReadSegment(req.Name, req.Offset, size)
 	case protocol.BackupMetadata, protocol.BackupSecrets, protocol.BackupPasswords:
 		data, err = s.readMetadata(ctx, req.Part)
 	default:

@@ -46,6 +46,8 @@ type copier struct {
 	copied    atomic.Bool // at least once
 	completed atomic.Bool // and the log has reached the copy
 
+	fault atomic.Pointer[error] // see CopyFault
+
 	wake   chan struct{} // has an element if the tables must be copied now
 	failed chan struct{} // has an element after a record could not be applied
 }
@@ -88,6 +90,11 @@ func (s *State) Unapplied() error {
 	if lost := s.lostFiles(); lost != nil {
 		return inventory.Fault{Path: filepath.Base(lost[0].Path), Missing: lost[0].Missing} // controllers keep only a short text
 	}
+	for _, t := range s.tables() {
+		if err := inOrder(t.Incomplete); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -125,7 +132,11 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 			return nil
 		}
 		if m.Copying() {
-			if err := s.updateTables(ctx, m); err == nil {
+			err := s.updateTables(ctx, m)
+			if ctx.Err() == nil {
+				s.copier.fault.Store(&err)
+			}
+			if err == nil {
 				failed.Resolved(s.log, "topics, groups and offsets of the master are copied again")
 			} else if wrong, ok := errors.AsType[*QueueTypeError](err); ok {
 				return wrong

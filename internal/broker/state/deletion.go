@@ -157,11 +157,15 @@ func (s *State) applyDeletion(change []byte, _ int64) error {
 	if err != nil {
 		return err
 	}
+	byEnd := map[int64][]string{} // lite topics expire in batches, and each removal of queues waits for the disk
 	for name, at := range c.Tombstones {
 		queues := []string{name}
 		if !protocol.IsLMQ(name) {
 			queues = s.liteQueues(queues)
 		}
+		byEnd[at] = append(byEnd[at], queues...)
+	}
+	for at, queues := range byEnd {
 		if err := s.removeTopics(at, queues, nil); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func (s *State) liteQueues(parents []string) []string {
 	if len(parents) == 0 {
 		return nil
 	}
-	names := slices.Clone(s.d.Offsets.Topics())
+	names := s.d.Offsets.Topics()
 	for _, q := range s.store.Queues() {
 		names = append(names, q.Topic)
 	}
@@ -59,12 +59,15 @@ func (s *State) since(name string) int64 {
 
 // removeDeletedLightQueues removes the light queues that have had no message since their deletion. No messages may be appended meanwhile.
 func (s *State) removeDeletedLightQueues() error {
+	if !s.d.Replica && !s.deletions.HasTombstones() { // see since
+		return nil
+	}
 	deleted := map[string]int64{}
 	for _, q := range s.store.Queues() {
 		if !protocol.IsLMQ(q.Topic) {
 			continue
 		}
-		if at := s.since(q.Topic); at >= s.store.Local().PhysicalEnd(q.Topic, q.QueueID) {
+		if at := s.since(q.Topic); at > 0 && at >= s.store.Local().PhysicalEnd(q.Topic, q.QueueID) {
 			deleted[q.Topic] = at
 		}
 	}

@@ -84,6 +84,7 @@ func (s *State) copyJavaTimers(ctx context.Context, m Master) error {
 	for _, last := range s.store.Entries(protocol.TopicWheelTimer, 0, min(c.QueueOffset, c.MasterOffset, end)-1, 1) {
 		p.Decided = last.PhysicalOffset
 	}
+	p.First = s.d.Timers.FindFirst(s.store, p, s.TimerProgress())
 	s.progress.setTimers(p)
 	return nil
 }

@@ -12,13 +12,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -32,7 +28,7 @@ type queueEnd struct {
 	At   int64 `json:"at"`
 }
 
-// endsByTopic has queue ends by topic and queue id. It is also the content of the file, and of a page.
+// endsByTopic has queue ends by topic and queue id. It is the content of the file, of a record of its journal, and of a page.
 type endsByTopic map[string]map[int32]queueEnd
 
 func (m endsByTopic) set(topic string, id int32, end queueEnd) {
@@ -46,9 +42,8 @@ func (m endsByTopic) set(topic string, id int32, end queueEnd) {
 type queueEnds struct {
 	s *State
 
-	mu    sync.Mutex
-	ends  endsByTopic
-	dirty bool // the file differs
+	mu   sync.Mutex
+	ends endsFile
 
 	// Used by State.runCopies only.
 	copied bool // the master has the table
@@ -58,42 +53,13 @@ type queueEnds struct {
 const queueEndsFile = "queueEnds.json"
 
 func (s *State) queueEndsTable() Table {
-	e := &queueEnds{s: s, ends: endsByTopic{}}
+	e := &queueEnds{s: s}
+	e.ends.init(s)
 	return Table{
 		Name: "queue ends", Kind: "ends", Page: e.page, Restore: e.restore, CaughtUp: e.caughtUp,
-		Files: []string{queueEndsFile}, Derived: true, Open: e.load, Flush: e.flush, Cleaned: e.update, RemoveTopic: e.removeTopic,
-		Lead: e.continueQueues,
+		Files: []string{queueEndsFile}, Derived: true, Open: e.load, Close: e.close, Flush: e.flush, Cleaned: e.update, RemoveTopic: e.removeTopic,
+		Lead: e.continueQueues, Backup: e.backup,
 	}
-}
-
-func (e *queueEnds) path() string { return filepath.Join(e.s.d.Dir, queueEndsFile) }
-
-func (e *queueEnds) load() error {
-	var ends endsByTopic
-	content, err := vfs.ReadFile(e.s.d.FS, e.path())
-	if err == nil {
-		err = javajson.Unmarshal(content, &ends)
-	}
-	if err == nil {
-		maps.Copy(e.ends, ends)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		e.s.log.Warn("the file of queue ends is damaged, and is rebuilt from the consume queues", "file", e.path(), "err", err)
-		e.dirty = true
-	}
-	return nil
-}
-
-func (e *queueEnds) flush() error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !e.dirty {
-		return nil
-	}
-	if err := vfs.ReplaceFile(e.s.d.FS, e.path(), javajson.Marshal(e.ends, javajson.Standard)); err != nil {
-		return fmt.Errorf("save the ends of idle queues: %w", err)
-	}
-	e.dirty = false
-	return nil
 }
 
 // update saves the ends of the queues without messages, in case their files are lost.
@@ -101,13 +67,16 @@ func (e *queueEnds) update() {
 	st := e.s.store
 	e.mu.Lock()
 	begin, at := st.LogRange()
-	for _, q := range st.Queues() {
+	var queues []store.QueueName
+	if begin > 0 { // otherwise no message has left the log
+		queues = st.Queues()
+	}
+	for _, q := range queues {
 		if last := st.Local().PhysicalEnd(q.Topic, q.QueueID); last == 0 || last > begin {
 			continue
 		}
-		if next, _ := st.Local().Range(q.Topic, q.QueueID); next > e.ends[q.Topic][q.QueueID].Next {
+		if next, _ := st.Local().Range(q.Topic, q.QueueID); next > e.ends.get(q.Topic, q.QueueID).Next {
 			e.ends.set(q.Topic, q.QueueID, queueEnd{next, at})
-			e.dirty = true
 		}
 	}
 	e.mu.Unlock()
@@ -119,8 +88,7 @@ func (e *queueEnds) update() {
 func (e *queueEnds) removeTopic(name string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.dirty = e.dirty || e.ends[name] != nil
-	delete(e.ends, name)
+	e.ends.replace(name, nil)
 }
 
 // pageQueues is the number of queues in a page, about.
@@ -128,18 +96,33 @@ const pageQueues = 20_000
 
 // page returns where the queues begin in the log of the master. A slave without a message of a queue continues there.
 func (e *queueEnds) page(after string) (page []byte, next string) {
-	st, ends, n := e.s.store, endsByTopic{}, 0
+	st, ends := e.s.store, endsByTopic{}
 	at := st.LogEnd() // first: a topic may be deleted meanwhile
-	queues := slices.DeleteFunc(st.Queues(), func(q store.QueueName) bool { return q.Topic <= after })
-	slices.SortFunc(queues, func(a, b store.QueueName) int { return cmp.Compare(a.Topic, b.Topic) })
-	for i, q := range queues {
-		if n >= pageQueues && q.Topic != queues[i-1].Topic {
-			next = queues[i-1].Topic
-			break
+	var queues []store.QueueName
+	keepFirst := func() { // so that no page sorts all queues
+		slices.SortFunc(queues, func(a, b store.QueueName) int { return cmp.Compare(a.Topic, b.Topic) })
+		if len(queues) > pageQueues {
+			next = queues[pageQueues-1].Topic
+			queues = slices.DeleteFunc(queues, func(q store.QueueName) bool { return q.Topic > next })
+		}
+	}
+	sortAt := 2 * pageQueues
+	for _, q := range st.Queues() {
+		if q.Topic <= after || next != "" && q.Topic > next {
+			continue
 		}
 		if first, _ := st.Local().Range(q.Topic, q.QueueID); first > 0 {
+			queues = append(queues, q)
+		}
+		if len(queues) >= sortAt {
+			keepFirst()
+			sortAt = len(queues) + pageQueues
+		}
+	}
+	keepFirst()
+	for _, q := range queues {
+		if first, _ := st.Local().Range(q.Topic, q.QueueID); first > 0 {
 			ends.set(q.Topic, q.QueueID, queueEnd{first, at})
-			n++
 		}
 	}
 	return javajson.Marshal(ends, javajson.Standard), next
@@ -149,17 +132,18 @@ func (e *queueEnds) restore(pages [][]byte) error {
 	if e.copied = len(pages) > 0; !e.copied {
 		return nil
 	}
-	all := endsByTopic{}
+	all := endLists{}
 	for _, page := range pages {
-		var part endsByTopic
-		if err := javajson.Unmarshal(page, &part); err != nil {
+		if err := all.apply(page); err != nil {
 			return fmt.Errorf("decode the queue ends of the master: %w", err)
 		}
-		maps.Copy(all, part)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.ends, e.dirty = all, e.dirty || len(all)+len(e.ends) > 0
+	if len(all)+len(e.ends.byTopic) > 0 {
+		e.ends.file.Replaced()
+	}
+	e.ends.byTopic = all
 	return nil
 }
 
@@ -209,7 +193,6 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 		for q, offsets := range stats.OffsetTable {
 			if offsets.MaxOffset > 0 {
 				e.ends.set(name, q.QueueID, queueEnd{offsets.MaxOffset, max(s.store.LogEnd(), s.since(name)+1)})
-				e.dirty = true
 			}
 		}
 		e.mu.Unlock()
@@ -222,15 +205,18 @@ func (e *queueEnds) continueQueues() error {
 	defer e.update()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for name, queues := range e.ends {
-		for id, end := range queues {
-			if end.At <= e.s.since(name) { // of a deleted topic
-				delete(queues, id)
-				e.dirty = true
-			} else if e.s.d.Topics.Get(name) != nil {
-				if err := e.s.store.Local().Continue(name, id, end.Next); err != nil && !errors.Is(err, store.ErrNoTopic) {
-					return fmt.Errorf("continue queue %d of topic %s as %s says: %w", id, name, e.path(), err)
-				}
+	for name, all := range e.ends.byTopic {
+		since := e.s.since(name)
+		queues := slices.DeleteFunc(all, func(end numberedEnd) bool { return end.At <= since }) // of a deleted topic
+		if len(queues) < len(all) {
+			e.ends.replace(name, queues)
+		}
+		if !e.s.d.Topics.Exists(name) {
+			continue
+		}
+		for _, end := range queues {
+			if err := e.s.store.Local().Continue(name, end.id, end.Next); err != nil && !errors.Is(err, store.ErrNoTopic) {
+				return fmt.Errorf("continue queue %d of topic %s as %s says: %w", end.id, name, e.ends.path, err)
 			}
 		}
 	}

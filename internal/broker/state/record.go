@@ -5,6 +5,8 @@ package state
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -93,6 +95,8 @@ func (s *State) recordOffsets(ctx context.Context) error {
 				s.recorder.Barrier(func(err error) { committed <- err })
 			} else if err := s.store.RemoveOldQueues(s.deleted); err != nil {
 				s.log.Error("cannot remove the queues of deleted topics", "topics", len(s.deleted), "err", err)
+			} else {
+				s.queuesRemoved(slices.Collect(maps.Keys(s.deleted)))
 			}
 		case <-s.commits.wake:
 		case <-s.d.Offsets.Changed():

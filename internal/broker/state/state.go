@@ -83,6 +83,8 @@ type State struct {
 	kept     *keptOffsets
 	commits  commits
 
+	journalWanted chan struct{} // has an element if AllowJournal has refused
+
 	deletions *deletions.Table
 	deleting  sync.Map         // ids of the deletions on which requests work
 	resume    chan struct{}    // has an element after a deletion has failed
@@ -101,6 +103,7 @@ func New(d Deps) *State {
 	s.list.Store(new([]*Table))
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
+	s.Add(s.journalFormatTable())
 	return s
 }
 
@@ -244,7 +247,7 @@ func (s *State) removeUnknownQueues() error {
 
 // addUnknownTopics sets a physical offset for each topic that has queues, but no settings.
 func (s *State) addUnknownTopics(physicalOffsets map[string]int64, at int64) {
-	for _, q := range s.store.Queues() {
+	for _, q := range s.store.OrdinaryQueues() {
 		if t := s.d.Topics; t.Get(q.Topic) == nil && !t.IsSystem(q.Topic) && !protocol.IsLMQ(q.Topic) {
 			physicalOffsets[q.Topic] = at
 		}
@@ -256,7 +259,7 @@ func (s *State) addUnknownTopics(physicalOffsets map[string]int64, at int64) {
 func (s *State) limitOffsets(newMaster bool) {
 	offsets, last := 0, ""
 	for _, name := range s.d.Offsets.Topics() {
-		if s.d.Topics.Get(name) == nil {
+		if !s.d.Topics.Exists(name) {
 			continue // an administrator may restore the settings of the topic
 		}
 		n := s.d.Offsets.TruncateTopic(name, newMaster, func(queue int32) int64 {

@@ -47,8 +47,7 @@ func (s ForStore) BatchTopic(name string) (batch, ok bool) {
 	if found, ok := s.newTypes.get(name); ok {
 		return found.batch, true
 	}
-	t := s.d.Topics.Get(name)
-	return t != nil && t.QueueType == topic.BatchQueue, t != nil
+	return s.d.Topics.HasBatchQueues(name)
 }
 
 // Found is called for each state record before the messages behind it are added to their queues. The type of the queues must be

@@ -37,6 +37,8 @@ type Table struct {
 	Restore func(pages [][]byte) error
 	// CaughtUp is called at a slave when its log has reached the copy. A Java master does not say where that is: then it follows each copy.
 	CaughtUp func(ctx context.Context, m Master) error
+	// Incomplete returns what a slave lacks until the next CaughtUp, or nil. Such a slave is not elected.
+	Incomplete func() error
 	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
 	copy func(ctx context.Context, m Master) error
 
@@ -100,6 +102,8 @@ type Table struct {
 	Dependents func(d *Deletion) (topics []string)
 	// RemoveTopic is called at every broker of the group when a topic is deleted.
 	RemoveTopic func(name string)
+	// QueuesRemoved follows RemoveTopic at a master, when the queues of the topics have left the store.
+	QueuesRemoved func(topics []string)
 	// RemoveGroup is called when a consumer group is deleted. progress is true if its offsets go, too.
 	RemoveGroup func(name string, progress bool)
 }
@@ -129,7 +133,7 @@ func (s *State) flush() error {
 // Close closes all tables.
 func (s *State) Close() error {
 	var errs []error
-	if err := s.d.Offsets.Flush(); err != nil { // first, because that saves the others
+	if err := s.d.Offsets.Complete(); err != nil { // first, because that saves the others
 		errs = append(errs, fmt.Errorf("close consumer offsets: %w", err))
 	}
 	for _, t := range s.tables() {

@@ -35,7 +35,7 @@ func (s *State) builtIn() []Table {
 		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
 		Arrived: func(a store.Arrival) {
-			if s.follows() && d.Topics.Get(a.Topic) == nil {
+			if s.follows() && !d.Topics.Exists(a.Topic) {
 				s.CheckMaster()
 			}
 		},
@@ -49,7 +49,7 @@ func (s *State) builtIn() []Table {
 	}, s.deletionTable(), s.queueEndsTable(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
 		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
-		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"},
+		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"}, Journaled: true,
 		Lead: func() error {
 			s.CommitAllKept()
 			s.limitOffsets(d.Replica)
@@ -207,7 +207,7 @@ func (s *State) copyModes(ctx context.Context, m Master) error {
 	pages, err := fetchPages(ctx, m, func(after string) *remoting.Command {
 		return &remoting.Command{Code: protocol.GetAllMessageRequestMode, Header: header.Of(&protocol.AllModesHeader{After: &after})}
 	}, nil)
-	if err != nil {
+	if err != nil && !protocol.HasCode(err, protocol.RequestCodeNotSupported) { // RocketMQ 4 has no request modes
 		return err
 	}
 	all := map[string]map[string]*protocol.MessageRequestMode{}

@@ -44,13 +44,19 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 		d.Offsets.MarkDeleted(name, end)
 	}
 	names = slices.Concat(names, lite)
+	light := false
 	for _, name := range names {
 		for _, t := range s.tables() {
 			if t.RemoveTopic != nil {
 				t.RemoveTopic(name)
 			}
 		}
-		d.Offsets.RemoveTopic(name)
+		light = d.Offsets.RemoveTopic(name) && protocol.IsLMQ(name) || light
+	}
+	if leads && light { // a light queue begins again with its next message, which an old offset would skip after a crash
+		if err := d.Offsets.Flush(); err != nil {
+			return fmt.Errorf("delete the offsets in topic %s: %w", names[0], err)
+		}
 	}
 	if err := s.removeQueues(names, end, leads); err != nil {
 		return fmt.Errorf("delete the queues of topic %s: %w", names[0], err)
@@ -67,6 +73,7 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 // not committed yet, they are removed when it is: see recordOffsets.
 func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	if leads {
+		defer s.queuesRemoved(names)
 		return s.store.DeleteTopic(names...)
 	}
 	ends := map[string]int64{}
@@ -78,6 +85,14 @@ func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	}
 	maps.Copy(s.deleted, ends)
 	return nil
+}
+
+func (s *State) queuesRemoved(topics []string) {
+	for _, t := range s.tables() {
+		if t.QueuesRemoved != nil {
+			t.QueuesRemoved(topics)
+		}
+	}
 }
 
 // EnsureRetryTopics calls EnsureRetryTopic for all groups. A Java broker has no retry topic for a group that never had members.

@@ -227,10 +227,19 @@ func (s *Set) Groups(name string) []GroupCount {
 	return all
 }
 
+// CountedAs returns the topic under which the consumption of a topic is counted. For a lite topic that is its parent, because there can be
+// millions.
+func CountedAs(topic string) string {
+	if parent, _, ok := protocol.SplitLiteQueue(topic); ok {
+		return parent
+	}
+	return topic
+}
+
 // Get counts messages that were delivered to a group.
 func (s *Set) Get(group, topic string, messages, bytes int) {
 	var buf [512]byte
-	key := append(append(append(buf[:0], topic...), '@'), group...)
+	key := append(append(append(buf[:0], CountedAs(topic)...), '@'), group...)
 	lookUpBytes(s.get.nums, key).add(int64(messages))
 	lookUpBytes(s.get.size, key).add(int64(bytes))
 	s.get.count(messages, s.o.IsSystem(topic))
@@ -269,13 +278,13 @@ func (s *Set) GetTook(group, topic string, queue int32, took time.Duration) {
 	if s.o.Details {
 		key = append(strconv.AppendInt(key, int64(queue), 10), '@')
 	}
-	key = append(append(append(key, topic...), '@'), group...)
+	key = append(append(append(key, CountedAs(topic)...), '@'), group...)
 	lookUpBytes(s.getTook, key).add(took.Milliseconds())
 }
 
 // GetFromDisk counts delivered messages that were not in memory (RocketMQ has these counters but no longer updates them).
 func (s *Set) GetFromDisk(group, topic string, messages, bytes int) {
-	key := topic + "@" + group
+	key := CountedAs(topic) + "@" + group
 	s.counter(GroupDiskNums, key).add(int64(messages))
 	s.counter(GroupDiskSize, key).add(int64(bytes))
 	s.own[BrokerDiskNums].add(int64(messages))
@@ -312,10 +321,12 @@ func (f *families) count(messages int, system bool) {
 }
 
 // SendBack counts a message that a group failed to consume and sent back.
-func (s *Set) SendBack(group, topic string) { s.counter(SendBackNums, topic+"@"+group).add(1) }
+func (s *Set) SendBack(group, topic string) {
+	s.counter(SendBackNums, CountedAs(topic)+"@"+group).add(1)
+}
 
 // Dead counts a message that became a dead letter of a group.
-func (s *Set) Dead(group, topic string) { s.counter(DeadNums, topic+"@"+group).add(1) }
+func (s *Set) Dead(group, topic string) { s.counter(DeadNums, CountedAs(topic)+"@"+group).add(1) }
 
 func (s *Set) counter(name, key string) *counter { return lookUp(s.byName[name], key) }
 
@@ -471,7 +482,9 @@ func (s *Set) second(now time.Time) {
 
 func (s *Set) sampleMinute(now time.Time) {
 	if s.o.Commits != nil {
-		s.o.Commits(func(topic, group string, messages int64) { s.counter(GroupCommitNums, topic+"@"+group).add(messages) })
+		s.o.Commits(func(topic, group string, messages int64) {
+			s.counter(GroupCommitNums, CountedAs(topic)+"@"+group).add(messages)
+		})
 	}
 	s.sample(now, func(c *counter, at sample) { c.minute = c.minute.take(at, minuteStep, minuteSamples) })
 }

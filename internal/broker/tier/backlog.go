@@ -29,7 +29,7 @@ func (t *Tier) backlogs(s *store.Store, c *catalog) map[string]*backlog {
 	if len(tiered) == 0 {
 		return nil
 	}
-	for _, q := range s.Queues() {
+	for _, q := range s.OrdinaryQueues() {
 		if _, ok := tiered[q.Topic]; !ok {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -21,7 +22,7 @@ import (
 type change struct {
 	Place  string        `json:"place"`
 	Number int64         `json:"number"` // of the newest object
-	Topics []topicChange `json:"topics"`
+	Topics []topicChange `json:"topics,omitempty"`
 	Spared []int64       `json:"spared,omitempty"` // numbers of objects that are never deleted: see cutToLog
 }
 
@@ -31,7 +32,7 @@ type topicChange struct {
 	Expired int64      `json:"expired"` // the objects up to this number are removed
 	Last    int64      `json:"last"`    // physical offset of the newest record that was uploaded
 	Ends    []queueEnd `json:"ends"`
-	Objects []*object  `json:"objects"`
+	Objects []*object  `json:"objects,omitempty"`
 }
 
 // queueEnd is the queue offset up to which a queue was uploaded.
@@ -94,6 +95,8 @@ type archived struct {
 	ends    map[int32]int64
 	objects []*object // by number, which is also the order of the log
 	queues  map[int32][]piece
+	// extended is set when a later version has taken the spare capacity of the slices, which readers of this version never look at.
+	extended atomic.Bool
 }
 
 // piece is the part of a queue that is in one object.
@@ -123,17 +126,45 @@ func (a *archived) with(t *topicChange) *archived {
 	for _, e := range t.Ends {
 		next.ends[e.Queue] = max(next.ends[e.Queue], e.Next)
 	}
-	objects := slices.Concat(t.Objects, a.objects)
-	slices.SortStableFunc(objects, func(x, y *object) int { return cmp.Compare(x.Number, y.Number) })
-	objects = slices.CompactFunc(objects, func(x, y *object) bool { return x.Number == y.Number })
-	next.objects = slices.DeleteFunc(objects, func(o *object) bool { return o.Number <= t.Expired })
-	for _, o := range next.objects {
+	added := t.Objects
+	if a.endsBefore(added) && !a.extended.Swap(true) { // an upload or an expiry costs the same however many objects there are
+		next.objects = a.objects[sort.Search(len(a.objects), func(i int) bool { return a.objects[i].Number > t.Expired }):]
+		for id, all := range a.queues {
+			if kept := all[sort.Search(len(all), func(i int) bool { return all[i].object.Number > t.Expired }):]; len(kept) > 0 {
+				next.queues[id] = kept
+			}
+		}
+	} else {
+		added = slices.Concat(added, a.objects)
+		slices.SortStableFunc(added, func(x, y *object) int { return cmp.Compare(x.Number, y.Number) })
+		added = slices.CompactFunc(added, func(x, y *object) bool { return x.Number == y.Number })
+	}
+	for _, o := range added {
+		if o.Number <= t.Expired {
+			continue
+		}
+		next.objects = append(next.objects, o)
 		for i := range o.Runs {
 			r := &o.Runs[i]
 			next.queues[r.Queue] = append(next.queues[r.Queue], piece{r, o})
 		}
 	}
 	return next
+}
+
+// endsBefore reports whether some objects are in order, and follow all objects of the topic.
+func (a *archived) endsBefore(objects []*object) bool {
+	last := int64(0)
+	if n := len(a.objects); n > 0 {
+		last = a.objects[n-1].Number
+	}
+	for _, o := range objects {
+		if o.Number <= last {
+			return false
+		}
+		last = o.Number
+	}
+	return true
 }
 
 // end returns the queue offset up to which a queue was uploaded.

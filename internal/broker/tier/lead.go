@@ -61,7 +61,7 @@ func (t *Tier) cutToLog(s *store.Store) error {
 	t.d.Logger.Error("the log ends before the last messages in the tiered store; these cannot be read any more, but their objects are not deleted",
 		"topics", cut, "log_end", s.LogEnd(), "old_catalog", old)
 	t.mu.Lock()
-	t.catalog.Store(c)
+	t.replaceLocked(c)
 	t.mu.Unlock()
 	return t.Flush()
 }

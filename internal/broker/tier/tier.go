@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"math"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -36,6 +36,8 @@ type Deps struct {
 	Archive *archive.Archive // nil: none is configured
 	Topics  *topic.Table
 	Log     Log
+
+	AllowJournal func() error // see statefile.TableOptions
 }
 
 // Log writes the changes of the catalog for the other brokers of the group.
@@ -61,8 +63,9 @@ type Tier struct {
 	presence presence
 	keeping  atomic.Bool // the last call of Keeps has returned an error
 
-	saving sleep.Mutex
-	saved  *catalog // in the file
+	saving  sleep.Mutex
+	file    *statefile.Table // the records of its journal are changes
+	hasFile bool             // guarded by saving
 
 	// committing is held from the record of a change until the catalog has it. A page or a file of the catalog must contain all changes whose
 	// records were written before.
@@ -74,21 +77,12 @@ type Tier struct {
 
 // Open reads the catalog. It does not access the archive.
 func Open(d Deps) (*Tier, error) {
-	t := &Tier{d: d, saved: new(catalog), cache: newCache(func() int64 { return d.Config().CacheBytes })}
+	t := &Tier{d: d, cache: newCache(func() int64 { return d.Config().CacheBytes })}
 	t.uploads.wake = make(chan struct{}, 1)
 	t.reads.init()
-	content, err := vfs.ReadFile(d.FS, t.path())
-	if err == nil {
-		var all *change
-		if all, err = decodeChange(content); err == nil {
-			t.saved = t.saved.with(all)
-		}
-	}
-	// There is no backup file: with an older catalog, the broker would delete the objects that it lacks.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := t.load(); err != nil {
 		return nil, fmt.Errorf("read the catalog of tiered topics in %s: %w. Copy it from another broker of the group, or restore a backup", t.path(), err)
 	}
-	t.catalog.Store(t.saved)
 	return t, nil
 }
 
@@ -102,7 +96,7 @@ func (t *Tier) SetStore(s *store.Store) { t.store.Store(s) }
 // Close ends the downloads and saves the catalog.
 func (t *Tier) Close() error {
 	t.cache.close()
-	return t.Flush()
+	return t.save(t.file.Complete)
 }
 
 // settled returns the catalog with all changes whose records were committed before the call. It blocks.
@@ -114,32 +108,6 @@ func (t *Tier) settled() *catalog {
 	return t.catalog.Load()
 }
 
-func (c *catalog) file() []byte {
-	all, _ := c.page("", math.MaxInt)
-	return all.encode()
-}
-
-// Flush saves the catalog if it has changed.
-func (t *Tier) Flush() error {
-	t.saving.Lock()
-	defer t.saving.Unlock()
-	c := t.settled()
-	if c == t.saved {
-		return nil
-	}
-	var err error
-	if c.place != "" {
-		err = vfs.ReplaceFile(t.d.FS, t.path(), c.file())
-	} else if err = t.d.FS.Remove(t.path()); errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	if err != nil {
-		return fmt.Errorf("save the catalog of tiered topics: %w", err)
-	}
-	t.saved = c
-	return nil
-}
-
 // Apply applies a state record.
 func (t *Tier) Apply(content []byte, _ int64) error {
 	c, err := decodeChange(content)
@@ -148,7 +116,7 @@ func (t *Tier) Apply(content []byte, _ int64) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.catalog.Store(t.catalog.Load().with(c))
+	t.changeLocked(c)
 	return nil
 }
 
@@ -181,7 +149,7 @@ func (t *Tier) Restore(pages [][]byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c.place != "" || t.catalog.Load().place != "" {
-		t.catalog.Store(c)
+		t.replaceLocked(c)
 	}
 	return nil
 }
@@ -198,7 +166,7 @@ func (t *Tier) RemoveTopic(name string) {
 		// The slaves remove the topic, too. But the record of an upload can follow that of the deletion.
 		deletion := &change{Place: c.place, Topics: []topicChange{{Name: name, Deleted: true}}}
 		t.d.Log.Record(deletion.encode())
-		t.catalog.Store(c.with(deletion))
+		t.changeLocked(deletion)
 		t.uploads.garbage.Store(true)
 	}
 	t.mu.Unlock()
@@ -234,7 +202,7 @@ func (t *Tier) commit(c *change, name string) error {
 	if err := wait(); err != nil {
 		return fmt.Errorf("change the catalog: %w", err)
 	}
-	return unlessDeleted(func() { t.catalog.Store(t.catalog.Load().with(c)) })
+	return unlessDeleted(func() { t.changeLocked(c) })
 }
 
 // Snapshot returns the file of the catalog and its objects, for a backup. The file is nil if there is no catalog.

@@ -7,12 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 )
 
 // Attributes of topics.
@@ -21,78 +19,10 @@ const (
 	attrCleanupPolicy = "cleanup.policy"
 	attrMessageType   = "message.type"
 	attrReserveTime   = "reserve.time"
-	attrLiteExpiry    = "lite.topic.expiration"
 )
-
-// attributeKind describes the allowed values of an attribute.
-type attributeKind struct {
-	fallback   string
-	values     []string           // allowed, in the order in which RocketMQ quotes them; nil: a number
-	parse      func(string) error // instead of values, for a text that is no number
-	low        int64              // smallest number allowed
-	changeable bool               // after the topic was created
-}
 
 // attrTrace is the attribute of a topic whose deliveries the broker records, see package poptrace. Goddard only.
 const attrTrace = "trace"
-
-// attributes by key (RocketMQ: TopicAttributes).
-var attributes = map[string]attributeKind{
-	attrQueueType:     {fallback: string(SimpleQueue), values: []string{string(SimpleQueue), string(BatchQueue)}},
-	attrCleanupPolicy: {fallback: string(Delete), values: []string{string(Delete), string(Compaction)}},
-	attrMessageType: {
-		fallback: string(Normal), changeable: true,
-		values: []string{
-			string(Unspecified), string(Mixed), string(Transaction), string(Priority),
-			string(FIFO), string(Delay), string(Lite), string(Normal),
-		},
-	},
-	attrReserveTime: {fallback: "-1", low: -1, changeable: true}, // hours; -1 and 0: the broker's fileReservedTime
-	attrLiteExpiry:  {fallback: "-1", low: -1, changeable: true}, // minutes
-	attrTrace:       {fallback: "false", changeable: true, values: []string{"true", "false"}},
-	attrLocalTime:   {fallback: "-1", parse: checkLocalTime, changeable: true},
-
-	protocol.AttrDedupWindow: {changeable: true, parse: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
-	protocol.AttrDedupBy:     {changeable: true, values: []string{protocol.DedupByID, protocol.DedupByKey}},
-}
-
-// maxDigits is the length of the longest number.
-const maxDigits = len("-9223372036854775808")
-
-func (k attributeKind) check(value string) error {
-	if k.parse != nil {
-		return k.parse(value)
-	}
-	if k.values != nil {
-		if !slices.Contains(k.values, value) {
-			return fmt.Errorf("value is not in set: [%s]", strings.Join(k.values, ", "))
-		}
-		return nil
-	}
-	n, err := strconv.ParseInt(value, 10, 64)
-	if err != nil || len(value) > maxDigits { // zeros before it would be kept, however many
-		return fmt.Errorf("value is not a number: %.64q", value)
-	}
-	if n < k.low {
-		return fmt.Errorf("value is not in range(%d, %d)", k.low, int64(math.MaxInt64))
-	}
-	return nil
-}
-
-// CheckAttributes returns an error for the first attribute that is unknown or has an invalid value. Unlike RocketMQ's texts, which
-// the responses to its requests have, the error names the attribute.
-func CheckAttributes(values map[string]string) error {
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		kind, known := attributes[key]
-		if !known {
-			return fmt.Errorf("unknown attribute %.100q: want %s", key, strings.Join(slices.Sorted(maps.Keys(attributes)), ", "))
-		}
-		if err := kind.check(values[key]); err != nil {
-			return fmt.Errorf("attribute %s: %w", key, err)
-		}
-	}
-	return nil
-}
 
 // Changes of the attributes of a topic: "+key" sets a value, "-key" (without a value) removes the attribute.
 type Changes map[string]string
@@ -142,18 +72,20 @@ func (c Changes) apply(before map[string]string, create bool) (map[string]string
 		case sign == '-' && !known:
 			return nil, fmt.Errorf("attempt to delete a nonexistent key: %s", key)
 		}
-		kind, ok := attributes[key]
+		kind, ok := attr.Topic[key]
 		switch {
 		case !ok:
 			return nil, fmt.Errorf("unsupported key: %s", key)
-		case !create && !kind.changeable:
+		case !create && kind.Fixed:
 			return nil, fmt.Errorf("attempt to update an unchangeable attribute. key: %s", key)
 		case sign == '-':
 			delete(after, key)
 			continue
 		}
-		if err := kind.check(c[change]); err != nil {
-			return nil, err
+		if err := kind.Check(c[change]); err != nil && kind.Own {
+			return nil, attr.Topic.Check(key, c[change])
+		} else if err != nil {
+			return nil, err // RocketMQ's text, to which tools add the name: see attr.Table.Explain
 		}
 		after[key] = c[change]
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -102,7 +103,7 @@ func attribute(c *protocol.TopicConfig, key string) string {
 	if v, ok := c.Attributes[key]; ok {
 		return v
 	}
-	return attributes[key].fallback
+	return attr.Topic[key].Default
 }
 
 // Queues returns the number of queues that can be written or read.

@@ -4,6 +4,7 @@
 package topic
 
 import (
+	"bufio"
 	"errors"
 	"maps"
 	"slices"
@@ -46,6 +47,7 @@ func (c change) MadeVersion() protocol.DataVersion { return c.Version }
 
 // load reads the file and the journal. found reports whether there was a file, replayed whether the journal had newer changes.
 func (t *Table) load() (j *statefile.Journal, found, replayed bool, err error) {
+	t.names.Select(hasOwnRetention)
 	f := versioned.File{FS: t.o.FS, Path: t.o.Path, Logger: t.o.Logger, Content: "topics"}
 	content, err := versioned.Read(f, func(c *file) bool { return c.TopicConfigTable != nil })
 	if err != nil {
@@ -94,10 +96,10 @@ func (t *Table) loadTopic(c *storedTopic, invalid *nametable.Names) {
 	t.names.Put(c.TopicName, c.config())
 }
 
-// encode returns the content of the file.
-func (t *Table) encode() []byte {
+// encode writes the content of the file.
+func (t *Table) encode(w *bufio.Writer) error {
 	version, all := t.All()
-	return versioned.AppendTable(versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
+	return versioned.WriteTable(w, versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
 		for _, c := range all {
 			if !yield(c.TopicName, stored(c)) {
 				return
@@ -107,4 +109,4 @@ func (t *Table) encode() []byte {
 }
 
 // File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return t.encode() }
+func (t *Table) File() []byte { return statefile.Encoded(t.encode) }

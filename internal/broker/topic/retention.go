@@ -20,6 +20,7 @@ const attrLocalTime = "tiered.local.time"
 type retentionTimes struct {
 	changes          uint64
 	reserved, tiered map[string]time.Duration
+	compacted        []string
 }
 
 // Reserved returns the topics that have their own retention time.
@@ -28,14 +29,22 @@ func (t *Table) Reserved() map[string]time.Duration { return maps.Clone(t.retent
 // Tiered returns the tiered topics with their local retention time. That includes the deduplication window, which is read from the log.
 func (t *Table) Tiered() map[string]time.Duration { return maps.Clone(t.retentionTimes().tiered) }
 
-// retentionTimes reads all topics only after a change, because periodic tasks call it.
+// hasOwnRetention reports whether retentionTimes may have to list a topic.
+func hasOwnRetention(c *Config) bool {
+	return c.CleanupPolicy == Compaction || c.Reserved > 0 || c.Attributes[attrLocalTime] != ""
+}
+
+// retentionTimes reads the topics with their own retention only after one of them has changed, because periodic tasks call it.
 func (t *Table) retentionTimes() *retentionTimes {
-	changes := t.names.Changes()
+	changes := t.names.Selected().Changes()
 	if r := t.retention.Load(); r != nil && r.changes == changes {
 		return r
 	}
 	r := &retentionTimes{changes: changes, reserved: map[string]time.Duration{}, tiered: map[string]time.Duration{}}
-	t.names.Each(func(name string, c *Config) bool {
+	t.names.Selected().Each(func(name string, c *Config) bool {
+		if c.CleanupPolicy == Compaction {
+			r.compacted = append(r.compacted, name)
+		}
 		if c.Reserved > 0 {
 			r.reserved[name] = c.Reserved
 		}
@@ -48,13 +57,6 @@ func (t *Table) retentionTimes() *retentionTimes {
 	})
 	t.retention.Store(r)
 	return r
-}
-
-func checkLocalTime(text string) error {
-	if hours, err := strconv.ParseInt(text, 10, 64); err != nil || hours < -1 || len(text) > maxDigits {
-		return fmt.Errorf("%s is %.64q: want a whole number of hours without a unit, or -1 for a topic that is not tiered", attrLocalTime, text)
-	}
-	return nil
 }
 
 // checkTieredTimes returns an error if messages would expire before their local time has passed.

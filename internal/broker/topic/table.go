@@ -113,9 +113,24 @@ func (t *Table) Get(name string) *Config {
 	return t.names.Get(name)
 }
 
+// Exists reports whether Get finds a topic. It does not allocate the settings of an LMQ topic.
+func (t *Table) Exists(name string) bool { return t.isLMQ(name) || t.names.Get(name) != nil }
+
+// HasBatchQueues reports whether a topic has the queue type BatchQueue, and like Exists whether it exists.
+func (t *Table) HasBatchQueues(name string) (batch, exists bool) {
+	if t.isLMQ(name) {
+		return false, true
+	}
+	c := t.names.Get(name)
+	return c != nil && c.QueueType == BatchQueue, c != nil
+}
+
 // Existed reports whether a topic exists and already existed when the record at a physical offset of the log was written.
 func (t *Table) Existed(name string, physicalOffset int64) bool {
-	c := t.Get(name)
+	if t.isLMQ(name) {
+		return physicalOffset >= 0
+	}
+	c := t.names.Get(name)
 	return c != nil && physicalOffset >= c.Since
 }
 
@@ -258,7 +273,7 @@ func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes
 	}
 	next = c.Clone()
 	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err == nil {
-		err = checkTieredTimes(next)
+		err = cmp.Or(checkCompaction(attributesOf(before), next.Attributes), checkTieredTimes(next))
 	}
 	if err != nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}

@@ -543,7 +543,7 @@ func TestFilesOfRocketMQ(t *testing.T) {
 				t.Fatal(err)
 			}
 			var again file
-			if err := javajson.Unmarshal(table.encode(), &again); err != nil {
+			if err := javajson.Unmarshal(table.File(), &again); err != nil {
 				t.Fatal(err)
 			}
 			for name, c := range want.TopicConfigTable {

@@ -4,11 +4,14 @@
 package versioned
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
 	"log/slog"
+	"maps"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -101,23 +104,35 @@ func AppendVersion(b []byte, version protocol.DataVersion) []byte {
 	return javajson.Append(append(b, `{"dataVersion":`...), version, javajson.Bare)
 }
 
-// AppendTable appends the last table and the end of a file, one entry per line.
-func AppendTable(b []byte, name string, entries iter.Seq2[string, any]) []byte {
-	b = append(b, ",\n\""...)
-	b = append(b, name...)
-	b = append(b, "\":{"...)
-	first := true
+// WriteTable writes a file: head, which begins with AppendVersion, and then the last table, one entry per line.
+func WriteTable(w *bufio.Writer, head []byte, name string, entries iter.Seq2[string, any]) error {
+	_, _ = fmt.Fprintf(w, "%s,\n%q:", head, name) // the last write repeats an error
+	WriteEntries(w, entries)
+	_, err := w.WriteString("}\n")
+	return err
+}
+
+// WriteEntries writes a JSON object, one entry per line. Errors stay in w.
+func WriteEntries(w *bufio.Writer, entries iter.Seq2[string, any]) {
+	_ = w.WriteByte('{')
+	separator := "\n"
 	for key, value := range entries {
-		if !first {
-			b = append(b, ',')
-		}
-		first = false
-		b = append(b, '\n')
-		b = javajson.Append(b, key, javajson.Bare)
-		b = append(b, ':')
-		b = javajson.Append(b, value, javajson.Bare)
+		line := javajson.Append(append(w.AvailableBuffer(), separator...), key, javajson.Bare)
+		_, _ = w.Write(javajson.Append(append(line, ':'), value, javajson.Bare))
+		separator = ",\n"
 	}
-	return append(b, "\n}}\n"...)
+	_, _ = w.WriteString("\n}")
+}
+
+// Sorted returns the entries of a map in the order of their keys, for WriteEntries.
+func Sorted[V any](table map[string]V) iter.Seq2[string, any] {
+	return func(yield func(string, any) bool) {
+		for _, key := range slices.Sorted(maps.Keys(table)) {
+			if !yield(key, table[key]) {
+				return
+			}
+		}
+	}
 }
 
 // Page returns up to size entries of a sorted table, starting at index first, for clients that read it in parts. If the client has

@@ -19,6 +19,7 @@ const (
 	PartQueue      = "consumequeue"
 	PartIndex      = "index"
 	PartCheckpoint = "checkpoint"
+	PartCompacted  = "compacted"
 	PartState      = "config"
 )
 

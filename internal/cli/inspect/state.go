@@ -41,6 +41,8 @@ type Generation struct {
 	Version  string // data version, "" if there is none
 	Fault    string
 	Records  int // number of records in a journal
+
+	damaged bool // the Fault of a journal is not a torn write
 }
 
 // Values of Generation.Role.
@@ -50,6 +52,7 @@ const (
 	RoleJournal  = "journal"
 	RoleOlder    = "journal before"
 	RoleDamaged  = "put aside as damaged"
+	RoleStale    = "journal of a replaced file"
 	RoleLeftover = "leftover of a write"
 )
 
@@ -68,7 +71,7 @@ type Table = map[string]any
 // endings contains the suffixes of the files that belong to a state file, longer ones first.
 var endings = []struct{ suffix, role string }{
 	{".journal.old.tmp", RoleLeftover}, {".journal.old", RoleOlder}, {".journal.tmp", RoleLeftover}, {".journal", RoleJournal},
-	{".bak.tmp", RoleLeftover}, {".bak", RoleBackup}, {".damaged", RoleDamaged}, {".tmp", RoleLeftover}, {"", RoleFile},
+	{".journal.stale", RoleStale}, {".bak.tmp", RoleLeftover}, {".bak", RoleBackup}, {".damaged", RoleDamaged}, {".tmp", RoleLeftover}, {"", RoleFile},
 }
 
 // tables contains the name of the table that a state file must have to be valid.
@@ -152,6 +155,9 @@ func ReadState(path string) (*StateFile, error) {
 	})
 	if s.Err != nil {
 		s.Table = nil
+	}
+	if merge := mergers[filepath.Base(path)]; merge != nil {
+		return s, s.readChanges(merge)
 	}
 	return s, s.readJournals()
 }

@@ -5,7 +5,6 @@ package inspect
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -39,7 +38,7 @@ func (s *StateFile) readJournals() error {
 		for i := range s.Generations {
 			if g := &s.Generations[i]; g.Path == path {
 				if g.Records = records; whole < size {
-					g.Fault = fmt.Sprintf("%d bytes from byte %d on are not a complete record", size-whole, whole)
+					g.Fault = tornTail(whole, size)
 				}
 			}
 		}

@@ -60,7 +60,12 @@ func (v *verifier) checkState(s *StateFile) {
 		v.add(found)
 	}
 	for _, g := range s.Generations {
-		if g.Role == RoleJournal && g.Fault != "" {
+		switch {
+		case g.Role == RoleStale:
+			v.add(Finding{Severity: Note, Part: PartState, File: g.Path, What: "the journal is ignored, because its state file was replaced", Remedy: "none; it may be removed"})
+		case g.damaged:
+			v.add(Finding{Severity: Damaged, Part: PartState, File: g.Path, What: g.Fault, Remedy: "the later changes are lost: copy the state file and its journal from another broker of the group, or restore a backup"})
+		case g.Role == RoleJournal && g.Fault != "":
 			v.add(Finding{Severity: Note, Part: PartState, File: g.Path, What: g.Fault, Remedy: "none; it was being written when the machine stopped, and the next start removes it"})
 		}
 	}

@@ -55,6 +55,8 @@ type Gate struct {
 
 	mu    sync.Mutex     // held while the format rises, so that no older peer connects meanwhile
 	peers map[int]*peers // by the format that they may keep the directory from reaching
+	// followed is the address in the last call of Follow, and retired the address in the last call of RetireMaster.
+	followed, retired string
 }
 
 // refusal is the last error of Require.
@@ -113,17 +115,18 @@ func (g *Gate) raiseIfUnderstood(version int) error {
 	if err != nil {
 		return fmt.Errorf("data format %d is needed, but %w: %w", version, ErrNotAll, err)
 	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	var steps []string
 	for _, m := range members {
 		switch {
+		case m.Addr == g.retired:
 		case m.Format == 0:
 			steps = append(steps, fmt.Sprintf("start %s or remove it from the group (its format is unknown)", m.Addr))
 		case m.Format < version:
 			steps = append(steps, fmt.Sprintf("upgrade %s (format %d)", m.Addr, m.Format))
 		}
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
 	if p := g.peers[version]; p != nil && len(steps) == 0 { // otherwise the same brokers would be named twice
 		steps = p.older()
 	}
@@ -181,7 +184,19 @@ func (g *Gate) Admit(addr string, version int) (disconnected func(), err error) 
 func (g *Gate) Follow(addr string, version int) (disconnected func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.followed = addr
 	return g.connectLocked(addr, version)
+}
+
+// RetireMaster is called by a replica that replaces its master for good, after it has disconnected. The old master, which name servers list
+// at addr until it is stopped, does not keep the format from rising. It counts again if it connects as a slave.
+func (g *Gate) RetireMaster(addr string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.retired = addr
+	for _, p := range g.peers {
+		p.forget(hostOf(g.followed))
+	}
 }
 
 func (g *Gate) connectLocked(addr string, version int) (disconnected func()) {

@@ -214,3 +214,30 @@ func TestFormatStaysIfItCannotBeSaved(t *testing.T) {
 		t.Errorf("the format is %d without a file", gate.Stored())
 	}
 }
+
+func TestRetiredMasterDoesNotHoldTheFormatBack(t *testing.T) {
+	t.Parallel()
+	retire := func() (*group, *Gate) {
+		g := newGroup(t)
+		gate := g.open()
+		gate.Follow("192.0.2.1:10912", Base)()
+		g.members = []Member{{"192.0.2.1:10911", Base}}
+		g.refused(gate, "upgrade 192.0.2.1:10911")
+		gate.RetireMaster("192.0.2.1:10911")
+		return g, gate
+	}
+	g, gate := retire()
+	g.allowed(gate)
+
+	g, _ = retire()
+	g.members = nil
+	g.allowed(g.open())
+
+	g, gate = retire()
+	g.members = append(g.members, Member{"192.0.2.2:10911", Base})
+	g.refused(gate, "upgrade 192.0.2.2:10911")
+
+	g, gate = retire()
+	g.admit(gate, "192.0.2.1:40000", Base)
+	g.refused(gate, "upgrade the broker on 192.0.2.1")
+}

@@ -69,11 +69,16 @@ func openPeers(o *Options, format int) *peers {
 
 func (p *peers) add(m *Member) {
 	p.connected = append(p.connected, m)
+	p.forget(hostOf(m.Addr))
+}
+
+// forget removes a host, unless an older peer is connected from it.
+func (p *peers) forget(host string) {
 	if p.lastSeen == nil {
 		return
 	}
 	delete(p.lastSeen, anyHost)
-	delete(p.lastSeen, hostOf(m.Addr))
+	delete(p.lastSeen, host)
 	for _, other := range p.connected {
 		p.remember(other)
 	}

@@ -42,7 +42,7 @@ type stored struct {
 	Update
 }
 
-// maxJournal is the size of the journal, in bytes, at which table.json is written again.
+// maxJournal is the size of the journal, in bytes, at which table.json is written again, unless that file is larger.
 const maxJournal = 4 << 20
 
 func (f *file) path() string { return filepath.Join(f.dir, "table.json") }
@@ -126,7 +126,7 @@ func (f *file) write(u *Update, whole func() Update) error {
 	}
 	err := f.create()
 	if err == nil {
-		f.stale = f.stale || f.journal.Size() > maxJournal
+		f.stale = f.stale || f.journal.Size() > maxJournal && f.journal.SnapshotDue()
 		err = f.repair(whole)
 	}
 	var b []byte

@@ -116,16 +116,25 @@ func (s *Store) Get(kind Kind, key string) (Entry, bool) {
 }
 
 // List returns the entries of a kind without deletions, sorted by key.
-func (s *Store) List(kind Kind) []Entry {
-	return s.sorted(func(e *Entry) bool { return e.Kind == kind && !e.Deleted })
+func (s *Store) List(kind Kind) []Entry { return s.ListPrefix(kind, "") }
+
+// ListPrefix is like List for the keys that begin with a prefix.
+func (s *Store) ListPrefix(kind Kind, prefix string) (list []Entry) {
+	s.mu.RLock()
+	for key, e := range s.table.index.byKind[kind] {
+		if !e.Deleted && strings.HasPrefix(key, prefix) {
+			list = append(list, *e)
+		}
+	}
+	s.mu.RUnlock()
+	slices.SortFunc(list, compareEntries)
+	return list
 }
 
 // Dump returns all entries, with secrets and recorded deletions, sorted by kind and key.
-func (s *Store) Dump() []Entry { return s.sorted(func(*Entry) bool { return true }) }
-
-func (s *Store) sorted(keep func(*Entry) bool) []Entry {
+func (s *Store) Dump() []Entry {
 	s.mu.RLock()
-	list := s.table.collect(keep)
+	list := s.table.Since(0).Entries
 	s.mu.RUnlock()
 	slices.SortFunc(list, compareEntries)
 	return list

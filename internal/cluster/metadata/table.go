@@ -24,6 +24,7 @@ type Table struct {
 	entries   map[name]*Entry
 	size      int
 	deletions int
+	index     index
 }
 
 // Revision returns the revision of the last change.
@@ -115,12 +116,14 @@ func (t *Table) merge(revision int64, changed []Entry) {
 	for _, e := range changed {
 		t.remove(e.name())
 		t.entries[e.name()] = &e
+		t.index.add(&e, revision)
 		t.size += e.size()
 		if e.Deleted {
 			t.deletions++
 		}
 	}
 	t.revision = revision
+	t.index.prune(t.size)
 	if t.deletions > maxDeletions {
 		t.forget()
 	}
@@ -129,6 +132,7 @@ func (t *Table) merge(revision int64, changed []Entry) {
 func (t *Table) remove(n name) {
 	if old := t.entries[n]; old != nil {
 		delete(t.entries, n)
+		delete(t.index.byKind[n.kind], n.key)
 		t.size -= old.size()
 		if old.Deleted {
 			t.deletions--
@@ -169,8 +173,10 @@ type Update struct {
 // Since returns the update for a copy that has a revision; with 0 the whole table. It has no Source.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
-	if u.Whole || revision < t.revision {
-		u.Entries = t.collect(func(e *Entry) bool { return u.Whole || e.Revision > revision })
+	if u.Whole {
+		u.Entries = t.collect(func(*Entry) bool { return true })
+	} else {
+		u.Entries = t.index.since(revision)
 	}
 	return u
 }

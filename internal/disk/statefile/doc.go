@@ -7,7 +7,10 @@
 // backup if the file is missing or damaged.
 //
 // A Journal makes single changes durable without writing the complete file again. A JournaledFile combines both: changes go
-// to the journal, and a goroutine writes the file from time to time.
+// to the journal, and a goroutine writes the file from time to time. The records carry the version of the table.
+//
+// A Table is the same for a table without versions, whose owner decides when it is saved. New tables use it. Both have the same records on
+// disk, stream their snapshots, and follow one rule (policy.go): a small file is written whole, a large file when its journal is as large.
 //
 // RocketMQ: MixAll.string2File and ConfigManager, which write the same files.
 //

@@ -131,19 +131,27 @@ func blank(b []byte) bool {
 //	rename .tmp to file           file: new (or old: not synced yet)   .bak: old
 //	sync directory                file: new   .bak: old
 func Write(fsys vfs.FS, path string, data []byte) error {
-	temp := path + tempSuffix
-	err := vfs.WriteFile(fsys, temp, data)
-	if err == nil {
-		if err = backUp(fsys, path); err != nil {
-			err = fmt.Errorf("back up the old content: %w", err)
+	if err := vfs.WriteFile(fsys, path+tempSuffix, data); err != nil {
+		return abandon(fsys, path, err)
+	}
+	return install(fsys, path, true)
+}
+
+// abandon removes <file>.tmp after a failed write, and returns the error of the write.
+func abandon(fsys vfs.FS, path string, err error) error {
+	_ = fsys.Remove(path + tempSuffix) // useless, and harmless if it stays
+	return fmt.Errorf("write %s: %w", path, err)
+}
+
+// install puts <file>.tmp, which is synced, in the place of the file.
+func install(fsys vfs.FS, path string, keepBackup bool) error {
+	if keepBackup {
+		if err := backUp(fsys, path); err != nil {
+			return abandon(fsys, path, fmt.Errorf("back up the old content: %w", err))
 		}
 	}
-	if err == nil {
-		err = fsys.Rename(temp, path)
-	}
-	if err != nil {
-		_ = fsys.Remove(temp) // useless, and harmless if it stays
-		return fmt.Errorf("write %s: %w", path, err)
+	if err := fsys.Rename(path+tempSuffix, path); err != nil {
+		return abandon(fsys, path, err)
 	}
 	if err := fsys.SyncDir(filepath.Dir(path)); err != nil {
 		return fmt.Errorf("write %s: sync its directory: %w", path, err)

@@ -4,6 +4,7 @@
 package statefile
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -62,6 +63,8 @@ type Journal struct {
 
 	// synced is the number of the last durable record, in the journal or in the file. It is written with mu held.
 	synced atomic.Uint64
+
+	fileBytes atomic.Int64 // size of the state file
 }
 
 // OpenJournal opens or creates the journal of the state file at path. It passes the records of the old and the current
@@ -69,6 +72,9 @@ type Journal struct {
 func OpenJournal(fsys vfs.FS, path string, replay func(record []byte) error) (*Journal, error) {
 	j := &Journal{fs: fsys, path: path}
 	j.cond.L = &j.mu
+	if info, err := fsys.Stat(path); err == nil {
+		j.fileBytes.Store(info.Size())
+	}
 	for _, name := range JournalPaths(path) {
 		end, damaged, err := replayFile(fsys, name, replay)
 		if err != nil {
@@ -252,10 +258,29 @@ func (j *Journal) failLocked(err error) {
 //
 // Calls must not run concurrently.
 func (j *Journal) Rewrite(encode func() []byte) error {
-	upTo, end := j.flushForRewrite()
-	if err := Write(j.fs, j.path, encode()); err != nil {
+	return j.rewrite(whole(encode))
+}
+
+func whole(encode func() []byte) Encoder {
+	return func(w *bufio.Writer) error {
+		_, err := w.Write(encode())
 		return err
 	}
+}
+
+// SnapshotDue reports whether the journal has grown so large that the changes have paid for writing the state file again.
+func (j *Journal) SnapshotDue() bool { return j.Size() >= journalLimit(j.fileBytes.Load()) }
+
+func (j *Journal) rewrite(encode Encoder) error {
+	upTo, end := j.flushForRewrite()
+	written, err := writeStream(j.fs, j.path+tempSuffix, encode)
+	if err != nil {
+		return abandon(j.fs, j.path, err)
+	}
+	if err := install(j.fs, j.path, true); err != nil {
+		return err
+	}
+	j.fileBytes.Store(written.size)
 	j.mu.Lock()
 	j.synced.Store(max(j.synced.Load(), upTo))
 	if j.lostUpTo <= upTo {

@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-// How soon the file is written after a change. The journal has the change meanwhile. So these values limit the size of the
+// How soon a small file is written after a change. The journal has the change meanwhile. So these values limit the size of the
 // journal, and what a Java broker, which does not read journals, misses after a crash.
 const (
 	rewriteAfter     = 200 * time.Millisecond
 	rewritePause     = 10 // times the duration of the last write: writing takes at most a tenth of the time
 	rewriteRetry     = 5 * time.Second
-	largeJournalSize = 16 << 20 // bytes; above that the file is written at once
+	largeJournalSize = 16 << 20 // bytes; above that the pause ends
 )
 
 // JournaledFile stores a table in a state file with a journal. Each change goes to the journal. A goroutine writes the
-// complete file soon after.
+// complete file: a small file soon after, and a large file when Journal.SnapshotDue says so.
 type JournaledFile struct {
 	journal *Journal
-	encode  func() []byte
+	encode  Encoder
 	logger  *slog.Logger
 
-	dirty chan struct{} // contains a token while the file lacks a change
+	dirty chan struct{} // contains a token after a change
 	stop  chan struct{}
 	done  chan struct{}
 	once  sync.Once
@@ -34,9 +34,9 @@ type JournaledFile struct {
 }
 
 // OpenJournaledFile starts the goroutine that writes the state file of journal j, which the caller has replayed. encode
-// returns the complete table and is called on that goroutine. If rewrite is true, the file is written soon even without a
+// writes the complete table and is called on that goroutine. If rewrite is true, the file is written soon even without a
 // change; this is needed after a replay and if there is no file yet. Close stops the goroutine and closes j.
-func OpenJournaledFile(j *Journal, encode func() []byte, rewrite bool, logger *slog.Logger) *JournaledFile {
+func OpenJournaledFile(j *Journal, encode Encoder, rewrite bool, logger *slog.Logger) *JournaledFile {
 	f := &JournaledFile{
 		journal: j, encode: encode, logger: logger,
 		dirty: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
@@ -44,7 +44,7 @@ func OpenJournaledFile(j *Journal, encode func() []byte, rewrite bool, logger *s
 	if rewrite {
 		f.markDirty()
 	}
-	go f.run()
+	go f.run(rewrite)
 	return f
 }
 
@@ -78,7 +78,7 @@ func (f *JournaledFile) Close() error {
 		<-f.done
 		select {
 		case <-f.dirty:
-			f.err = f.journal.Rewrite(f.encode)
+			f.err = f.journal.rewrite(f.encode)
 		default:
 		}
 		f.err = errors.Join(f.err, f.journal.Close())
@@ -86,12 +86,22 @@ func (f *JournaledFile) Close() error {
 	return f.err
 }
 
-func (f *JournaledFile) run() {
+// canPostpone syncs the journal of a large file, and reports whether the file need not be written yet.
+func (f *JournaledFile) canPostpone() bool {
+	j := f.journal
+	return j.fileBytes.Load() >= SmallBytes(j.fs) && !j.SnapshotDue() && j.Flush() == nil
+}
+
+// run writes the file until Close is called. With force, the first write is not postponed.
+func (f *JournaledFile) run(force bool) {
 	defer close(f.done)
-	pause, failed := rewriteAfter, false
+	pause, failed, postponed := rewriteAfter, false, false
 	for {
 		select {
 		case <-f.stop:
+			if postponed {
+				f.markDirty() // for Close
+			}
 			return
 		case <-f.dirty:
 		}
@@ -103,8 +113,13 @@ func (f *JournaledFile) run() {
 		case <-f.dirty:
 		default:
 		}
+		if postponed = !force && !failed && f.canPostpone(); postponed {
+			pause = rewriteAfter
+			continue
+		}
+		force = false
 		began := time.Now()
-		err := f.journal.Rewrite(f.encode)
+		err := f.journal.rewrite(f.encode)
 		switch {
 		case err != nil:
 			if !failed {

@@ -7,11 +7,16 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -29,7 +34,7 @@ func waitFor(t *testing.T, what string, check func() bool) {
 
 func keepCounter(t *testing.T, c *counterTable, rewrite bool) *JournaledFile {
 	t.Helper()
-	k := OpenJournaledFile(c.j, c.encode, rewrite, slog.New(slog.DiscardHandler))
+	k := OpenJournaledFile(c.j, whole(c.encode), rewrite, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { k.Close() })
 	return k
 }
@@ -107,4 +112,42 @@ func TestKeeperOutlivesAFileThatCannotBeWritten(t *testing.T) {
 	if got := content(t, path); got != "1" {
 		t.Fatalf("the file holds %q", got)
 	}
+}
+
+func TestLargeFileIsWrittenWhenItsJournalIsAsLarge(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disk := diskWithDir(t)
+		j, err := OpenJournal(disk, "/config/n", nil)
+		must(t, err)
+		var writes atomic.Int32
+		f := OpenJournaledFile(j, whole(func() []byte { writes.Add(1); return make([]byte, 100_000) }), true, slog.New(slog.DiscardHandler))
+		defer f.Close()
+		change := func(count int, want int32) {
+			t.Helper()
+			for range count {
+				n := f.Append(make([]byte, 1000))
+				time.Sleep(time.Second) // on the clock of synctest
+				if !f.Durable(n) {
+					t.Fatal("a change is not durable after a second")
+				}
+			}
+			if got := writes.Load(); got != want {
+				t.Fatalf("the file was written %d times, want %d", got, want)
+			}
+		}
+		change(90, 1)
+		change(20, 2)
+		disk.FailWrites(func(op faultfs.Op) error {
+			if op.Kind == faultfs.OpWrite && strings.Contains(op.Path, journalSuffix) {
+				return syscall.EIO
+			}
+			return nil
+		})
+		change(1, 3)
+		disk.FailWrites(nil)
+		change(1, 3)
+		must(t, f.Close())
+		change(0, 4)
+	})
 }

@@ -171,6 +171,8 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	switch {
 	case l.refusal != nil:
 		return ServiceNotAvailable, l.refusal
+	case l.fence != nil && c != l.unfenced:
+		return ServiceNotAvailable, l.fence
 	case c.removed:
 		return UnknownError, ErrQueueRemoved
 	}

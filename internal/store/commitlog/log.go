@@ -77,6 +77,8 @@ type Log struct {
 	pendingBytes int64
 	started      bool
 	refusal      error // why records are refused: ErrClosed, ErrSuspended or a disk error, wrapped; or nil
+	fence        error // see Fence
+	unfenced     *Counter
 
 	writing   sync.Mutex
 	zeroed    int64 // writeZeros writes nothing below; writing is held

@@ -97,8 +97,7 @@ func (q *Queue) findEndInFile(start, low int64, good func(Unit) bool) (int64, er
 		if high-low > endBlock {
 			continue
 		}
-		var block [endBlock * BatchUnitSize]byte
-		b, err := q.Read(block[:0], low, int(high-low))
+		b, err := q.Read(nil, low, int(high-low))
 		if err != nil && low < high {
 			return 0, err
 		}
@@ -160,6 +159,7 @@ func (q *Queue) truncateFiles(end int64, more bool) error {
 		end = 0
 	}
 	q.min, q.minOffset, q.minFor = 0, 0, -1
+	q.recountLocked()
 	q.mu.Unlock()
 	if err := q.truncateExt(end, more); err != nil {
 		return err
@@ -215,6 +215,7 @@ func (q *Queue) Truncate(offset int64) error {
 	}
 	q.set.unsaved.Add(-int64(len(q.units) - keep))
 	q.units = q.units[:keep]
+	q.recountLocked()
 	q.next = offset
 	saved := q.saved
 	q.mu.Unlock()

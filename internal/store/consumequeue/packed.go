@@ -76,6 +76,14 @@ func (s *Set) SyncAll() error {
 	return nil
 }
 
+// SyncPack makes all changes of the pack durable, if the set has one.
+func (s *Set) SyncPack() error {
+	if s.pack == nil {
+		return nil
+	}
+	return s.pack.Sync()
+}
+
 // Compact frees the space of removed and replaced units in the pack, if the set has one.
 func (s *Set) Compact() error {
 	if s.pack == nil {

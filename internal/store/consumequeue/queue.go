@@ -29,8 +29,7 @@ type Queue struct {
 	saved    int64  // units below this number are in the files
 	units    []byte // encoded units from saved on
 	physical int64  // physical end of the last message: the log was dispatched to this queue up to there
-	saving   bool   // units are being written to the files: their memory must not be reused
-	removed  bool   // nothing may be written
+	counted  int64  // what Set.Units contains of this queue
 
 	// Number and queue offset of the first unit whose message is still in the log, if the log begins at minFor.
 	min, minOffset, minFor int64
@@ -38,6 +37,9 @@ type Queue struct {
 	// Units below synced are durable. newNames: files or directories were created since the last sync.
 	synced   int64
 	newNames bool
+
+	saving  bool // units are being written to the files: their memory must not be reused
+	removed bool // nothing may be written
 }
 
 // New returns a queue without units. Load reads existing units from its files.
@@ -99,10 +101,24 @@ func (q *Queue) endLocked() int64 { return q.saved + int64(len(q.units))/q.set.u
 func (q *Queue) Len() int64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.endLocked() == 0 {
-		return 0
+	return q.lenLocked()
+}
+
+func (q *Queue) lenLocked() int64 {
+	if end := q.endLocked(); end > 0 && !q.removed {
+		return end - q.firstInFileLocked()
 	}
-	return q.endLocked() - q.firstInFileLocked()
+	return 0
+}
+
+// recountLocked updates the totals of the set. It follows each change of Len.
+func (q *Queue) recountLocked() {
+	n := q.lenLocked()
+	q.set.units.Add(n - q.counted)
+	if change := min(n, 1) - min(q.counted, 1); change != 0 {
+		q.set.queues.Add(change)
+	}
+	q.counted = n
 }
 
 // firstInFileLocked returns the number of the first unit of the first file.
@@ -198,6 +214,7 @@ func (q *Queue) putLocked(u Unit) {
 	}
 	q.units = q.set.layout.Append(q.units, u)
 	q.set.unsaved.Add(q.set.unitSize)
+	q.recountLocked()
 }
 
 // Fill adds fillers in place of lost messages, up to but not including offset n. A batch queue needs no fillers, because its
@@ -317,7 +334,7 @@ func (q *Queue) search(low, end int64, match func(Unit) bool) (int64, error) {
 // firstOf returns the first unit in [n, end) that is wanted, and its number. It returns end if there is none. Units that
 // cannot be read because of a disk error count as zeros.
 func (q *Queue) firstOf(n, end int64, wanted func(Unit) bool) (number int64, u Unit, err error) {
-	var block [firstOfUnits * BatchUnitSize]byte
+	var block []byte
 	size := int(q.set.unitSize)
 	for count := 1; n < end; count = firstOfUnits {
 		b, err := q.Read(block[:0], n, int(min(int64(count), end-n)))
@@ -330,7 +347,7 @@ func (q *Queue) firstOf(n, end int64, wanted func(Unit) bool) (number int64, u U
 		if err != nil {
 			return n, u, err
 		}
-		for ; len(b) >= size && n < end; b = b[size:] {
+		for block = b; len(b) >= size && n < end; b = b[size:] {
 			if u = q.set.layout.Decode(b); wanted(u) {
 				return n, u, nil
 			}

@@ -189,6 +189,7 @@ func (q *Queue) MarkSynced() {
 func (q *Queue) Remove() {
 	q.mu.Lock()
 	q.removed = true
+	q.recountLocked()
 	if !q.saving {
 		q.forgetLocked()
 	}
@@ -199,14 +200,17 @@ func (q *Queue) Remove() {
 	}
 }
 
-// RemoveFiles is like Remove, and also removes the files durably. Meanwhile no unit may be put or saved.
+// RemoveFiles is like Remove, and also removes the files durably. Meanwhile no unit may be put or saved. In a pack, the removal
+// is durable only after Set.SyncPack.
 func (q *Queue) RemoveFiles() error {
 	defer q.Remove()
 	if err := q.Reset(); err != nil {
 		return err
 	}
-	if err := q.files.SyncDirs(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
+	if !q.Packed() {
+		if err := q.files.SyncDirs(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("remove queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
+		}
 	}
 	q.removeDirs()
 	return nil
@@ -266,6 +270,7 @@ func (q *Queue) RemoveExpired(logMin int64) (removed int64, err error) {
 		}
 		removed += next - q.firstInFileLocked()
 		q.first = next
+		q.recountLocked()
 		q.base, _ = u.Offsets(next)
 		q.mu.Unlock()
 		if err := q.files.Remove(start); err != nil {

@@ -30,6 +30,8 @@ type Set struct {
 	unsaved  atomic.Int64
 	buffers  bufferPool
 
+	queues, units atomic.Int64 // see Queues and Units
+
 	extDir       string // "": there are no ext units
 	extFileSize  int64  // of the files
 	writeExt     bool
@@ -109,32 +111,46 @@ func (s *Set) UnitsPerFile() int64 { return s.fileSize / s.unitSize }
 // UnsavedBytes returns the number of bytes that are only in memory.
 func (s *Set) UnsavedBytes() int64 { return s.unsaved.Load() }
 
-// RemoveTopic durably removes the directory of a topic and everything in it.
-func (s *Set) RemoveTopic(topic string) error {
-	if s.pack != nil {
-		if err := errors.Join(s.pack.RemoveTopic(topic), s.pack.Sync()); err != nil {
+// Queues returns the number of queues that have units.
+func (s *Set) Queues() int64 { return s.queues.Load() }
+
+// Units returns the sum of Queue.Len.
+func (s *Set) Units() int64 { return s.units.Load() }
+
+// RemoveTopic durably removes the directories of topics and everything in them.
+func (s *Set) RemoveTopic(topics ...string) error {
+	dirs := []string{s.dir}
+	if s.extDir != "" {
+		dirs = append(dirs, s.extDir)
+	}
+	for _, topic := range topics {
+		if err := s.removeTopic(topic, dirs); err != nil {
 			return fmt.Errorf("remove the consume queues of topic %s: %w", topic, err)
 		}
 	}
-	for _, dir := range []string{s.dir, s.extDir} {
-		if dir == "" {
-			continue
-		}
-		topicDir, err := TopicDir(dir, topic)
-		if err != nil {
-			return fmt.Errorf("remove the consume queues: %w", err)
-		}
-		if err := s.handles.FS().RemoveAll(topicDir); err != nil {
-			return fmt.Errorf("remove the consume queues of topic %s: %w", topic, err)
-		}
-		if err := vfs.SyncDirs(s.handles.FS(), dir); err != nil {
-			return fmt.Errorf("remove the consume queues of topic %s: %w", topic, err)
-		}
+	if err := errors.Join(s.SyncPack(), vfs.SyncDirs(s.handles.FS(), dirs...)); err != nil {
+		return fmt.Errorf("sync the removal of consume queues: %w", err)
 	}
 	return nil
 }
 
-// bufferPool is a pool of buffers for unsaved units. Buffers have space for 8, 16, 32 and so on units. So a queue with few
+func (s *Set) removeTopic(topic string, dirs []string) error {
+	for _, dir := range dirs {
+		topicDir, err := TopicDir(dir, topic)
+		if err != nil {
+			return err
+		}
+		if err := s.handles.FS().RemoveAll(topicDir); err != nil {
+			return err
+		}
+	}
+	if s.pack == nil {
+		return nil
+	}
+	return s.pack.RemoveTopic(topic)
+}
+
+// bufferPool is a pool of buffers for unsaved units. Buffers have space for 2, 4, 8 and so on units. So a queue with few
 // messages needs little memory, and one that grows creates no garbage.
 type bufferPool struct {
 	mu   sync.Mutex
@@ -142,8 +158,8 @@ type bufferPool struct {
 }
 
 const (
-	smallestBuffer = 8 * UnitSize
-	memoryClasses  = 14      // up to 64 Ki units
+	smallestBuffer = 2 * UnitSize
+	memoryClasses  = 16      // up to 64 Ki units
 	keepBytes      = 1 << 20 // maximum that is kept of each size
 )
 

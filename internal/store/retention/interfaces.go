@@ -30,6 +30,7 @@ type Log interface {
 // Queues is what retention needs of the consume queues and the key index, which are derived from the log.
 type Queues interface {
 	All() []Queue
+	Of(topic string) []Queue
 	// TopicStart returns the start of a topic, a physical offset. ok is false if the topic has no queues.
 	TopicStart(topic string) (offset int64, ok bool)
 	// SetTopicStart hides the messages of a topic that lie below a physical offset.

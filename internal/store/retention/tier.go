@@ -18,6 +18,8 @@ type Tier interface {
 	Releases(end int64, age time.Duration) bool
 	// Keeps returns why the log below a physical offset must not be removed for any cause, or nil.
 	Keeps(end int64) error
+	// MayHide reports whether the messages of a topic below a physical offset may become unreadable in the log.
+	MayHide(topic string, end int64) bool
 }
 
 // released reports whether the first log file, which ends at next, can be removed before it is expired, because it has only messages of

@@ -27,7 +27,7 @@ func (r *round) hideExpired() {
 			}
 			return
 		}
-		if offset > max(start, c.log.Min()) {
+		if offset > max(start, c.log.Min()) && (c.o.Tier == nil || c.o.Tier.MayHide(topic, offset)) {
 			moved[topic] = offset
 		}
 	}
@@ -41,10 +41,8 @@ func (r *round) hideExpired() {
 		return
 	}
 	var queues []Queue
-	for _, q := range c.queues.All() {
-		if _, ok := moved[q.Topic()]; ok {
-			queues = append(queues, q)
-		}
+	for topic := range moved {
+		queues = append(queues, c.queues.Of(topic)...)
 	}
 	before := startsOf(queues)
 	for topic, offset := range moved {
@@ -78,19 +76,14 @@ func (r *round) needed(next int64) bool {
 		return true
 	}
 	c.neededBy = nil
-	longer := false
 	for _, times := range []map[string]time.Duration{r.topicTimes, r.localTimes} {
 		for topic := range times {
-			longer = longer || r.keepsLonger(topic, next)
-		}
-	}
-	if !longer {
-		return false
-	}
-	for _, q := range c.queues.All() {
-		if r.needs(q, next) {
-			c.neededBy = q
-			return true
+			for _, q := range c.queues.Of(topic) {
+				if r.needs(q, next) {
+					c.neededBy = q
+					return true
+				}
+			}
 		}
 	}
 	return false

@@ -14,6 +14,8 @@ type AllGroupConfigHeader struct {
 	DataVersion string  `header:"dataVersion"` // JSON; version of the groups that the first part had
 	MaxGroupNum *int32  `header:"maxGroupNum"`
 	After       *string `header:"after"` // see AllTopicConfigHeader
+	// Only makes Goddard return this group alone, or none if it does not exist. Other brokers ignore the field.
+	Only string `header:"goddardOnly,omitempty"`
 }
 
 // AllGroupConfigResponse is the header of the response to GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201); the body is a SubscriptionGroupWrapper.

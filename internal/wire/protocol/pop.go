@@ -113,6 +113,8 @@ type NotificationHeader struct {
 	Exp           string `header:"exp,omitempty"`
 	// LiteClient is the id of a client for whose lite topics to wait. Topic is their parent then. Goddard only.
 	LiteClient string `header:"liteClientId,omitempty"`
+	// Start makes a group without offsets start in the queues, as a pop with PopFromMax does. Goddard only.
+	Start bool `header:"startGroup,omitempty"`
 }
 
 // NotificationResponse is the header of the response.

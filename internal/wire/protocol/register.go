@@ -21,6 +21,8 @@ type RegisterBrokerRequest struct {
 	ZoneName           string `header:"__ZONE_NAME,omitempty"`
 	// Complete is set by an elected Goddard master if the body has all topics of its group. The name server removes the others.
 	Complete bool `header:"goddardComplete,omitempty"`
+	// After is set by Goddard if the body has only the changes since an earlier registration. It is the counter of that data version.
+	After *int64 `header:"goddardAfter"`
 }
 
 // RegisterBrokerResponse is the header of the response to REGISTER_BROKER (103): the addresses of the
@@ -28,6 +30,8 @@ type RegisterBrokerRequest struct {
 type RegisterBrokerResponse struct {
 	HAServerAddr string `header:"haServerAddr,omitempty"`
 	MasterAddr   string `header:"masterAddr,omitempty"`
+	// Continued is set by Goddard if it had the registration that After names, and has applied all changes, deletions included.
+	Continued bool `header:"goddardContinued,omitempty"`
 }
 
 // UnregisterBrokerRequest is the header of UNREGISTER_BROKER (104).

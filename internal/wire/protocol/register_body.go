@@ -22,6 +22,8 @@ import (
 type RegisterBrokerBody struct {
 	FilterServerList []string           `json:"filterServerList"`
 	Topics           TopicConfigWrapper `json:"topicConfigSerializeWrapper"`
+	// Deleted has the topics that an elected Goddard master has deleted since RegisterBrokerRequest.After.
+	Deleted []string `json:"goddardDeleted,omitempty"`
 }
 
 // JSONDefaults sets the values of fields that are missing in the JSON.
@@ -64,7 +66,7 @@ func DecodeRegisterBody(body []byte, version int32, compressed bool) (*RegisterB
 	if err != nil {
 		return nil, fmt.Errorf("decode registration: %w", err)
 	}
-	if n := max(len(b.Topics.TopicConfigTable), len(b.Topics.TopicQueueMappingInfoMap)); n > maxRegisterTopics {
+	if n := max(len(b.Topics.TopicConfigTable), len(b.Topics.TopicQueueMappingInfoMap), len(b.Deleted)); n > maxRegisterTopics {
 		return nil, fmt.Errorf("decode registration: %w", tooManyTopics(n))
 	}
 	b.Topics.fillNames()

@@ -22,4 +22,9 @@ const GetTopicSize int32 = 901101
 type TopicSize struct {
 	LocalBytes  int64 `json:"localBytes"` // estimated from samples
 	TieredBytes int64 `json:"tieredBytes"`
+
+	// What compaction keeps outside the log. LocalBytes includes CompactedBytes.
+	CompactedMessages int64 `json:"compactedMessages,omitempty"`
+	CompactedBytes    int64 `json:"compactedBytes,omitempty"`
+	RemovedMessages   int64 `json:"removedMessages,omitempty"` // offsets in the queues that have no message any more
 }

@@ -6,6 +6,7 @@ package conformance
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -120,12 +121,14 @@ func (c *migrationClients) consumedAll(t *testing.T, committed map[string]int) {
 // migrationClients collects what the clients report. For the Java clients, see Worker.java and Load.java.
 type migrationClients struct {
 	producer io.Closer // the Java producer; it stops when its input is closed
+	version  string    // of the Java clients
 
-	mu       sync.Mutex
-	acked    map[string]bool
-	consumed map[string]int // deliveries by body
-	other    int            // messages that were stored with another status than SEND_OK
-	failed   []string       // sends, with time and reason
+	mu         sync.Mutex
+	acked      map[string]bool
+	consumed   map[string]int // deliveries by body
+	deliveries []string       // bodies, in order
+	other      int            // messages that were stored with another status than SEND_OK
+	failed     []string       // sends, with time and reason
 }
 
 const failureTime = "15:04:05.000"
@@ -186,7 +189,7 @@ func (c *migrationClients) startGo(t *testing.T, ns string) (stop func()) {
 // start starts a client and waits until it is ready. It stops when its input is closed.
 func (c *migrationClients) start(t *testing.T, args ...string) (input io.Closer) {
 	t.Helper()
-	command := rig.JavaClient(t, "v5", args...).Args
+	command := rig.JavaClient(t, cmp.Or(c.version, "v5"), args...).Args
 	for range 5 { // a client exits if its first request takes more than 3 s
 		cmd := exec.Command(command[0], command[1:]...)
 		log := new(bytes.Buffer)
@@ -245,6 +248,7 @@ func (c *migrationClients) read(out io.Reader, ready chan<- struct{}) {
 			c.acked[last] = true
 		case "@consumed":
 			c.consumed[last]++
+			c.deliveries = append(c.deliveries, last)
 		case "@stored":
 			c.other++
 		}

@@ -23,12 +23,21 @@ var fixedRuns = []struct {
 	{772394004, "single,small-disk"},
 	{1, "one-replica,recreate,cut"},
 	{1, "one-group,recover,normal"},
+	{1, "one-group,compacted,lost-disk,power-loss,restore"},
 	{3, "three-groups,restore,timed,pop"},
 	{1, "one-group,timed,transactions,ordered,dedup,kill,restart,power-loss,elect"},
 	{1, "one-group,pop,timed,transactions,tiered,lost-file,stale-file"},
 	{1, "two-replicas,rebalance,idle,expiry,full-disk"},
 	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
 	{1, "three-groups,grpc,lite,cut,kill"},
+	{1, "one-group,journals,pop,tiered,definitions,power-loss,lost-file,stale-file"},
+	{1, "one-group,mirror,pop,timed,transactions,dedup,users,kill"},
+	{1, "single,lost-site,normal,pop,timed,settings,grpc"},
+	{2, "single,late-mirror,tiered,compacted,idle"},
+	{1, "single,overtaken-mirror"},
+	{1, "single,cutover,pop,timed,grpc"},
+	{1, "one-group,disturbed-cutover,normal"},
+	{1, "single,drill,normal,transactions"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
 }

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +31,7 @@ type network struct {
 	conns     map[*conn]bool
 	cuts      map[*cut]bool
 	dialed    int
+	sentBytes atomic.Int64
 }
 
 // cut reports whether packets from one host to another are dropped.
@@ -288,6 +290,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case c.timedOut:
 		return 0, syscall.ETIMEDOUT
 	case len(b) > 0:
+		c.owner.sentBytes.Add(int64(len(b)))
 		c.sendLocked(bytes.Clone(b))
 	}
 	return len(b), nil

@@ -126,6 +126,9 @@ func drain(w *world, rng *rand.Rand) {
 			return err
 		}
 		left, err := clusteradmin.ReadRemaining(w.ctx, w.admin(), master)
+		if err == nil {
+			delete(left.Other, protocol.PendingCompacted) // they stay, and so does the broker group
+		}
 		if err == nil && !left.Empty() {
 			return fmt.Errorf("it has %+v", *left)
 		}

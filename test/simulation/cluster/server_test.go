@@ -32,6 +32,7 @@ type server struct {
 	w       *world
 	host    string
 	join    []string // --join
+	source  []string // --mirror
 	disk    *faultfs.Disk
 	boot    *environ.Boot
 	powerOn func() // if set, connects the machine to the network again
@@ -136,7 +137,9 @@ func (s *server) start() {
 	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.sockets)
 	if len(s.join) > 0 {
 		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Replicas: w.shape.replicas}
-		if !w.restored {
+		if s.source != nil {
+			c.Cluster.Replicas = 0
+		} else if !w.restored {
 			c.Cluster.Groups = w.shape.groups
 		}
 	}

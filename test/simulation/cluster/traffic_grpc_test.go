@@ -72,8 +72,10 @@ type grpcClient struct {
 	conn *grpc.ClientConn
 }
 
-func (w *world) dialGRPC(rng *rand.Rand) grpcClient {
-	conn, err := grpc.NewClient("passthrough:///"+pick(rng, w.servers()).host+":8081",
+func (w *world) dialGRPC(rng *rand.Rand) grpcClient { return w.dialGRPCAt(pick(rng, w.servers())) }
+
+func (w *world) dialGRPCAt(s *server) grpcClient {
+	conn, err := grpc.NewClient("passthrough:///"+s.host+":8081",
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithContextDialer(w.process.dial))
 	w.must(err)
 	return grpcClient{pb.NewMessagingServiceClient(conn), conn}

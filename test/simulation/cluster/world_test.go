@@ -65,7 +65,8 @@ type world struct {
 
 	mu       sync.Mutex
 	members  []*server
-	machines int // how many were ever added
+	standby  []*server // of the site that clients do not use
+	machines int       // how many were ever added
 }
 
 func newWorld(t *testing.T, p *plan, h *history) *world {
@@ -96,7 +97,7 @@ func (w *world) run() {
 	together(w.story)
 	w.cancel()
 	w.stopClients()
-	for _, s := range w.servers() {
+	for _, s := range slices.Concat(w.servers(), w.standby) {
 		s.end((*faultfs.Disk).AfterKill)
 	}
 	if a := w.admin(); a != nil {

@@ -90,6 +90,36 @@ GODDARD_BACKUP_KEY_FILE: /etc/goddard-backup-key/{{ .key.secretKey | default "ke
 {{- end }}
 {{- end }}
 
+{{/* The environment of a mirror, as a map. */}}
+{{- define "goddard.mirror" -}}
+{{- if (.Values.mirror).nameServers }}
+{{- $key := .Values.mirror.clusterKey | default dict }}
+{{- $tls := .Values.mirror.tls | default dict }}
+GODDARD_MIRROR: {{ join "," .Values.mirror.nameServers | quote }}
+{{- if $key.secretName }}
+GODDARD_MIRROR_KEY_FILE: /etc/goddard-mirror-key/{{ $key.secretKey | default "key" }}
+{{- end }}
+{{- if or $tls.enabled $tls.caSecretName $tls.certSecretName $tls.serverName }}
+{{- if $key.secretName }}
+{{- fail "mirror.clusterKey excludes mirror.tls: connections with a cluster key have their own TLS" }}
+{{- end }}
+GODDARD_MIRROR_TLS: true
+{{- end }}
+{{- if $tls.caSecretName }}
+GODDARD_MIRROR_TLS_CA: /etc/goddard-mirror-ca/ca.crt
+{{- end }}
+{{- if $tls.certSecretName }}
+GODDARD_MIRROR_TLS_CERT: /etc/goddard-mirror-cert/tls.crt
+GODDARD_MIRROR_TLS_KEY: /etc/goddard-mirror-cert/tls.key
+{{- end }}
+{{- with $tls.serverName }}
+GODDARD_MIRROR_TLS_SERVER_NAME: {{ quote . }}
+{{- end }}
+{{- else if or ((.Values.mirror).clusterKey).secretName ((.Values.mirror).credentials).secretName }}
+{{- fail "the Secrets in mirror need mirror.nameServers, the name servers of the source" }}
+{{- end }}
+{{- end }}
+
 {{/* A whole number in quotes, without an exponent. The argument is a list of name and value. */}}
 {{- define "goddard.number" -}}
 {{- $text := last . | toJson | trimAll "\"" }}
@@ -106,6 +136,15 @@ first-key: {{ quote . }}
 {{- end }}
 {{- with ((.Values.backup).key).secretName }}
 backup-key: {{ quote . }}
+{{- end }}
+{{- with ((.Values.mirror).clusterKey).secretName }}
+mirror-key: {{ quote . }}
+{{- end }}
+{{- with ((.Values.mirror).tls).caSecretName }}
+mirror-ca: {{ quote . }}
+{{- end }}
+{{- with ((.Values.mirror).tls).certSecretName }}
+mirror-cert: {{ quote . }}
 {{- end }}
 {{- end }}
 

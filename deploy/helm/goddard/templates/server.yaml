@@ -99,9 +99,11 @@ spec:
           {{- with .Values.extraArgs }}
           args: {{ prepend (toStrings .) "server" | toJson }}
           {{- end }}
-          {{- with (.Values.s3).secretName }}
+          {{- with list (.Values.s3).secretName ((.Values.mirror).credentials).secretName | compact }}
           envFrom:
+            {{- range . }}
             - secretRef: {name: {{ quote . }}}
+            {{- end }}
           {{- end }}
           env:
             - name: POD
@@ -111,7 +113,7 @@ spec:
             {{- if gt (int .Values.replicas) 1 }}
             - name: GODDARD_JOIN
               value: {{ include "goddard.servers" (merge (dict "by" ",") .) | quote }}
-            {{- with .Values.groupReplicas }}
+            {{- with and (not (.Values.mirror).nameServers) .Values.groupReplicas }}
             - name: GODDARD_REPLICAS
               value: {{ int . | quote }}
             {{- end }}
@@ -122,7 +124,7 @@ spec:
             {{- end }}
             - name: GODDARD_CONFIG
               value: /etc/goddard/goddard.conf
-            {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) | fromYaml }}
+            {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) | fromYaml }}
             - name: {{ $name }}
               value: {{ $value | quote }}
             {{- end }}

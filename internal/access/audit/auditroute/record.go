@@ -25,7 +25,10 @@ import (
 // Bodies are left out, because they may have secrets, except for those of these requests.
 var (
 	withSettings = []int32{protocol.UpdateBrokerConfig, protocol.UpdateNameServerConfig}
-	withJSON     = []int32{protocol.UpdateAndCreateTopicList, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList, protocol.ChangeQuota}
+	withJSON     = []int32{
+		protocol.UpdateAndCreateTopicList, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList, protocol.ChangeQuota,
+		protocol.SetFence, protocol.SetRedirect,
+	}
 )
 
 // Record returns r with handlers that add its requests to a log, if these change something or return secrets. An entry is added with the response.

@@ -19,9 +19,9 @@ var (
 	betweenServers = []int32{
 		protocol.RegisterBroker, protocol.UnregisterBroker, protocol.QueryDataVersion, protocol.BrokerHeartbeat,
 		protocol.GetAllConsumerOffset, protocol.GetAllDelayOffset, protocol.GetAllMessageRequestMode, protocol.GetState, protocol.GetDamagedLog,
-		protocol.GetLog, protocol.GetGroupDemand, protocol.ExchangeBrokerHAInfo, protocol.NotifyBrokerRoleChanged,
+		protocol.GetLog, protocol.ReadCompacted, protocol.GetGroupDemand, protocol.ExchangeBrokerHAInfo, protocol.NotifyBrokerRoleChanged,
 		protocol.ControllerAlterSyncStateSet, protocol.ControllerRegisterBroker, protocol.ControllerGetNextBrokerID, protocol.ControllerApplyBrokerID,
-		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage,
+		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage, protocol.FinishMirror,
 	}
 	// withoutSecrets need the role admin, but change nothing and return no secret.
 	withoutSecrets = []int32{protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog}
@@ -30,8 +30,8 @@ var (
 		protocol.AuthCreateUser, protocol.AuthUpdateUser, protocol.AuthDeleteUser, protocol.AuthCreateACL, protocol.AuthUpdateACL, protocol.AuthDeleteACL,
 		protocol.ChangeUser,
 	}
-	// copiedBySlaves return all secret keys. Slaves and proxies ask every few seconds, so there is one entry a minute for each user and host.
-	copiedBySlaves = []int32{protocol.ListUsers, protocol.AuthListUser}
+	// copiedBySlaves return all secret keys. Slaves, mirrors and proxies ask every few seconds, so there is one entry a minute for each user and host.
+	copiedBySlaves = []int32{protocol.ListUsers, protocol.AuthListUser, protocol.ReadForMirror}
 )
 
 // Records reports whether requests of a route can change something or return secrets, and so are recorded.
@@ -53,6 +53,9 @@ func isRoutine(req *remoting.Command) bool {
 	case protocol.ReadBackup: // BEGIN_BACKUP stands for the other parts
 		var h protocol.ReadBackupHeader
 		return header.Decode(req.Fields, &h) == nil && h.Part != protocol.BackupSecrets && h.Part != protocol.BackupPasswords
+	case protocol.ReadForMirror:
+		var h protocol.ReadForMirrorHeader
+		return header.Decode(req.Fields, &h) == nil && h.Part != protocol.MirrorMetadata
 	case protocol.ControllerElectMaster: // a broker without a master asks until there is one
 		var h protocol.ElectMasterRequest
 		return header.Decode(req.Fields, &h) == nil && !h.Designate && h.ResignedEpoch == 0 && h.BrokerID >= 0

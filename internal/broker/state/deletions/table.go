@@ -4,6 +4,8 @@
 package deletions
 
 import (
+	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -95,7 +97,7 @@ func (t *Table) openLocked() error {
 		return nil
 	})
 	if err == nil {
-		t.file = statefile.OpenJournaledFile(journal, t.File, replayed, t.at.Logger)
+		t.file = statefile.OpenJournaledFile(journal, t.encode, replayed, t.at.Logger)
 	}
 	return err
 }
@@ -150,6 +152,13 @@ func (t *Table) Tombstone(name string) int64 {
 	return t.tombstones[name]
 }
 
+// HasTombstones reports whether the table has any tombstone.
+func (t *Table) HasTombstones() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.tombstones) > 0
+}
+
 // Confine drops the tombstones before the beginning of the log. It moves those behind its end to the end: they would cover new messages.
 func (t *Table) Confine(begin, end int64) {
 	t.mu.Lock()
@@ -159,7 +168,7 @@ func (t *Table) Confine(begin, end int64) {
 		if at > end {
 			moved[name] = end
 		} else if at < begin {
-			delete(t.tombstones, name) // it leaves the file with the next change
+			delete(t.tombstones, name) // it leaves the file with the next snapshot
 		}
 	}
 	if len(moved) > 0 {
@@ -200,10 +209,14 @@ func (t *Table) Restore(pages [][]byte) error {
 }
 
 // File returns the content of a file with all changes so far.
-func (t *Table) File() []byte {
+func (t *Table) File() []byte { return statefile.Encoded(t.encode) }
+
+// encode writes the table as a Change.
+func (t *Table) encode(w *bufio.Writer) error {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	return versioned.Encode(Change{Version: t.version, Replace: true, Begun: t.pending, Tombstones: t.tombstones})
+	head, tombstones := versioned.Encode(Change{Version: t.version, Replace: true, Begun: t.pending}), maps.Clone(t.tombstones)
+	t.mu.Unlock()
+	return versioned.WriteTable(w, bytes.TrimSuffix(head, []byte("}")), "tombstones", versioned.Sorted(tombstones))
 }
 
 // Flush blocks until all changes are on disk.

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -119,14 +120,15 @@ func (inv *Inventory) sumOf(e *entry) (string, error) {
 	if isJournal(e.name) { // its end may not be synced
 		return cmp.Or(e.written, none), nil
 	}
-	content, err := vfs.ReadFile(inv.FS, inv.pathOf(e))
+	sum := crc32.NewIEEE()
+	size, err := statefile.CopyTo(sum, inv.FS, inv.pathOf(e))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return none, nil
 	case err != nil:
 		return changing, err
 	}
-	return fmt.Sprintf("%d-%08x", len(content), crc32.ChecksumIEEE(content)), nil
+	return fmt.Sprintf("%d-%08x", size, sum.Sum32()), nil
 }
 
 // Faults returns what Open has found, without the files that were accepted since.
@@ -175,7 +177,7 @@ func (inv *Inventory) takeLocked() error {
 		return fmt.Errorf("sync the state files: %w", err)
 	}
 	for _, e := range inv.entries {
-		if e.fault == nil {
+		if !inv.frozenLocked(e) {
 			e.sum, _ = inv.sumOf(e)
 		}
 	}
@@ -216,8 +218,11 @@ func (inv *Inventory) change(do func() error, paths ...string) error {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	for _, e := range inv.entries {
-		if e.fault == nil && slices.Contains(paths, inv.pathOf(e)) {
-			e.sum, e.written = changing, ""
+		if !slices.Contains(paths, inv.pathOf(e)) {
+			continue
+		}
+		if e.written = ""; !inv.frozenLocked(e) {
+			e.sum = changing
 			if err := inv.writeLocked(); err != nil {
 				return err
 			}
@@ -260,3 +265,6 @@ func (inv *Inventory) SyncDir(dir string) error {
 	}
 	return nil
 }
+
+// SmallStateBytes passes on the limit of the underlying file system, see statefile.SmallBytes.
+func (inv *Inventory) SmallStateBytes() int64 { return statefile.SmallBytes(inv.FS) }

@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -28,6 +29,13 @@ func isJournal(name string) bool { return strings.HasSuffix(name, JournalSuffix)
 
 func (inv *Inventory) coversJournal(path string) bool {
 	return isJournal(path) && inv.covers(filepath.Dir(path))
+}
+
+// frozenLocked reports whether a line stays as it is: its file has a fault, or is the journal of such a file. If the operator puts the right
+// state file back, the next start must still miss the journal that belonged to it.
+func (inv *Inventory) frozenLocked(e *entry) bool {
+	file := strings.TrimSuffix(e.name, JournalSuffix)
+	return slices.ContainsFunc(inv.entries, func(other *entry) bool { return other.fault != nil && (other == e || other.name == file) })
 }
 
 func sumOfWrite(offset int64, content []byte) string {
@@ -104,7 +112,7 @@ func (j *journal) Sync() error {
 		if j.inv.pathOf(e) != j.path {
 			continue
 		}
-		if e.written = sum; e.fault == nil && e.sum != changing {
+		if e.written = sum; !j.inv.frozenLocked(e) && e.sum != changing {
 			e.sum = sum
 			_ = j.inv.writeLinesLocked(false) // the change is safe, and the old line accepts it
 		}

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+// The planned cut-over to a mirror. It has the steps of a Takeover, for all groups of a site:
+//
+//	forward   the mirror accepts clients, and sends to the source what only a master serves
+//	redirect  the name servers of the clients name the mirror
+//	fence     when all clients know that, the source stops storing messages. Forwarded requests wait
+//	lead      the mirror copies the rest and elects a master, which serves those requests
+//
+// The servers store each step, and each can be repeated. So the command keeps no state.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// SmallLag is how many bytes a slave or a mirror may be behind when clients are redirected to it.
+const SmallLag = 16 << 20
+
+// CutoverOptions configures a Cutover.
+type CutoverOptions struct {
+	Mirror *MirrorSite
+	Source *admin.Conn // to Mirror.Source
+	// ClientNameServers are the name servers that clients use. nil: those of the source, and those with which its masters register.
+	ClientNameServers []string
+	Settle            time.Duration // in which all clients request routes again
+	// Stopped has Java controllers and DLedger members that do not run, although they do not refuse connections: their machines are off.
+	Stopped []string
+	Allow   func(migration.Findings) error // decides about what a Java source would lose
+	Report  func(text string)              // gets the steps, warnings, and what the operator has to do. It is not called concurrently
+}
+
+// Cutover moves the clients of a cluster to its mirror, without losing a message.
+type Cutover struct {
+	CutoverOptions
+	reporting sync.Mutex
+
+	saving   sleep.Mutex // guards redirect while groups are promoted
+	redirect protocol.Redirect
+}
+
+// NewCutover checks that the name servers of the clients can name the mirror, and reads how far an earlier attempt has got. It changes nothing.
+func NewCutover(ctx context.Context, o CutoverOptions) (*Cutover, error) {
+	c := &Cutover{CutoverOptions: o}
+	if err := o.Mirror.Silent; err != nil {
+		c.reportf("warning: %v", err)
+	}
+	return c, c.readRedirects(ctx)
+}
+
+func (c *Cutover) reportf(format string, args ...any) {
+	c.reporting.Lock()
+	defer c.reporting.Unlock()
+	c.Report(fmt.Sprintf(format, args...))
+}
+
+// Begun reports whether clients are sent to the mirror.
+func (c *Cutover) Begun() bool { return !c.redirect.To.IsZero() }
+
+// Run does the steps that are left.
+func (c *Cutover) Run(ctx context.Context) error {
+	if len(c.Mirror.Unpromoted()) < len(c.Mirror.Groups) && !c.Begun() {
+		return errors.New("this mirror leads already, but the name servers of its old source do not name it: stop that site, unless it runs as the mirror")
+	}
+	if !c.redirect.Settled {
+		// Storing the present redirect again tests the rights. A missing right must show before the mirror accepts clients.
+		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
+			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
+		} else if err != nil {
+			return err
+		}
+		if err := c.checkSource(ctx); err != nil {
+			return err
+		}
+		if err := c.awaitCopy(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.moveClients(ctx); err != nil {
+		return err
+	}
+	groups := c.Mirror.Groups // also promoted ones, which may lack a master yet
+	failures := make([]error, len(groups))
+	var running sync.WaitGroup
+	for i, g := range groups { // all at once: the operator may stop Java servers in any order
+		running.Go(func() {
+			if err := c.promote(ctx, g); err != nil {
+				failures[i] = fmt.Errorf("group %s: %w", g.Name, err)
+			}
+		})
+	}
+	running.Wait()
+	if err := errors.Join(failures...); err != nil {
+		return err
+	}
+	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
+}
+
+// checkSource returns an error if a Java broker has something that the mirror would lose.
+func (c *Cutover) checkSource(ctx context.Context) error {
+	for _, g := range c.Mirror.Unpromoted() {
+		master, settings, err := c.sourceMaster(ctx, g.Name)
+		if err != nil {
+			return err
+		}
+		if runsGoddard(settings) {
+			continue
+		}
+		findings, err := CheckSource(ctx, c.Source, master.Addr)
+		if err == nil {
+			err = c.Allow(findings)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", master, err)
+		}
+		if e := electorsOf(master.Addr, settings); len(e.addrs) > 0 {
+			c.reportf("%s has elections. Leave %s running until this command asks for them", g.Name, e.name)
+		}
+	}
+	return nil
+}
+
+// awaitCopy waits until all servers of the mirror have nearly all messages.
+func (c *Cutover) awaitCopy(ctx context.Context) error {
+	for round := 0; ; round++ {
+		var behind string
+		for _, g := range c.Mirror.copies {
+			switch {
+			case g.State == protocol.MirrorPromoted:
+			case g.State == protocol.MirrorStopped:
+				return fmt.Errorf("the mirror of %s at %s has stopped: %s", g.Name, g.Addr, g.Reason)
+			case g.State == protocol.MirrorConnecting:
+				behind = fmt.Sprintf("%s to reach the source of %s: %s", g.Addr, g.Name, g.Reason)
+			case !g.HasTables || g.LagBytes > SmallLag:
+				behind = fmt.Sprintf("%s to copy the tables and %s of %s", g.Addr, textvalue.FormatBytes(g.LagBytes), g.Name)
+			}
+		}
+		if behind == "" {
+			return c.Mirror.fault
+		}
+		if round%10 == 0 {
+			c.reportf("waiting for %s", behind)
+		}
+		if !sleep.For(ctx, time.Second) {
+			return ctx.Err()
+		}
+		if err := c.Mirror.read(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// moveClients returns when all clients use the mirror.
+func (c *Cutover) moveClients(ctx context.Context) error {
+	if err := c.setPhase(ctx, protocol.MirrorForwarding); err != nil {
+		return err
+	}
+	if err := c.save(ctx, func(r *protocol.Redirect) { r.To = c.Mirror.Site }); err != nil || c.redirect.Settled {
+		return err
+	}
+	if err := c.checkRoutes(ctx); err != nil {
+		return err
+	}
+	c.reportf("the name servers name the mirror, which forwards to the source: waiting %v for clients to notice", c.Settle)
+	if !sleep.For(ctx, c.Settle) {
+		return ctx.Err()
+	}
+	return c.save(ctx, func(r *protocol.Redirect) { r.Settled = true })
+}
+
+// setPhase returns when all servers of the mirror forward to the source, or only follow it.
+func (c *Cutover) setPhase(ctx context.Context, phase string) error {
+	for _, g := range c.Mirror.Unpromoted() {
+		if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: g.Name, Phase: phase}); err != nil {
+			return err
+		}
+	}
+	return persist(ctx, func() error {
+		err := c.Mirror.read(ctx)
+		for _, g := range c.Mirror.copies {
+			if !isPromoted(g) && g.Forwarding != (phase == protocol.MirrorForwarding) {
+				return fmt.Errorf("the mirror of %s at %s is not %s", g.Name, g.Addr, phase)
+			}
+		}
+		return err
+	})
+}
+
+// promote fences a group at the source, and makes its mirror lead.
+func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
+	var err error
+	lasting := context.WithoutCancel(ctx) // between fence and election, no site stores messages
+	switch {
+	case g.State == protocol.MirrorPromoted:
+	case !c.isJava(ctx, g):
+		err = fenceGoddard(lasting, c.Source, g.Name, c.Mirror.Site)
+	default:
+		var master admin.Node
+		if master, err = c.endElections(ctx, g.Name); err == nil {
+			err = fenceJava(lasting, c.Source, master)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.Mirror.change(lasting, protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted}); err != nil {
+		return fmt.Errorf("the source is fenced, so sends fail: %w", err)
+	}
+	c.reportf("%s: the source is fenced, and the mirror leads", g.Name)
+	return nil
+}
+
+// isJava reports whether the source of a group is a Java broker. A mirror that has just started does not know that.
+func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
+	if _, settings, err := c.sourceMaster(ctx, g.Name); err == nil {
+		return !runsGoddard(settings)
+	}
+	return g.SourceKind != protocol.MirrorOfGoddard
+}
+
+// Undo gives the clients back to the source. That is possible until the mirror leads a group.
+func (c *Cutover) Undo(ctx context.Context) error {
+	if i := slices.IndexFunc(c.Mirror.Groups, isPromoted); i >= 0 {
+		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: finish the cut-over", c.Mirror.Groups[i].Name)
+	}
+	if err := Unfence(ctx, c.Source, c.ClientNameServers); err != nil {
+		return err
+	}
+	c.reportf("the name servers name the source: waiting %v for clients to notice", c.Settle)
+	if !sleep.For(ctx, c.Settle) {
+		return ctx.Err()
+	}
+	return c.setPhase(ctx, protocol.MirrorFollowing)
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+// READ_COMPACTED (901400): Goddard only.
+
+import (
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/broker/compact"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// createCompactor adds the compacted topics to the list of tables.
+func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
+	c := compact.New(compact.Deps{
+		Logger: b.log, Files: compactfile.Files{FS: d.FS, Root: b.cfg.Load().Store.Root}, Topics: b.topics, CopyAgain: b.state.CopyAgain,
+		Config: func() *compact.Config { return &b.cfg.Load().Compaction },
+	})
+	b.tier.Compactor = c
+	b.state.Add(state.Table{
+		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
+		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic,
+		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
+		Pending: c.Messages, // they never expire, so the removal of the group would lose them
+		Rebuild: func() error { return errors.New("the compacted messages that this catalog lacks would be deleted") },
+		Backup: func(to *state.Backup) {
+			if catalog := c.Snapshot(); catalog != nil {
+				to.Files[compactfile.CatalogName] = catalog
+			}
+		},
+		FreesSpace: func(kind string) bool { return kind == statelog.Topic && c.Keeping() }, // the topic may be deleted
+	})
+	return nil
+}
+
+// compactedHandler serves the request named above.
+type compactedHandler struct{ compactor *compact.Compactor }
+
+func (h compactedHandler) read(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.ReadCompactedHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	head, records, err := h.compactor.Serve(&req)
+	if err != nil {
+		return nil, err
+	}
+	return &remoting.Command{Header: header.Of(head), Body: records}, nil
+}

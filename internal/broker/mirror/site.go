@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package mirror
+
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
+
+// Site is what a broker of a mirrored group gets from its server, also after the promotion.
+type Site struct {
+	Remote *Remote // nil: the server was started without --mirror
+	// Standing returns what the controllers have decided about the group. It does not block.
+	Standing func() Standing
+}
+
+// Standing is the place of a broker in a mirror.
+type Standing struct {
+	protocol.MirrorDecision
+	// BrokerID is the id at the name servers until the promotion. One broker of the group has the id of a master, because tools ask only masters.
+	BrokerID int64
+}
+
+// Settings of the source that the brokers of a mirror take over. The log cannot be read without RequiredSettings. InheritedSettings only
+// replace defaults.
+var (
+	RequiredSettings  = []string{"mappedFileSizeCommitLog", "enableLmq", "enableMultiDispatch"}
+	InheritedSettings = []string{"messageDelayLevel", "timerPrecisionMs", "timerMaxDelaySec", "fileReservedTime", "maxMessageSize"}
+)

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package state
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+)
+
+// What a mirror needs beyond Follow.
+
+// CopyNow copies the tables, unless all their changes come with the log. Follow must not run.
+func (s *State) CopyNow(ctx context.Context, m Master) error { return s.updateTables(ctx, m) }
+
+// CopyFault returns why Follow has failed to copy the tables at its last attempt, or nil.
+func (s *State) CopyFault() error {
+	if err := s.copier.fault.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// SaveApplied waits until Follow has applied the records that the log has now, and puts log and tables on disk.
+func (s *State) SaveApplied(ctx context.Context) error {
+	for end := s.store.LogEnd(); s.applier.Applied() < end && s.Unapplied() == nil; background.Wait(ctx, 5*time.Millisecond, nil) {
+		if ctx.Err() != nil {
+			return fmt.Errorf("apply the last changes of topics, groups and offsets: %w", ctx.Err())
+		}
+	}
+	return inOrder(s.Unapplied, s.d.Offsets.Flush, s.Sync)
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package nameserver
+
+// GET_REDIRECT (901700) and SET_REDIRECT (901701), both Goddard only. At the cut-over to a mirror, clients keep the addresses of their name
+// servers, which pass queries on to the name servers of the mirror. The old brokers stay registered, but no route names them any more, whatever
+// their elections decide.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// redirectFile is beside the key-value settings. The redirect is not one of them, because mirrors and backups copy those.
+	redirectFile     = "redirect.json"
+	maxRedirectBytes = 1 << 20
+	redirectTimeout  = 2500 * time.Millisecond // of a query. Java clients give up after 3 s
+	maxRedirected    = 10_000                  // queries that wait for the other site
+)
+
+// redirector passes queries on to another site.
+type redirector struct {
+	fs      vfs.FS
+	path    string // "": in memory only
+	log     *slog.Logger
+	client  *remoting.Client
+	waiting atomic.Int64
+
+	writing sync.Mutex
+	now     atomic.Pointer[redirect]
+}
+
+// redirect is never modified.
+type redirect struct {
+	protocol.Redirect
+	servers *route.NameServers
+}
+
+func openRedirector(fsys vfs.FS, kvPath string, client *remoting.Client, log *slog.Logger) (*redirector, error) {
+	r := &redirector{fs: fsys, client: client, log: log}
+	var saved protocol.Redirect
+	if kvPath != "" {
+		r.path = filepath.Join(filepath.Dir(kvPath), redirectFile)
+		_, err := statefile.Load(fsys, r.path, func(b []byte) error {
+			saved = protocol.Redirect{}
+			return javajson.Unmarshal(b, &saved)
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("read the redirect to a mirror: %w", err)
+		}
+	}
+	r.use(saved)
+	return r, nil
+}
+
+func (r *redirector) connect(to protocol.Redirect) *redirect {
+	return &redirect{to, route.NewNameServers(route.Addresses{Fixed: to.To.NameServers}, r.client, time.Second)}
+}
+
+func (r *redirector) use(to protocol.Redirect) {
+	r.now.Store(r.connect(to))
+	if !to.To.IsZero() {
+		r.log.Info("clients get the routes of another site", "name_servers", to.To.String(), "complete", to.Complete)
+	}
+}
+
+func (r *redirector) set(to protocol.Redirect) error {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	switch old := r.now.Load(); {
+	case old.To.Conflicts(to.To):
+		return protocol.Errorf(protocol.IllegalOperation, "this name server sends its clients to another mirror already, at %s", old.To)
+	case old.To.IsZero() && to.To.IsZero():
+		return nil
+	case r.path != "":
+		if err := errors.Join(vfs.CreateDir(r.fs, filepath.Dir(r.path)), statefile.Write(r.fs, r.path, javajson.Marshal(&to, javajson.Bare))); err != nil {
+			return fmt.Errorf("save the redirect: %w", err)
+		}
+	}
+	r.use(to)
+	return nil
+}
+
+func (r *redirector) serveGet(*remoting.Exchange) (*remoting.Command, error) {
+	return jsonBody(&r.now.Load().Redirect), nil
+}
+
+func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
+	var to protocol.Redirect
+	if n := len(x.Request.Body); n > maxRedirectBytes {
+		return nil, protocol.Errorf(protocol.InvalidParameter, "the redirect has %d bytes, at most %d are accepted", n, maxRedirectBytes)
+	}
+	if err := javajson.UnmarshalUntrusted(x.Request.Body, &to); err != nil {
+		return nil, protocol.Errorf(protocol.InvalidParameter, "body is not a redirect: %v", err)
+	}
+	if err := to.To.Check(); err != nil {
+		return nil, err
+	}
+	if !to.To.IsZero() && r.now.Load().To.IsZero() { // otherwise clients would get no routes at all
+		probe := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
+		probe.Fields.Add("topic", protocol.TopicSelfTest)
+		if resp := r.connect(to).ask(probe); resp.Code != protocol.Success {
+			return nil, protocol.Errorf(protocol.SystemError, "this name server gets no routes from the mirror: %s", resp.Remark)
+		}
+	}
+	return &remoting.Command{}, r.set(to)
+}
+
+// addTo returns the routes of a name server with those of the redirector, and with queries that follow the redirect.
+func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Route {
+	for i := range routes {
+		switch q := &routes[i]; q.Code {
+		case protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.GetAllTopicListFromNameServer, protocol.GetTopicsByCluster:
+			q.Inline = r.before(q.Inline)
+		}
+	}
+	return append(routes,
+		router.Route{Code: protocol.GetRedirect, Name: "GET_REDIRECT", Access: router.Get.On(router.Cluster), Handle: r.serveGet},
+		router.Route{Code: protocol.SetRedirect, Name: "SET_REDIRECT", Access: router.Internal.On(router.Cluster), Handle: r.serveSet, Lane: disk},
+	)
+}
+
+func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
+	return func(x *remoting.Exchange) (*remoting.Command, error) {
+		to, req := r.now.Load(), &x.Request
+		if to.To.IsZero() || !to.Complete && req.Code != protocol.GetRouteInfoByTopic || req.Fields.Text(protocol.OwnBrokersField) != "" ||
+			req.Remark == router.ForwardedMark { // two sites must not pass a query back and forth
+			return handle(x)
+		}
+		if r.waiting.Add(1) > maxRedirected {
+			r.waiting.Add(-1)
+			return nil, protocol.Errorf(protocol.SystemError, "too many queries wait for the name servers at %s", to.To)
+		}
+		kept := x.Clone()
+		go func() {
+			defer r.waiting.Add(-1)
+			kept.ReplyTo().Send(to.ask(&kept.Request))
+		}()
+		return nil, nil
+	}
+}
+
+// ask returns the response of the other site. The query keeps the signature of its client.
+func (r *redirect) ask(req *remoting.Command) *remoting.Command {
+	ctx, cancel := context.WithTimeout(context.Background(), redirectTimeout)
+	defer cancel()
+	resp, err := r.servers.Call(ctx, &remoting.Command{Code: req.Code, Remark: router.ForwardedMark, Fields: slices.Clone(req.Fields)})
+	if err != nil {
+		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
+	}
+	body := resp.Body
+	// The dialect of a route depends on the version of the sender, which was this server.
+	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 && req.Fields.Text("acceptStandardJsonOnly") != "true" {
+		var data protocol.TopicRouteData
+		if resp.Code == protocol.Success && javajson.Unmarshal(body, &data) == nil {
+			body = javajson.Marshal(&data, javajson.Bare)
+		}
+	}
+	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
+}
+
+// SiteFiles returns the paths of the files that a name server must not keep when its site returns as a mirror.
+func SiteFiles(cfg *Config) []string {
+	kv := cfg.Files.KV
+	if kv == "" {
+		return nil
+	}
+	redirect := filepath.Join(filepath.Dir(kv), redirectFile)
+	return []string{kv, kv + ".bak", redirect, redirect + ".bak"}
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package attr
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+var boolean = oneOf("true", "false")
+
+// Topic has the attributes of topics.
+var Topic = Table{
+	"queue.type":     {Default: "SimpleCQ", Fixed: true, Check: oneOf("SimpleCQ", "BatchCQ")},
+	"cleanup.policy": {Default: "DELETE", Fixed: true, Check: oneOf("DELETE", "COMPACTION")},
+	"message.type":   {Default: "NORMAL", Check: oneOf("UNSPECIFIED", "MIXED", "TRANSACTION", "PRIORITY", "FIFO", "DELAY", "LITE", "NORMAL")},
+
+	"reserve.time":          {Default: "-1", Check: number(-1, math.MaxInt64)},                             // hours; -1 and 0: the broker's fileReservedTime
+	"lite.topic.expiration": {Default: "-1", Check: number(-1, math.MaxInt64), needs: "message.type=LITE"}, // minutes
+
+	"trace":                  {Own: true, Default: "false", Check: boolean},
+	"tiered.local.time":      {Own: true, Default: "-1", Check: checkLocalTime},
+	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
+	protocol.AttrDedupBy:     {Own: true, Check: oneOf(protocol.DedupByID, protocol.DedupByKey), needs: protocol.AttrDedupWindow},
+}
+
+const liteParent = "lite.bind.topic"
+
+// Group has the attributes of consumer groups.
+var Group = Table{
+	"priority.factor":                   {Check: number(0, 100)},
+	liteParent:                          {Check: anyText},
+	"lite.sub.wildcard":                 {Check: anyText, understood: []string{"true"}, needs: liteParent},
+	"lite.sub.model":                    {Check: oneOf("Shared", "Exclusive"), needs: liteParent},
+	"lite.sub.client.quota":             {Check: number(-1, math.MaxInt64), needs: liteParent},
+	"lite.sub.client.max.event.cnt":     {Check: number(10, math.MaxInt64), ignored: "Goddard has no queue of events for a client"},
+	"lite.sub.reset.offset.exclusive":   {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: "lite.sub.model=Exclusive"},
+	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
+
+	protocol.AttrOrderBy: {Own: true, Check: checkOrder},
+}
+
+func checkLocalTime(text string) error {
+	if number(-1, math.MaxInt64)(text) != nil {
+		return fmt.Errorf("tiered.local.time is %.64q: want a whole number of hours without a unit, or -1 for a topic that is not tiered", text)
+	}
+	return nil
+}
+
+func checkOrder(text string) error {
+	if text != protocol.OrderByQueue && text != protocol.OrderByKey {
+		return fmt.Errorf("%s is %.40q: want queue or key", protocol.AttrOrderBy, text)
+	}
+	return nil
+}
