@@ -6,7 +6,6 @@ package mirror
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -52,7 +51,18 @@ func (p *Provider) exportMetadata(x *remoting.Exchange) ([]byte, error) {
 	if p.KeyValues != nil && !p.Metadata.Shared() {
 		entries = append(entries, keyValueEntries(p.KeyValues())...)
 	}
-	return json.Marshal(entries)
+	sent := make([]sentEntry, len(entries))
+	for i, e := range entries {
+		sent[i] = sentEntry{e.Kind, e.Key, javajson.Raw(e.Value)}
+	}
+	return javajson.Marshal(sent, javajson.Standard), nil
+}
+
+// sentEntry is what a mirror gets of a metadata.Entry.
+type sentEntry struct {
+	Kind  metadata.Kind `json:"kind"`
+	Key   string        `json:"key"`
+	Value javajson.Raw  `json:"value"`
 }
 
 func keyValueEntries(tables map[string]map[string]string) (entries []metadata.Entry) {
@@ -85,10 +95,14 @@ func (s *session) metadata(ctx context.Context) ([]metadata.Entry, error) {
 	if err != nil || !s.goddard {
 		return ordered, err
 	}
-	var entries []metadata.Entry
+	var sent []sentEntry
 	resp, err := readPart(ctx, s.link.Call, protocol.ReadForMirrorHeader{Part: protocol.MirrorMetadata})
 	if err == nil {
-		err = json.Unmarshal(resp.Body, &entries)
+		err = javajson.Unmarshal(resp.Body, &sent)
+	}
+	var entries []metadata.Entry
+	for _, e := range sent {
+		entries = append(entries, metadata.Entry{Kind: e.Kind, Key: e.Key, Value: []byte(e.Value)})
 	}
 	return append(entries, ordered...), err
 }

@@ -6,7 +6,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -34,7 +34,7 @@ const savePause = 10 * time.Second
 func (f *Follower) progressPath() string { return filepath.Join(f.d.Root, "config", "mirror.json") }
 
 func (f *Follower) loadProgress() {
-	_, err := statefile.Load(f.d.FS, f.progressPath(), func(b []byte) error { return json.Unmarshal(b, &f.progress) })
+	_, err := statefile.Load(f.d.FS, f.progressPath(), func(b []byte) error { return javajson.Unmarshal(b, &f.progress) })
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.progress = progress{}
 		f.d.Logger.Warn("the mirror counts as incomplete until it has reached its source", "err", err)
@@ -55,9 +55,9 @@ func (f *Follower) keepProgress(ctx context.Context) error {
 		if p == saved || ctx.Err() == nil && time.Since(savedAt) < savePause && p.HasTables == saved.HasTables && p.SourceAddr == saved.SourceAddr {
 			continue
 		}
-		content, err := json.Marshal(p)
-		if err = cmp.Or(err, f.m.Store.Sync()); err == nil {
-			err = statefile.Write(f.d.FS, f.progressPath(), content)
+		err := f.m.Store.Sync()
+		if err == nil {
+			err = statefile.Write(f.d.FS, f.progressPath(), javajson.Marshal(&p, javajson.Standard))
 		}
 		if err != nil {
 			failed.FailedBecause(f.d.Logger, slog.LevelWarn, "cannot save the progress of the mirror, retrying", err)
