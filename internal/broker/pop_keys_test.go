@@ -103,6 +103,7 @@ func TestMessagesBehindFailingOneAreNoDeadLetters(t *testing.T) {
 		{protocol.OrderByKey, 2, []string{"a1 a2", "a1", "a1", "a2", "a2"}},
 		{protocol.OrderByKey, 0, []string{"a1", "a2"}},
 		{protocol.OrderByQueue, 2, []string{"a1 a2", "a1 a2", "a1", "a2"}},
+		{protocol.OrderByQueue, 0, []string{"a1", "a2"}},
 	} {
 		p := r.popper(func(g *protocol.SubscriptionGroupConfig) {
 			g.RetryMaxTimes, g.Attributes = c.retries, map[string]string{"+" + protocol.AttrOrderBy: c.orderBy}

@@ -247,6 +247,8 @@ func (t *taking) read(q *queue, from source) (cursor int64, err error) {
 		return cursor, t.readAgain(q, from, again)
 	case !fresh || count <= 0:
 		return cursor, nil
+	case t.demand.ordered && t.demand.retries <= 0:
+		count = 1 // the first attempt is the last, which a message has only as the first of its queue: see table.plan
 	}
 	next, err := t.readFresh(from, cursor, count)
 	if next == cursor {
