@@ -153,6 +153,44 @@ func TestSendToAnExpiringLiteTopicIsNotAcknowledged(t *testing.T) {
 	}
 }
 
+func TestTimedMessageOutlastsTheExpiryOfItsLiteTopic(t *testing.T) {
+	t.Parallel()
+	c := start(t, lightQueues).manyLite(1)
+	c.ack(c.next())
+	c.state.Add(state.Table{Name: "late delivery", RemoveTopic: func(queue string) {
+		c.send("P", "0", props(message.PropLiteTopic+"=0 TIMER_DELAY_MS=50"))
+		c.until("the message is due", func() bool { return c.store.Info().Failed > 0 || c.store.NextOffset(queue, 0) > 1 })
+	}})
+	c.lite.ExpireTopics(t.Context(), time.Now().Add(time.Hour))
+	if got := c.next(); got.Offset != 0 {
+		t.Errorf("popped %+v from a lite topic that has begun again", got)
+	}
+}
+
+func TestLiteTopicRefusesMessagesUntilItsFailedDeletionIsFinished(t *testing.T) {
+	t.Parallel()
+	var repaired atomic.Bool
+	disk, queue := faultfs.NewDisk(), protocol.LiteQueue("P", "0")
+	c := startWith(t, testConfig(t, lightQueues), func(d *Deps) { d.FS = disk }).manyLite(1)
+	c.ack(c.next())
+	disk.FailWrites(func(op faultfs.Op) error {
+		if strings.Contains(op.Path, "onsumerOffset") && !repaired.Load() {
+			return errors.New("the disk fails")
+		}
+		return nil
+	})
+	c.lite.ExpireTopics(t.Context(), time.Now().Add(time.Hour))
+	send := func() int32 { return c.trySend("P", "0", props(message.PropLiteTopic+"=0")).Code }
+	for _, code := range []int32{send(), c.trySend("P", "0", props(message.PropMultiDispatch+"="+queue)).Code, c.trySend(queue, "0", nil).Code} {
+		if code != protocol.ServiceNotAvailable {
+			t.Errorf("a send during the deletion gets the code %d", code)
+		}
+	}
+	repaired.Store(true)
+	c.until("the deletion is finished", func() bool { return send() == protocol.Success })
+	c.endsAt(queue, 1)
+}
+
 func (r *running) widePopper(queues int32) *popper {
 	p := r.popper()
 	p.topicName = r.topic(func(c *protocol.TopicConfig) { c.ReadQueueNums, c.WriteQueueNums = queues, queues })

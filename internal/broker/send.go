@@ -24,7 +24,7 @@ func (b *Broker) newSender() *produce.Sender {
 	return produce.New(produce.Deps{
 		Settings: derived(b.cfg, sendSettings), Role: b.role, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Store: b.store,
 		Levels: b.levels.current, Timers: b.timers, Transactions: b.transactions, StoreHost: b.storeHost(), Stats: b.stats,
-		DeadLetter: b.metrics.deadLetters.Inc, Windows: b.windows, LiteExpiring: b.lite.Expiring,
+		DeadLetter: b.metrics.deadLetters.Inc, Windows: b.windows,
 	})
 }
 

@@ -109,7 +109,7 @@ func (s *Store) draftForLMQs(b *draftList, q *queue, m *Message, names []string,
 		if q.Layout() != consumequeue.Simple {
 			return MessageIllegal, fmt.Errorf("topic %s has batch queues and cannot be an LMQ", name)
 		}
-		lmqs[i].Counter = &q.counter
+		lmqs[i].Name, lmqs[i].Counter = q.name().Topic, &q.counter
 	}
 	properties := s.lmqProperties(b, m, lmqs, seal)
 	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal, LMQs: &lmqs})

@@ -56,6 +56,7 @@ func (c *counted) Queues() (all []store.QueueName) {
 
 func (c *counted) QueueRange(queue string, _ int32) (int64, int64) { return 0, c.look(queue).End }
 func (c *counted) NextOffset(queue string, _ int32) int64          { return c.look(queue).End }
+func (c *counted) FenceLMQs(string, ...string)                     {}
 func (c *counted) TimeOf(queue string, _ int32, at int64) int64    { return c.look(queue).times[at] }
 
 func (c *counted) send(queue string, ms int64) {

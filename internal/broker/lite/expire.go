@@ -44,7 +44,7 @@ func (s *Service) expireClients(now time.Time) {
 const expiryBatch = 64
 
 // ExpireTopics deletes the lite topics whose last message is older than the attribute lite.topic.expiration allows, whether or not it
-// was consumed.
+// was consumed. Calls must not overlap.
 func (s *Service) ExpireTopics(ctx context.Context, now time.Time) {
 	_, topics := s.d.Topics.All()
 	for _, parent := range topics {
@@ -73,11 +73,16 @@ func (s *Service) expire(ctx context.Context, parent string, limit int64) error 
 	return nil
 }
 
-// removeUnchanged deletes the lite topics that still have the same end. Sends to them are refused from before that check, because their
-// messages would be deleted, too.
+// removeUnchanged deletes the lite topics that still have the same end. The store refuses their messages from before that check, because
+// those would be deleted, too.
 func (s *Service) removeUnchanged(expired []slot) error {
-	s.expiring.Store(&expired)
-	defer s.expiring.Store(nil)
+	const owner = "expiry"
+	fenced := make([]string, len(expired))
+	for i, at := range expired {
+		fenced[i] = at.queue
+	}
+	s.d.Store.FenceLMQs(owner, fenced...)
+	defer s.d.Store.FenceLMQs(owner)
 	var queues []string
 	for _, at := range expired {
 		if s.d.Store.NextOffset(at.queue, 0) == at.end { // otherwise a message has come, or is being stored
@@ -88,12 +93,6 @@ func (s *Service) removeUnchanged(expired []slot) error {
 		return nil
 	}
 	return s.d.Remove(queues...)
-}
-
-// Expiring reports whether the queue of a lite topic is being deleted for its age. It does not block.
-func (s *Service) Expiring(queue []byte) bool {
-	expired := s.expiring.Load()
-	return expired != nil && slices.ContainsFunc(*expired, func(at slot) bool { return at.queue == string(queue) })
 }
 
 // mayHaveExpired returns the lite topics whose last store time is unknown or before a limit.

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -18,11 +17,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Store is the part of store.Store that a Service reads.
+// Store is the part of store.Store that a Service uses.
 type Store interface {
 	Queues() []store.QueueName
 	QueueRange(topic string, queueID int32) (first, end int64)
 	NextOffset(topic string, queueID int32) int64
+	FenceLMQs(owner string, names ...string)
 	TimeOf(topic string, queueID int32, offset int64) int64
 	OffsetByTime(topic string, queueID int32, ms int64, upper bool) int64
 	Now() time.Time
@@ -58,9 +58,8 @@ const (
 
 // Service serves the clients of lite topics. All methods may be called concurrently. Errors for clients are of type *protocol.Error.
 type Service struct {
-	d        Deps
-	catalog  *catalog
-	expiring atomic.Pointer[[]slot] // see removeUnchanged
+	d       Deps
+	catalog *catalog
 
 	// mu guards the fields below and those of all clients. No other package is called with it held.
 	mu      sync.Mutex

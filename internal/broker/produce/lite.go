@@ -11,7 +11,7 @@ import (
 
 // addLiteQueue makes the store add a message with a lite topic to the light message queue of that lite topic. RocketMQ also accepts
 // such a message if it has no light message queues, and never delivers it.
-func (s *sending) addLiteQueue(t *topic.Config, expiring func(queue []byte) bool) error {
+func (s *sending) addLiteQueue(t *topic.Config) error {
 	if t.MessageType != topic.Lite {
 		return nil
 	}
@@ -26,9 +26,6 @@ func (s *sending) addLiteQueue(t *topic.Config, expiring func(queue []byte) bool
 		return err
 	}
 	s.sent.lmqs = []byte(protocol.LiteQueue(t.TopicName, string(name)))
-	if expiring(s.sent.lmqs) {
-		return protocol.Errorf(protocol.ServiceNotAvailable, "lite topic %s has expired and is being deleted: send again", name)
-	}
 	s.all.Put([]byte(message.PropMultiDispatch), s.sent.lmqs)
 	return nil
 }

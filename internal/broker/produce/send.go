@@ -101,7 +101,7 @@ func (h *Sender) prepare(s *sending) error {
 	if id, ok := s.sent.priorityQueue(t); ok {
 		s.queueID, s.message.QueueID = id, id
 	}
-	if err := s.addLiteQueue(t, h.d.LiteExpiring); err != nil {
+	if err := s.addLiteQueue(t); err != nil {
 		return err
 	}
 	if err := h.redirect(s, t); err != nil {

@@ -71,8 +71,7 @@ type Deps struct {
 	Timers       *timer.Scheduler
 	Transactions *transaction.Manager
 	Windows      *dedup.Windows
-	LiteExpiring func(queue []byte) bool // see lite.Service.Expiring
-	StoreHost    netip.AddrPort          // address of this broker for clients; part of message ids
+	StoreHost    netip.AddrPort // address of this broker for clients; part of message ids
 	Stats        *stats.Set
 	DeadLetter   func() // called for each message that goes to a dead-letter topic
 }

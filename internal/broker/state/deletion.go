@@ -52,7 +52,7 @@ func (s *State) deletionTable() Table {
 		Lead: func() error {
 			t.Confine(0, s.store.LogEnd())
 			for _, d := range t.Pending() {
-				s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)(false)
+				s.beginRemoval(&d)()
 			}
 			return inOrder(t.Flush, s.removeDeletedLightQueues)
 		},
@@ -82,15 +82,32 @@ func (s *State) delete(d *Deletion) error {
 			d.Dependents = append(d.Dependents, t.Dependents(d)...)
 		}
 	}
-	end := s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)
-	d.ID, d.At, d.Parents = rand.Text(), s.store.LogEnd(), s.parents(d.Topics)
+	d.ID = rand.Text()
+	end := s.beginRemoval(d)
+	d.At, d.Parents = s.store.LogEnd(), s.parents(d.Topics)
 	s.deleting.Store(d.ID, nil)
 	err := s.execute(d)
 	s.deleting.Delete(d.ID)
-	if end(!s.isPending(d.ID)); err != nil {
+	if end(); err != nil {
 		background.Notify(s.resume)
 	}
 	return err
+}
+
+// beginRemoval keeps the names of a deletion out of use, until end is called when the deletion is not pending any more. Light queues have no
+// settings whose absence would stop messages. A message before step 3 would be deleted. A message before step 4 would be skipped at the
+// next master, which still has the offsets of the old queue.
+func (s *State) beginRemoval(d *Deletion) (end func()) {
+	names := slices.Concat(d.Topics, d.Dependents)
+	endRemoval := s.d.Topics.BeginRemoval(names...)
+	s.store.FenceLMQs(d.ID, names...)
+	return func() {
+		finished := !s.isPending(d.ID)
+		if finished {
+			s.store.FenceLMQs(d.ID)
+		}
+		endRemoval(finished)
+	}
 }
 
 func (s *State) isPending(id string) bool {
@@ -114,7 +131,7 @@ func (s *State) execute(d *Deletion) error {
 	ended := deletions.Change{Ended: d.ID, Group: d.Group, Progress: d.Progress, Tombstones: map[string]int64{}}
 	for _, name := range names {
 		if protocol.IsLMQ(name) {
-			ended.Tombstones[name] = d.At // it may have new messages already
+			ended.Tombstones[name] = d.At
 		}
 	}
 	for _, name := range d.Parents {
@@ -204,9 +221,9 @@ func (s *State) resumeDeletions() error {
 		if _, busy := s.deleting.Load(d.ID); busy || !s.isPending(d.ID) {
 			continue
 		}
-		end := s.d.Topics.BeginRemoval(slices.Concat(d.Topics, d.Dependents)...)
+		end := s.beginRemoval(&d)
 		err := s.resumeDeletion(d)
-		end(!s.isPending(d.ID))
+		end()
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

@@ -81,6 +81,10 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 		return status, err
 	}
 	for i := range drafts {
+		if err := l.checkLMQFencesLocked(&drafts[i]); err != nil {
+			l.mu.Unlock()
+			return ServiceNotAvailable, err
+		}
 		if err := checkOffsetsLocked(&drafts[i], c); err != nil {
 			l.mu.Unlock()
 			return UnknownError, err

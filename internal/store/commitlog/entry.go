@@ -115,6 +115,7 @@ type LMQs []LMQ
 
 // LMQ is a further queue that contains the record (RocketMQ: light message queue).
 type LMQ struct {
+	Name        string // for Log.FenceLMQs
 	Counter     *Counter
 	Offset      []byte // part of the draft's properties that is replaced with QueueOffset in decimal digits, as in Draft.Offset
 	QueueOffset int64  // in this queue; set by Append

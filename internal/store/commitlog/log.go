@@ -79,6 +79,7 @@ type Log struct {
 	refusal      error // why records are refused: ErrClosed, ErrSuspended or a disk error, wrapped; or nil
 	fence        error // see Fence
 	unfenced     *Counter
+	fencedLMQs   map[string]map[string]bool // names by owner, see FenceLMQs
 
 	writing   sync.Mutex
 	zeroed    int64 // writeZeros writes nothing below; writing is held
