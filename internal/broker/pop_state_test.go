@@ -218,6 +218,29 @@ func TestPopWhileTheDiskIsFull(t *testing.T) {
 	}
 }
 
+// A master that can commit nothing may have been replaced, so it must not confirm the ack of a lease that it does not know.
+func TestPopAckWithoutLeaseNeedsACommittedRecord(t *testing.T) {
+	t.Parallel()
+	disk := faultfs.NewDisk()
+	var full atomic.Bool
+	disk.FailWrites(func(op faultfs.Op) error {
+		if full.Load() && op.Kind == faultfs.OpWrite && strings.Contains(op.Path, "commitlog") {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	cfg := testConfig(t, syncFlush)
+	cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Retention.Interval = "/data", 1<<20, 50*time.Millisecond
+	p := startWith(t, cfg, func(d *Deps) { d.FS = disk }).popper()
+	p.sends("a b")
+	ofSuccessor := p.gets("a")[0].Handle
+	ofSuccessor.Offset++
+	full.Store(true)
+	p.refuses(protocol.AckMessage, p.handleExt(ofSuccessor, nil), protocol.ServiceNotAvailable)
+	full.Store(false)
+	p.until("pops are served again", func() bool { return p.try(nil).Code == protocol.Success })
+}
+
 func TestPopAfterRetentionHasRemovedAMessage(t *testing.T) {
 	t.Parallel()
 	p := start(t, func(c *Config) { c.Store.LogFileBytes = 64 << 10 }).popper()

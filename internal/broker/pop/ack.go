@@ -92,6 +92,7 @@ func (s *Service) StartAck(h *protocol.AckHeader, from Peer, w Waiter) error {
 			return err
 		}
 		s.mu.Lock() // the first ack may not be committed yet
+		s.journal.unconfirmed = true
 	}
 	s.commitAndUnlock(w)
 	if wake {
@@ -158,6 +159,7 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 		return protocol.Errorf(protocol.InvalidParameter, "a batch can acknowledge at most %d messages", maxBatchAck)
 	}
 	var woken []name
+	stale := false
 	for i := range acks {
 		a := &acks[i]
 		mark, _ := protocol.ParseRetryMark(a.Retry)
@@ -167,8 +169,8 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 		}
 		q, wake := s.currentLocked(k), false
 		for _, offset := range offsets {
-			_, woke := s.ackLocked(q, offset, a.PopTime, Acknowledged)
-			wake = wake || woke
+			state, woke := s.ackLocked(q, offset, a.PopTime, Acknowledged)
+			wake, stale = wake || woke, stale || state != current
 		}
 		s.unlock()
 		if wake {
@@ -176,6 +178,7 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 		}
 	}
 	s.mu.Lock()
+	s.journal.unconfirmed = s.journal.unconfirmed || stale
 	s.commitAndUnlock(w)
 	for _, n := range woken {
 		s.unlocked(n)

@@ -37,6 +37,9 @@ type journal struct {
 	writer  sync.WaitGroup
 	failed  error // outcome of the last record
 	closed  bool
+	// unconfirmed asks for a record even without changes. It is set by an ack that ends no lease: another broker may have become the master,
+	// and have given that lease. Only a committed record shows that this broker is still the master.
+	unconfirmed bool
 }
 
 const (
@@ -103,14 +106,17 @@ func (s *Service) write() {
 	j := &s.journal
 	var waiters []Waiter
 	s.mu.Lock()
-	for len(j.waiters) > 0 || len(s.table.out.buffer) > 0 && !j.closed {
+	for len(j.waiters) > 0 || (len(s.table.out.buffer) > 0 || j.unconfirmed) && !j.closed {
 		waiters, j.waiters = j.waiters, waiters[:0]
 		size, wait := len(s.table.out.buffer), s.recordLocked()
+		j.unconfirmed = false
 		s.mu.Unlock()
 		err := wait()
 		s.mu.Lock()
 		if err == nil {
 			s.table.committed(size)
+		} else {
+			j.unconfirmed = true // pops are refused until a record succeeds
 		}
 		j.failed = err
 		s.mu.Unlock()
@@ -128,7 +134,7 @@ func (s *Service) write() {
 // recordLocked appends all changes that are not committed to the log.
 func (s *Service) recordLocked() (wait func() error) {
 	out := &s.table.out
-	if len(out.buffer) == 0 || !s.started.Load() {
+	if len(out.buffer) == 0 && !s.journal.unconfirmed || !s.started.Load() {
 		return func() error { return nil }
 	}
 	out.restart()
