@@ -403,6 +403,8 @@ func (c *consensus) check(m *raftpb.Message) error {
 	case m.GetType() == raftpb.MsgHeartbeat && m.GetCommit() > max(last, status.GetCommit()):
 		return fmt.Errorf("entry %d is committed, but the last one here is %d: if this is reported again and again, "+
 			"the controller's directory is an old copy: remove it, then this server joins the cluster again as a new one", m.GetCommit(), last)
+	case m.GetType() == raftpb.MsgSnap && c.hasSnapshot(m.GetSnapshot()):
+		return nil
 	case m.GetType() == raftpb.MsgSnap:
 		return c.checkSnapshot(m.GetSnapshot(), term, last)
 	}
@@ -461,6 +463,13 @@ func (c *consensus) checkEntry(e *raftpb.Entry) error {
 		return c.machine.check(contentNodes, change.GetContext())
 	}
 	return fmt.Errorf("type %s is not supported", e.GetType())
+}
+
+// hasSnapshot reports whether raft ignores a snapshot, because its entries are committed here. A leader repeats a snapshot while a slow
+// controller reads it, and checking each copy would keep that controller busy for long.
+func (c *consensus) hasSnapshot(s *raftpb.Snapshot) bool {
+	status, index := c.node.BasicStatus(), s.GetMetadata().GetIndex()
+	return index > 0 && index <= status.GetCommit()
 }
 
 func (c *consensus) checkSnapshot(s *raftpb.Snapshot, term, last uint64) error {

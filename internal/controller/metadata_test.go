@@ -8,9 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -77,13 +79,20 @@ func startSharing(t *testing.T, servers ...*sharing) {
 
 func (s *sharing) change(t *testing.T, ops ...metadata.Op) {
 	t.Helper()
-	eventually(t, "the change is made", func() bool {
-		_, err := s.Change(t.Context(), ops...)
-		if err != nil && !errors.Is(err, metadata.ErrUnavailable) {
-			t.Fatal(err)
-		}
-		return err == nil
+	if err := s.decide(t, ops...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// decide repeats a change until the controllers make or refuse it. As with the tools, all attempts have one id, so the log gets one entry.
+func (s *sharing) decide(t *testing.T, ops ...metadata.Op) (err error) {
+	t.Helper()
+	ctx := metadata.WithRequest(t.Context(), rand.Uint64())
+	eventually(t, "the change is decided", func() bool {
+		_, err = s.Change(ctx, ops...)
+		return !errors.Is(err, metadata.ErrUnavailable)
 	})
+	return err
 }
 
 func (s *sharing) users() (text string) {
@@ -105,9 +114,11 @@ func TestMetadataReachesAllServersAndOutlivesTheQuorum(t *testing.T) {
 	for i := range 5000 { // the journal is replaced by a snapshot
 		many = append(many, metadata.Put(metadata.Topics, fmt.Sprint("t", i), strings.Repeat("x", 200)))
 	}
-	a.change(t, many...)
+	for part := range slices.Chunk(many, 500) {
+		a.change(t, part...)
+	}
 	for _, s := range []*sharing{a, b, c} { // two of them are not the leader
-		if _, err := s.Change(t.Context(), metadata.Put("user", "bob", 1), metadata.Put("user", "ann", 2).If(0)); !errors.Is(err, metadata.ErrConflict) || s.users() != "ann=1" {
+		if err := s.decide(t, metadata.Put("user", "bob", 1), metadata.Put("user", "ann", 2).If(0)); !errors.Is(err, metadata.ErrConflict) || s.users() != "ann=1" {
 			t.Fatalf("a second creation: %v, users %s", err, s.users())
 		}
 	}
