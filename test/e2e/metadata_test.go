@@ -4,6 +4,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -116,9 +117,16 @@ func TestChangesWhileAGroupHasNoMaster(t *testing.T) {
 	c.admin("topic create gone again kept --queues 2")
 	c.admin("group create readers")
 	w := dial(t, master.broker)
+	var last stored
 	for _, topic := range []string{"gone", "again", "kept"} {
-		w.send(outgoing{topic: topic, body: []byte("old")})
+		last = w.send(outgoing{topic: topic, body: []byte("old")})
 	}
+	// A late deletion keeps the messages that were stored after the master's last contact with the controllers.
+	eventually(t, "the master knows that the messages are older than any deletion", func() bool {
+		var markers struct{ Current, Stale struct{ Position int64 } }
+		content, err := os.ReadFile(filepath.Join(master.data, "store", "config", "agreed.json"))
+		return err == nil && json.Unmarshal(content, &markers) == nil && markers.Current.Position > last.physical && markers.Stale.Position == 0
+	})
 	w.commit("readers", "kept", 0, 1)
 	slave.kill()
 	inSync(1)
