@@ -76,7 +76,15 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 	if err := h.admit(); err != nil {
 		return false, err
 	}
-	return e.begin(&half, decision)
+	if taken, err = e.begin(&half, decision); err != nil {
+		// A Java broker has checked the transaction while the producer was still executing it. The producer knows only the first position.
+		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
+			ofCopy := *req
+			ofCopy.TranStateTableOffset, ofCopy.CommitLogOffset = queueOffset, physicalOffset
+			return h.End(&ofCopy, from, reply)
+		}
+	}
+	return taken, err
 }
 
 // late reports whether a message sets the time of its first check, and that time is over. The producer must then wait for the check, as

@@ -148,8 +148,7 @@ func eachEnded(body []byte, use func(offset int64)) {
 // findCopies reads the half messages from a queue offset on, and ends those that were stored again.
 func (m *Manager) findCopies(from int64) error {
 	p := &m.pending
-	type name struct{ id, topic, group string }
-	copied := map[name]bool{} // half messages that are copies
+	copies := map[identity]position{}
 	var r record
 	for h := p.newest; h != nil && h.queueOffset >= from; h = h.before {
 		half, err := m.read(&r, h.physicalOffset)
@@ -162,16 +161,34 @@ func (m *Manager) findCopies(from int64) error {
 		p.mu.Lock()
 		p.describeLocked(h, &half)
 		p.mu.Unlock()
-		is := name{string(half.ID), string(half.Topic), string(half.Group)}
-		if copied[is] {
+		_, replaced := copies[half.identity()]
+		if replaced {
 			m.endAtStart(h, Replaced)
 		}
 		if checks, err := strconv.ParseInt(string(half.checks), 10, 32); err == nil && checks > 0 {
 			h.checks = int32(checks)
-			copied[is] = true
+			if !replaced {
+				copies[half.identity()] = position{half.First.QueueOffset, half.First.PhysicalOffset}
+			}
 		}
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.javaCopies = copies
 	return nil
+}
+
+// identity is what a half message shares with the copies that a Java broker makes. They do not have its position.
+type identity struct{ id, topic, group string }
+
+func (h *Half) identity() identity { return identity{string(h.ID), string(h.Topic), string(h.Group)} }
+
+// JavaCopy returns where a Java broker has last stored a half message again, if this process has taken over that copy.
+func (m *Manager) JavaCopy(h *Half) (queueOffset, physicalOffset int64, ok bool) {
+	m.pending.mu.Lock()
+	defer m.pending.mu.Unlock()
+	at := m.pending.javaCopies[h.identity()]
+	return at.queueOffset, at.physicalOffset, len(h.ID) > 0 && at.physicalOffset > h.First.PhysicalOffset
 }
 
 // endAtStart ends a transaction that has no op message.

@@ -77,6 +77,7 @@ func (m *Manager) forgetRemovedCopies() {
 	m.pending.mu.Lock()
 	defer m.pending.mu.Unlock()
 	maps.DeleteFunc(m.pending.moved, func(_ int64, at position) bool { return at.physicalOffset < begin })
+	maps.DeleteFunc(m.pending.javaCopies, func(_ identity, at position) bool { return at.physicalOffset < begin })
 }
 
 // pendingBefore returns the pending half messages before a physical offset that are still in the log.

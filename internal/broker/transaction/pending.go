@@ -87,6 +87,8 @@ type pending struct {
 	moved   map[int64]position // the newest copies of moved half messages, by the physical offsets of their first records
 	kinds   map[about]*about
 
+	javaCopies map[identity]position // see Manager.JavaCopy
+
 	answered chan struct{} // holds one element after a producer answered a check
 }
 
