@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -27,16 +28,16 @@ type Remote struct {
 	// Client sends signed requests. A request with router.ForwardedMark keeps the signature that it has.
 	Client *remoting.Client
 
-	names     *route.NameServers
-	newClient func() *remoting.Client
+	names *route.NameServers
+	dial  func(context.Context, string) (net.Conn, error)
+	wire  remoting.Config
 }
 
 // Dial returns the cluster with some name servers. It connects when it is used. The caller closes the Remote.
 func Dial(nameServers []string, dial func(context.Context, string) (net.Conn, error), credentials signing.Credentials) *Remote {
 	wire := remoting.DefaultConfig()
 	wire.Sign = router.Signer(credentials)
-	r := &Remote{newClient: func() *remoting.Client { return remoting.NewClient(nil, dial, wire) }}
-	r.Client = r.newClient()
+	r := &Remote{Client: remoting.NewClient(nil, dial, wire), dial: dial, wire: wire}
 	r.names = route.NewNameServers(route.Addresses{Fixed: nameServers}, r.Client, 2*time.Second)
 	return r
 }
@@ -96,7 +97,15 @@ var errReconnected = errors.New("the connection was lost")
 
 // connect opens a connection of its own to a broker, so that the log delays no forwarded request. It returns Link.Call.
 func (r *Remote) connect(ctx context.Context, addr string) (call Call, disconnect func(), err error) {
-	client := r.newClient()
+	var badFrame atomic.Pointer[remoting.FrameError]
+	wire := r.wire
+	wire.MaxFrameBytes = maxPartial // a Java broker sends each record in one frame, whatever its size
+	wire.ConnClosed = func(_ *remoting.Conn, reason error) {
+		if bad, ok := errors.AsType[*remoting.FrameError](reason); ok {
+			badFrame.Store(bad)
+		}
+	}
+	client := remoting.NewClient(nil, r.dial, wire)
 	disconnect = func() { _ = client.Close() }
 	dialing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -107,6 +116,12 @@ func (r *Remote) connect(ctx context.Context, addr string) (call Call, disconnec
 	}
 	return func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
 		resp, err := client.Download(ctx, addr, req, timeout)
+		if err != nil && req.Code == protocol.ViewMessageByID && first.Closed() {
+			<-first.Done()
+			if bad := badFrame.Load(); bad != nil {
+				err = fmt.Errorf("%w: a record has more than %d MiB (%w). Start a new mirror when its log file has expired", ErrUnsupported, maxPartial>>20, bad)
+			}
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -37,7 +37,8 @@ func (t tables) Call(ctx context.Context, timeout time.Duration, req *remoting.C
 		return &remoting.Command{}, nil
 	case err != nil:
 		return nil, errors.New(err.Error()) // a response code in it is not that of this request
-	case req.Code == protocol.GetState && !s.goddard: // with access control, Java has other responses to unknown requests
+	case !s.goddard && (req.Code == protocol.GetState || req.Code == protocol.ReadCompacted):
+		// With access control, Java has other responses to unknown requests.
 		return nil, protocol.Errorf(protocol.RequestCodeNotSupported, "the source is a Java broker")
 	}
 	resp, err := succeeded(s.link.Call(ctx, timeout, req))

@@ -68,6 +68,20 @@ func TestOnlyNamedLossesAreAccepted(t *testing.T) {
 	}
 }
 
+func TestMessagesThatAMirrorCannotServe(t *testing.T) {
+	t.Parallel()
+	if found := Check(&Source{Settings: map[string]string{"maxMessageSize": "4194304", "messageStorePlugIn": ""}}); len(found) > 0 {
+		t.Errorf("default settings: %v", found)
+	}
+	if found := Check(&Source{Settings: map[string]string{"maxMessageSize": "33554432"}}); len(found.For(Mirror).With(Warning)) != 1 {
+		t.Errorf("large messages: %v", found)
+	}
+	tiered := Check(&Source{Settings: map[string]string{"messageStorePlugIn": "org.apache.rocketmq.tieredstore.TieredMessageStore"}})
+	if err := tiered.Refusal(Mirror, nil); !errors.Is(err, ErrLoss) || !strings.Contains(err.Error(), "tiered store") {
+		t.Errorf("tiered store: %v", err)
+	}
+}
+
 func TestOneGroupThatNeedsAMirrorDecidesForAll(t *testing.T) {
 	t.Parallel()
 	plain, moved := &Plan{Source: &Source{}, NameServers: []string{"a:1", "b:1"}}, &Plan{}

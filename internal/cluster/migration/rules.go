@@ -76,6 +76,10 @@ var rules = []rule{{
 		[]string{"allow reading with 'goddard topic update TOPIC --perm rw'"}},
 	unreadableCompacted, nil,
 }, {
+	Finding{"large-messages", Warning, allWays, "Goddard neither accepts nor delivers a message of more than 16 MiB",
+		[]string{"if com.rocketmq.remoting.frameMaxLength was raised too, stop sending such messages, and wait until they are consumed"}},
+	largeMessages, nil,
+}, {
 	Finding{"users", Warning, allWays, "users and their rights are not copied",
 		[]string{"turn on access control at the Goddard servers, and copy the users with 'goddard user import': see docs/operate/security.md"}},
 	enabled("aclEnable", "authenticationEnabled", "authorizationEnabled"), nil,

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/wire/attr"
@@ -64,6 +65,14 @@ func transactionsInRocksDB(s *Source) string {
 		return ""
 	}
 	return enabled("transRocksDBEnable")(s)
+}
+
+// largeMessages finds a limit for messages that exceeds a frame.
+func largeMessages(s *Source) string {
+	if n, _ := strconv.Atoi(s.Settings["maxMessageSize"]); n > 16<<20 {
+		return fmt.Sprint("maxMessageSize=", n)
+	}
+	return ""
 }
 
 // unreadableCompacted finds compacted topics whose messages before the start of the log cannot be pulled.
