@@ -72,6 +72,8 @@ type Mark struct {
 	Readable   int64 // readers have seen the records below; 0: unknown. See Deps.Replicated
 	Sum        int64 // of fieldChecksum of the records from Dispatched to SumEnd
 	SumEnd     int64 // 0: there is no sum
+	// BeginsBelow is above the start of the log, unless its first files are lost; 0: unknown. Only with Deps.Replicated.
+	BeginsBelow int64
 }
 
 // copyMagic starts each copy and identifies its layout.
@@ -92,7 +94,7 @@ func (m *Mark) append(dst []byte, j *JavaCheckpoint) []byte {
 	dst = j.append(dst)
 	dst = be.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 	// Earlier versions ignore what follows.
-	for _, v := range []int64{m.Readable, m.Sum, m.SumEnd} {
+	for _, v := range []int64{m.Readable, m.Sum, m.SumEnd, m.BeginsBelow} {
 		dst = be.AppendUint64(be.AppendUint64(dst, uint64(v)), ^uint64(v))
 	}
 	return append(dst, make([]byte, copySize-(len(dst)-start))...)
@@ -160,7 +162,7 @@ func decodeMark(b []byte) MarkCopy {
 		Number: at(0), Clean: at(1) != 0, Dispatched: at(2), ScanFrom: at(3), Flushed: at(4), Queues: at(5), Units: at(6), IndexPos: at(7),
 		Index: keyindex.Position{File: at(8), Header: keyindex.DecodeHeader(b[80:])},
 	}
-	for i, field := range []*int64{&m.Readable, &m.Sum, &m.SumEnd} {
+	for i, field := range []*int64{&m.Readable, &m.Sum, &m.SumEnd, &m.BeginsBelow} {
 		pair := b[copyUsed+4+16*i:]
 		v := be.Uint64(pair)
 		if be.Uint64(pair[8:]) != ^v {
@@ -177,6 +179,8 @@ type checkpointFile struct {
 	java JavaCheckpoint
 	mark Mark
 	lost bool // the file was missing or its contents are invalid: it is not known what was durable
+
+	beginsBelow int64 // Mark.BeginsBelow of the marks that are written from now on
 }
 
 // openCheckpointFile reads the file, or creates it. If it has no valid mark, mark.Number is 0.
@@ -241,7 +245,7 @@ func (c *checkpointFile) write(j JavaCheckpoint, m Mark) error {
 
 // writeCopy overwrites the older copy with m, which gets the next number.
 func (c *checkpointFile) writeCopy(j JavaCheckpoint, m Mark) error {
-	m.Number = c.mark.Number + 1
+	m.Number, m.BeginsBelow = c.mark.Number+1, c.beginsBelow
 	if _, err := c.file.WriteAt(m.append(nil, &j), copyOffsets[m.Number%2]); err != nil {
 		return fmt.Errorf("write the checkpoint file: %w", err)
 	}

@@ -140,6 +140,9 @@ func (r *recovery) checkFiles(index *queueIndex) error {
 		return fmt.Errorf("commit log file %s is missing: restore it, or move the files before it to another directory to continue without them", s.log.Files().Path(holes[0]))
 	}
 	first, logEnd, ok := s.log.Files().Range()
+	if err := s.checkLogBegin(first); err != nil {
+		return err
+	}
 	if end := s.deps.End; end > 0 && end < logEnd {
 		s.logger.Warn("the end of the commit log is removed", "offset", end)
 		logEnd = end

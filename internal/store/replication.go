@@ -153,6 +153,9 @@ type copier struct {
 
 // beginAt sets the start of an empty log.
 func (s *Store) beginAt(offset int64) error {
+	if err := s.allowLogBegin(offset); err != nil {
+		return err
+	}
 	if err := s.log.Skip(offset); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier,
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
 		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
-	}, retentionLog{s.log}, retentionQueues{s})
+	}, retentionLog{s.log, s}, retentionQueues{s})
 }
 
 // CleanLog allows the next rounds of cleaning to remove expired log files at any hour of the
@@ -35,7 +35,17 @@ func (s *Store) CleanLog() { s.cleaner.CleanSoon() }
 func (s *Store) CleanExpired() error { return retentionQueues{s}.RemoveExpired(context.Background()) }
 
 // retentionLog is a retention.Log.
-type retentionLog struct{ *commitlog.Log }
+type retentionLog struct {
+	*commitlog.Log
+	s *Store
+}
+
+func (l retentionLog) RemoveFirst() error {
+	if err := l.s.allowLogBegin(l.Min() + l.Files().FileSize()); err != nil { // a full disk may need the removal first
+		l.s.logger.Warn("cannot record the removal of a log file; after a crash before the next checkpoint, the log is copied again", "err", err)
+	}
+	return l.Log.RemoveFirst()
+}
 
 func (l retentionLog) NextRecord(from, limit int64) (offset int64, ok bool, err error) {
 	return l.Resync(from, limit, commitlog.CheckLayout)

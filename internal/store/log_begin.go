@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+// A log that has lost its first files looks as if retention had removed them. A replica with such a log must not become the master: it lacks
+// acknowledged messages, and the offsets of idle queues. So the checkpoint of a replica says where the log may begin.
+
+import "errors"
+
+// allowLogBegin records that the log may begin at a physical offset. It is called before the start of the log moves there.
+func (s *Store) allowLogBegin(offset int64) error {
+	s.checkpoints.mu.Lock()
+	defer s.checkpoints.mu.Unlock()
+	f := s.checkpoints.file
+	if s.deps.Replicated {
+		f.beginsBelow = offset + 1
+	} else if f.mark.BeginsBelow == 0 {
+		return nil
+	}
+	return errors.Join(f.writeMark(f.mark), f.file.Datasync())
+}
+
+// checkLogBegin reports damage if the log of a replica begins later than its checkpoint allows. Later starts report the damage again.
+func (s *Store) checkLogBegin(first int64) error {
+	if !s.deps.Replicated {
+		return nil
+	}
+	f := s.checkpoints.file
+	if f.mark.BeginsBelow == 0 || first < f.mark.BeginsBelow {
+		f.beginsBelow = first + 1
+		return nil
+	}
+	f.beginsBelow = f.mark.BeginsBelow
+	s.logger.Error("the first files of the commit log are missing; the log is copied again if another broker is the master",
+		"log_begin", first, "expected_begin", f.beginsBelow-1)
+	return s.reportDamage(f.beginsBelow - 1)
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+)
+
+func TestReplicaTellsLostFirstFilesFromRemovedOnes(t *testing.T) {
+	t.Parallel()
+	master, cfg, disk := open(t, small(t.TempDir())), small(t.TempDir()), faultfs.NewDisk()
+	for master.LogEnd() < 4*cfg.LogFileBytes {
+		put(t, master, msg("T", 0, strings.Repeat("x", 8000)))
+	}
+	if err := errors.Join(master.Sync(), master.log.RemoveFirst()); err != nil {
+		t.Fatal(err)
+	}
+	var s *Store
+	restart := func(after string, err error, wantDamage bool) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		disk = disk.AfterKill()
+		s = open(t, cfg, on(disk), func(d *Deps) { d.Replicated = true })
+		if _, damaged := s.Damage(); damaged != wantDamage {
+			t.Fatalf("after %s: damaged is %t", after, damaged)
+		}
+	}
+	restart("the creation", nil, false)
+	for at := master.log.Min(); at < master.LogEnd(); at = s.LogEnd() {
+		data, err := master.ReadLog(nil, at, 1<<20)
+		if err == nil {
+			_, err = s.AppendReplicated(at, data)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart("a copy that begins late", s.Sync(), false)
+	restart("retention", retentionLog{s.log, s}.RemoveFirst(), false)
+	restart("a loss", disk.Remove(s.log.Files().Path(s.log.Min())), true)
+	restart("a further checkpoint", s.checkpoints.checkpoint(false), true)
+}
