@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -43,7 +44,7 @@ type progress struct {
 	dirty   bool
 	batches map[int]batch // that are being delivered, by level
 
-	writing sync.Mutex // one write of the file at a time
+	writing sleep.Mutex // one write of the file at a time
 }
 
 // openProgress reads the file at path. from is the file that was read: path, its backup, or "" if there is neither.
@@ -154,6 +155,7 @@ func (p *progress) encodeFor(released int64) []byte {
 			released = min(released, b.logOffset)
 		}
 	}
+	p.dirty = p.dirty || p.table.LogOffset == 0 && released > 0 // without it, the next start does not look for later deliveries
 	p.table.LogOffset = released
 	p.mu.Unlock()
 	return p.encode()

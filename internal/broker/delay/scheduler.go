@@ -206,6 +206,9 @@ func (s *Scheduler) Save() error {
 	return s.progress.persist(func() error { return nil }) // the messages before these offsets were delivered by the master
 }
 
+// Flush saves the progress of a master now.
+func (s *Scheduler) Flush(st redelivery.Store) error { return s.progress.persist(st.Sync) }
+
 // LogOffset returns the physical offset from which on the log may have messages that were delivered after the saved progress, or 0 if that
 // is not known. It is valid until Run.
 func (s *Scheduler) LogOffset() int64 {

@@ -61,12 +61,17 @@ func (s *State) copyDelay(ctx context.Context, m Master) error {
 	return s.d.Delay.Apply(resp.Body)
 }
 
-// flushDelay saves the progress of delayed messages at a slave. The scheduler of a master does this itself.
+// flushDelay saves the progress of delayed messages. A master cannot leave that to its scheduler, because the next start skips the progress
+// records that are in the log now.
 func (s *State) flushDelay() error {
-	if s.leads.Load() {
+	if !s.leads.Load() {
+		return s.d.Delay.Save()
+	}
+	if !s.progress.settled.Load() { // the progress may cover records that an election can remove
 		return nil
 	}
-	return s.d.Delay.Save()
+	s.DelayProgress() // sets the physical offset from which the next start looks for deliveries
+	return s.d.Delay.Flush(s.store)
 }
 
 // transactionTable is not copied: each broker finds the pending transactions in its log.
