@@ -59,7 +59,18 @@ func (a *Conn) AbsentWith(ctx context.Context, t Target, topic string) []string 
 
 // NeedAllQueues returns an error if an absent group has queues of a topic. It would keep their number.
 func (a *Conn) NeedAllQueues(ctx context.Context, t Target, topic string) error {
-	if groups := a.AbsentWith(ctx, t, topic); len(groups) > 0 {
+	if _, err := a.Clusters(ctx); err != nil {
+		return err
+	}
+	groups := a.Absent(t)
+	if len(groups) == 0 {
+		return nil
+	}
+	masters, _ := a.Masters(ctx, Target{Cluster: t.Cluster, All: true})
+	if defined, source := a.topicDefinition(ctx, masters, topic); source != nil { // if no master tells, each group may have queues
+		groups = slices.DeleteFunc(groups, func(group string) bool { return defined[group] == nil })
+	}
+	if len(groups) > 0 {
 		return fmt.Errorf("topic %s was not changed, because some of its queues are not available: %w", topic, &AbsentError{groups})
 	}
 	return nil
