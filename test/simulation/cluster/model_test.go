@@ -59,6 +59,7 @@ type message struct {
 	due         time.Time    // before which no consumer may see it
 	queue       client.Queue // zero: not known
 	offset      int64
+	oldRoute    bool   // its producer never asks for the route again
 	removed     bool   // with its queue, after all groups had received it. Retries are still owed
 	excused     string // the documented rule by which it may be missing
 	banned      string // why it must not be seen

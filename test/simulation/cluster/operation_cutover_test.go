@@ -99,7 +99,7 @@ func (w *world) cutOver(rng *rand.Rand, disturbed bool) {
 	ended := time.Now().Add(2 * time.Second)
 	w.sleep(6 * time.Second)
 	w.model.each(func(m *message) {
-		if m.sent.After(began) && m.sent.Before(ended) && m.acked.IsZero() {
+		if m.sent.After(began) && m.sent.Before(ended) && m.acked.IsZero() && !m.oldRoute { // clients have to refresh routes within --settle
 			w.failf("the cut-over has made the send of %s fail", m)
 		}
 	})

@@ -51,6 +51,7 @@ func (w *world) produceWithOldRoute(t *topic) {
 				continue
 			}
 			m := w.model.newMessage(t, "", 0)
+			w.model.locked(func() { m.oldRoute = true })
 			call, cancel := context.WithTimeout(ctx, time.Second)
 			response, err := conns.Call(call, masters[i%len(masters)].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: m.body(), Header: &protocol.SendRequest{
 				ProducerGroup: []byte("old"), Topic: []byte(t.name), DefaultTopic: []byte{},

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"errors"
+	"math/rand/v2"
+	"path/filepath"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+)
+
+// scenario runs a script in place of random operations and faults, on a shape with traffic. It is for sequences that few seeds reach.
+func scenario(t *testing.T, list string, script func(*world)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	p, err := newPlan(1, split(list), nil, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.features = append(p.features, &feature{name: "scenario", start: func(w *world, _ *rand.Rand) {
+		w.startClients()
+		script(w)
+		w.cancel()
+		runtime.Goexit()
+	}})
+	p.simulate(t)
+}
+
+func TestReplicaLosesItsFirstLogFile(t *testing.T) {
+	scenario(t, "one-group,idle,normal,pop", func(w *world) {
+		w.damage(w.random("victim"), func(s *server) {
+			dir := filepath.Join(dataDir, "store", "commitlog")
+			for len(filesBelow(s.disk, dir)) < 3 {
+				w.sleep(time.Second)
+			}
+			s.kill()
+			w.must(s.disk.Remove(filepath.Join(dir, "00000000000000000000")))
+		})
+		w.awaitHealth()
+		w.must(w.auditTopic(w.model.topics["idle"]))
+	})
+}
+
+// The offsets are saved between a delivery and the kill, so the next start skips the record with the progress.
+func TestMasterIsKilledAfterItsFirstDelayedMessage(t *testing.T) {
+	scenario(t, "single,pop", func(w *world) {
+		delayed, s := w.createTopic(topic{name: "delayed", once: true}), w.servers()[0]
+		p, err := client.NewProducer(w.clientOptions())
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		m := w.model.newMessage(delayed, "", time.Second)
+		out := m.forSDK()
+		out.Delivery = client.Level(1)
+		w.must(errOf(p.Send(w.ctx, out)))
+		w.model.acknowledged(m)
+		w.sleep(9 * time.Second)
+		s.kill()
+		s.start()
+		w.awaitHealth()
+		w.must(w.auditTopic(delayed))
+	})
+}
+
+// The first attempt removes the settings of the topic and of its retry topic, and then fails because the log still refuses records.
+func TestRepeatedDeletionRemovesRetries(t *testing.T) {
+	scenario(t, "single,recreate", func(w *world) {
+		recreated, disk := w.model.topics["recreated"], w.servers()[0].disk
+		w.sleep(10 * time.Second)
+		disk.SetCapacity(disk.UsedBytes() + 8192)
+		w.sleep(time.Until(time.Now().Truncate(time.Second).Add(1970 * time.Millisecond))) // the broker measures the disk each second
+		disk.SetCapacity(w.diskBytes)
+		w.recreate(recreated, func() {})
+		w.sleep(10 * time.Second)
+		retries, err := w.readTopic(w.ctx, "%RETRY%survivors_recreated")
+		w.must(err)
+		for _, stored := range retries {
+			w.model.seen("the audit", recreated, stored.Body)
+		}
+	})
+}
+
+// No master is left that could tell whether the absent group has queues of the topic.
+func TestShrinkIsRefusedWhileOnlyASlaveRuns(t *testing.T) {
+	scenario(t, "two-replicas", func(w *world) {
+		w.createTopic(topic{name: "resized", queues: 2})
+		p, err := clusteradmin.Placement(w.ctx, w.admin())
+		w.must(err)
+		var victims []*server
+		for _, s := range w.servers() {
+			for _, r := range p.Groups[0].Replicas {
+				if r.Server == s.addr() {
+					victims = append(victims, s)
+					w.promote(s)
+					w.awaitHealth()
+				}
+			}
+		}
+		for _, s := range victims {
+			s.kill()
+		}
+		w.sleep(3 * time.Second)
+		changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, "resized", 1)
+		if _, absent := errors.AsType[*admin.AbsentError](err); !absent {
+			w.failf("the plan is %+v, and the error %v", changes, err)
+		}
+	})
+}
