@@ -41,7 +41,7 @@ func (s *State) deletionTable() Table {
 	s.deletions, s.resume = t, make(chan struct{}, 1)
 	return Table{
 		Name: "deletions", Kind: deletions.Kind, Apply: s.applyDeletion, Page: t.Page, Restore: t.Restore,
-		Files: []string{file}, Journaled: true, SavedAtOnce: true, Flush: t.Flush, Close: t.Close, Run: s.runDeletions,
+		Files: []string{file}, Journaled: true, SavedAtOnce: true, Flush: t.Flush, Close: t.Close, Run: s.runDeletions, Dependents: s.unfinishedDependents,
 		Open: func() error {
 			err := t.Load()
 			t.Confine(0, s.store.LogEnd())
