@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 )
@@ -33,16 +34,17 @@ func TestReplicaTellsLostFirstFilesFromRemovedOnes(t *testing.T) {
 		}
 	}
 	restart("the creation", nil, false)
-	for at := master.log.Min(); at < master.LogEnd(); at = s.LogEnd() {
-		data, err := master.ReadLog(nil, at, 1<<20)
-		if err == nil {
-			_, err = s.AppendReplicated(at, data)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	data, err := master.ReadLog(nil, master.log.Min(), 20_000)
+	if err == nil {
+		_, err = s.AppendReplicated(master.log.Min(), data)
 	}
-	restart("a copy that begins late", s.Sync(), false)
+	restart("a copy that begins late", errors.Join(err, s.Sync()), false)
+	replicate(t, master, s, 1<<20)
+	restart("the whole copy", s.Sync(), false)
+	s.Confirm(s.LogEnd())
+	for s.Readable() < s.LogEnd() {
+		time.Sleep(time.Millisecond)
+	}
 	restart("retention", retentionLog{s.log, s}.RemoveFirst(), false)
 	restart("a loss", disk.Remove(s.log.Files().Path(s.log.Min())), true)
 	restart("a further checkpoint", s.checkpoints.checkpoint(false), true)
