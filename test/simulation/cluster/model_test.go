@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
@@ -27,6 +28,7 @@ type model struct {
 	expiredBefore time.Time // retention may have removed older messages
 	notices       []string  // that the last command has given
 	faults        []period
+	rollBacks     atomic.Int32 // calls of rollBack
 }
 
 type period struct{ from, to time.Time } // to is zero until it has ended
@@ -197,6 +199,7 @@ func listed(problems []string) error {
 
 // rollBack records that the cluster has returned to its state at some moment of a period. No client may run.
 func (o *model) rollBack(moment period, reason string) {
+	o.rollBacks.Add(1)
 	o.locked(func() { clear(o.ends) })
 	o.each(func(m *message) {
 		if !m.acked.Before(moment.from) || !m.bannedAt.Before(moment.from) {

@@ -31,10 +31,15 @@ var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world
 func (w *world) failUntilResent(g *group, toTopic bool) handler {
 	var cured sync.Map
 	w.client(func(ctx context.Context) {
+		var rollBacks int32
 		for resent := (map[topicadmin.Place]bool{}); sleep.For(ctx, 3*time.Second); {
 			dead, _ := groupadmin.ReadDeadLetters(ctx, w.admin(), everywhere, g.name) // the next round repeats what fails
 			if dead == nil {
 				continue
+			}
+			if n := w.model.rollBacks.Load(); n != rollBacks { // resent copies are lost like other new messages, and places are used again
+				rollBacks = n
+				clear(resent)
 			}
 			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p topicadmin.Place) bool { return resent[p] }}
 			_, _ = messageadmin.Resend(ctx, w.admin(), job, func(r messageadmin.Resent) error {
