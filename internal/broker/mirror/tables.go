@@ -31,6 +31,18 @@ func (t tables) Copying() bool {
 }
 
 func (t tables) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+	return t.call(ctx, timeout, req, false)
+}
+
+// fencedTables is a fenced source whose whole log the mirror has. A Java broker is not asked for the end of its log after each table: clients
+// are waiting, and a fenced RocketMQ 5 scans its timer wheel for each answer.
+type fencedTables struct{ tables }
+
+func (t fencedTables) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+	return t.call(ctx, timeout, req, true)
+}
+
+func (t tables) call(ctx context.Context, timeout time.Duration, req *remoting.Command, fenced bool) (*remoting.Command, error) {
 	s, err := t.f.connected()
 	switch {
 	case req.Code == protocol.UpdateConsumerOffset && t.f.Phase() == protocol.MirrorFollowing: // a tool must not change the source
@@ -42,7 +54,7 @@ func (t tables) Call(ctx context.Context, timeout time.Duration, req *remoting.C
 		return nil, protocol.Errorf(protocol.RequestCodeNotSupported, "the source is a Java broker")
 	}
 	resp, err := succeeded(s.link.Call(ctx, timeout, req))
-	if err == nil && hasProgress(req) && !t.isFirstCopy() {
+	if err == nil && hasProgress(req) && !t.isFirstCopy() && (s.goddard || !fenced) {
 		err = s.awaitLog(ctx)
 	}
 	if err != nil {
@@ -77,7 +89,7 @@ func (f *Follower) followTables(ctx context.Context) error {
 			if err := <-ended; err != nil {
 				return err
 			}
-			err := f.d.State.CopyNow(ctx, tables{f})
+			err := f.d.State.CopyNow(ctx, fencedTables{tables{f}})
 			if wrong, ok := errors.AsType[*state.QueueTypeError](err); ok {
 				return wrong
 			}
@@ -86,7 +98,7 @@ func (f *Follower) followTables(ctx context.Context) error {
 	}
 }
 
-// refreshTables copies the tables now, unless all their changes come with the log.
+// refreshTables copies the tables now, unless all their changes come with the log. The source must be fenced, and its log copied.
 func (f *Follower) refreshTables(ctx context.Context) error {
 	result := make(chan error, 1)
 	for refresh := f.refresh; ; refresh = nil {
