@@ -5,6 +5,7 @@ package conformance
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -83,6 +84,7 @@ func (m mirrorMove) run(t *testing.T) {
 	settled := m.awaitCommits(t, clients)
 	pending := leavePending(t, m.master(t), m.client == "v5")
 	stop := pending.keepDue(t, m.master(t))
+	began := time.Now()
 	m.promote(t, mirror)
 	stop()
 	clients.more(t, "with Goddard")
@@ -94,7 +96,19 @@ func (m mirrorMove) run(t *testing.T) {
 	if got := storedMessages(t, goddard, variedTopic); !reflect.DeepEqual(got, varied) {
 		t.Errorf("the mirror has\n%.20v\nwant\n%.20v", got, varied)
 	}
+	t.Log("longest pause of the producer during the cut-over:", longestPause(storedMessages(t, goddard, "Migrated"), began))
 	pending.check(t, goddard)
+}
+
+// longestPause returns the longest time in which no message was stored, from a time on.
+func longestPause(messages []storedMessage, from time.Time) (longest time.Duration) {
+	slices.SortFunc(messages, func(a, b storedMessage) int { return cmp.Compare(a.StoreTime, b.StoreTime) })
+	for _, m := range messages {
+		if at := time.UnixMilli(m.StoreTime); at.After(from) {
+			longest, from = max(longest, at.Sub(from)), at
+		}
+	}
+	return longest.Round(time.Millisecond)
 }
 
 // serverAt is a rig.Server of which only the addresses can be used.

@@ -100,6 +100,9 @@ func (g *JavaGroup) Kill(broker int) { _ = g.brokers[broker].run("kill", g.broke
 // Addr returns the address of a broker.
 func (g *JavaGroup) Addr(broker int) string { return g.brokers[broker].Broker() }
 
+// Store returns the directory of a broker's store.
+func (g *JavaGroup) Store(broker int) string { return g.brokers[broker].Store() }
+
 // PreventElections kills the controller, or else all brokers but the master.
 func (g *JavaGroup) PreventElections(master int) {
 	if g.controller != nil {
