@@ -173,7 +173,7 @@ func (s *Store) DeleteTopic(topics ...string) error {
 			return fmt.Errorf("topic name %.64q is not valid", topic)
 		}
 	}
-	for some := range slices.Chunk(topics, removedTogether) {
+	for some := range slices.Chunk(topics, s.removedTogether()) {
 		if err := s.deleteTopics(some); err != nil {
 			return err
 		}
@@ -181,8 +181,13 @@ func (s *Store) DeleteTopic(topics ...string) error {
 	return nil
 }
 
-// removedTogether is the number of topics or queues that are removed with one checkpoint. No other queue is saved meanwhile.
-const removedTogether = 500
+// removedTogether returns the number of topics or queues that are removed with one checkpoint. No other queue is saved meanwhile.
+func (s *Store) removedTogether() int {
+	if s.config().QueueIndex == QueuePacked && s.sets[consumequeue.Simple].ExtDir() == "" {
+		return 20_000 // they have no files
+	}
+	return 500
+}
 
 func (s *Store) deleteTopics(names []string) error {
 	gone, topics := s.queues.removeTopics(names)

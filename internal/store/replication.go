@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -338,8 +339,19 @@ func (s *Store) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // RemoveOldQueues removes the queues of topics whose last message is below a physical offset, because the master has deleted the topic.
 // It may have created the topic again there: then queues that have no new message yet would keep the old ones.
 func (s *Store) RemoveOldQueues(physicalOffsets map[string]int64) error {
+	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), s.removedTogether()) {
+		if err := s.removeOldQueuesOf(topics, physicalOffsets); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeOldQueuesOf is one step of RemoveOldQueues. Replication continues between the steps, because a master drops a slave that stalls.
+func (s *Store) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
-		for topic, deleted := range physicalOffsets {
+		for _, topic := range topics {
+			deleted := physicalOffsets[topic]
 			old = append(old, slices.DeleteFunc(s.queues.of(topic), func(q *queue) bool { return q.PhysicalEnd() > deleted })...)
 		}
 		return old
@@ -350,7 +362,7 @@ func (s *Store) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	s.copier.mu.Lock()
 	defer s.copier.mu.Unlock()
 	old := slices.DeleteFunc(find(), func(q *queue) bool { return q.PhysicalEnd() == 0 })
-	for some := range slices.Chunk(old, removedTogether) {
+	for some := range slices.Chunk(old, s.removedTogether()) {
 		if err := s.removeQueues(some...); err != nil {
 			return err
 		}

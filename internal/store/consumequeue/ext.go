@@ -91,16 +91,21 @@ func (s *Set) EnableExt(dir string, fileSize int64, write bool) {
 	s.extDir, s.extFileSize, s.writeExt = dir, fileSize, write
 }
 
-// openExt opens the ext units of a queue. It returns nil if the queue has none and gets none.
-func (s *Set) openExt(name Name) (*extFiles, error) {
+// hasExt reports whether any queue can have ext units.
+func (s *Set) hasExt() bool {
 	if s.extDir == "" {
-		return nil, nil
+		return false
 	}
 	s.checkExtDir.Do(func() {
 		_, err := s.handles.FS().Stat(s.extDir)
 		s.extDirExists = err == nil
 	})
-	if !s.writeExt && !s.extDirExists {
+	return s.writeExt || s.extDirExists
+}
+
+// openExt opens the ext units of a queue. It returns nil if the queue has none and gets none.
+func (s *Set) openExt(name Name) (*extFiles, error) {
+	if !s.hasExt() {
 		return nil, nil
 	}
 	topic, err := TopicDir(s.extDir, name.Topic)

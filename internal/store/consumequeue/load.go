@@ -51,7 +51,13 @@ func (q *Queue) Load(limit int64, trust Trust) error {
 			more = true
 		}
 	}
-	return q.truncateFiles(end, more)
+	if err := q.truncateFiles(end, more); err != nil {
+		return err
+	}
+	if q.Packed() && len(starts) == 1 {
+		q.numbers(0) // while the page is cached; otherwise the first lag, list or backup reads a page for each queue
+	}
+	return nil
 }
 
 func (q *Queue) loadError(err error) error {
@@ -149,8 +155,10 @@ func (q *Queue) truncateFiles(end int64, more bool) error {
 	q.mu.Lock()
 	first := q.first
 	q.mu.Unlock()
-	if u, err := q.unit(first); err == nil {
-		base, _ = u.Offsets(first)
+	if end > first {
+		if u, err := q.unit(first); err == nil {
+			base, _ = u.Offsets(first)
+		}
 	}
 	q.mu.Lock()
 	q.saved, q.synced, q.physical, q.base, q.next = end, end, physical, base, next
@@ -217,6 +225,7 @@ func (q *Queue) Truncate(offset int64) error {
 	q.units = q.units[:keep]
 	q.recountLocked()
 	q.next = offset
+	q.min, q.minOffset, q.minFor = 0, 0, -1
 	saved := q.saved
 	q.mu.Unlock()
 	if n >= saved {

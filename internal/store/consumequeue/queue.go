@@ -31,7 +31,7 @@ type Queue struct {
 	physical int64  // physical end of the last message: the log was dispatched to this queue up to there
 	counted  int64  // what Set.Units contains of this queue
 
-	// Number and queue offset of the first unit whose message is still in the log, if the log begins at minFor.
+	// Number and queue offset of the first unit whose message is still in the log, if the log begins at minFor or before.
 	min, minOffset, minFor int64
 
 	// Units below synced are durable. newNames: files or directories were created since the last sync.
@@ -235,7 +235,7 @@ func (q *Queue) Fill(n int64) {
 // Both are equal if there is no such message.
 func (q *Queue) Range(logMin int64) (low, end int64) {
 	q.mu.Lock()
-	if q.minFor == logMin {
+	if q.knowsMinLocked(logMin) {
 		low, end = q.minOffset, q.nextLocked()
 		q.mu.Unlock()
 		return min(low, end), end
@@ -247,11 +247,13 @@ func (q *Queue) Range(logMin int64) (low, end int64) {
 	return min(low, end), end
 }
 
+func (q *Queue) knowsMinLocked(logMin int64) bool { return logMin <= q.minFor && q.min >= q.first }
+
 // numbers is like Range, but returns unit numbers.
 func (q *Queue) numbers(logMin int64) (low, end int64) {
 	q.mu.Lock()
 	end = q.endLocked()
-	if q.minFor == logMin {
+	if q.knowsMinLocked(logMin) {
 		low = q.min
 		q.mu.Unlock()
 		return min(low, end), end
@@ -264,12 +266,17 @@ func (q *Queue) numbers(logMin int64) (low, end int64) {
 		return low, end
 	}
 	low = first
-	offset := q.OffsetOf(low)
+	offset, validUpTo := q.OffsetOf(low), logMin
+	if q.Packed() { // only then a checksum protects the physical offset
+		if u, err := q.unit(low); err == nil && q.usable(u) {
+			validUpTo = max(logMin, u.PhysicalOffset)
+		}
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	// If the queue had no message in the log and has got one since, that one is at end. So the result is still correct.
 	if q.minFor < logMin {
-		q.min, q.minOffset, q.minFor = low, offset, logMin
+		q.min, q.minOffset, q.minFor = low, offset, validUpTo
 	}
 	return low, end
 }

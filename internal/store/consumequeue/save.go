@@ -93,6 +93,7 @@ func (q *Queue) Rewrite(n int64, u Unit) error {
 	if err := q.files.WriteAt(q.set.layout.Append(nil, u), n*q.set.unitSize); err != nil {
 		return fmt.Errorf("write queue %d of topic %s: %w", q.name.ID, q.name.Topic, err)
 	}
+	q.minFor = -1 // it may come from the damaged unit
 	if n == q.endLocked()-1 {
 		q.physical = u.end()
 	}
@@ -219,8 +220,8 @@ func (q *Queue) RemoveFiles() error {
 // removeDirs removes the empty directories of a queue and its topic, which the next start would take for a queue without messages. Errors
 // are ignored: a directory may not exist, or contain other queues.
 func (q *Queue) removeDirs() {
-	for _, root := range []string{q.set.dir, q.set.extDir} {
-		if dir, err := TopicDir(root, q.name.Topic); root != "" && err == nil {
+	for _, root := range q.set.topicRoots() {
+		if dir, err := TopicDir(root, q.name.Topic); err == nil {
 			_ = q.set.handles.FS().Remove(filepath.Join(dir, strconv.Itoa(int(q.name.ID))))
 			_ = q.set.handles.FS().Remove(dir)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math/bits"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -117,12 +118,23 @@ func (s *Set) Queues() int64 { return s.queues.Load() }
 // Units returns the sum of Queue.Len.
 func (s *Set) Units() int64 { return s.units.Load() }
 
-// RemoveTopic durably removes the directories of topics and everything in them.
-func (s *Set) RemoveTopic(topics ...string) error {
-	dirs := []string{s.dir}
-	if s.extDir != "" {
+// topicRoots returns the directories in which topics can have directories.
+func (s *Set) topicRoots() (dirs []string) {
+	if s.pack == nil {
+		dirs = append(dirs, s.dir)
+	}
+	if s.hasExt() {
 		dirs = append(dirs, s.extDir)
 	}
+	return dirs
+}
+
+// RemoveTopic durably removes the directories of topics and everything in them.
+func (s *Set) RemoveTopic(topics ...string) error {
+	dirs := slices.DeleteFunc(s.topicRoots(), func(dir string) bool { // saves two system calls for each topic
+		_, err := s.handles.FS().Stat(dir)
+		return errors.Is(err, fs.ErrNotExist)
+	})
 	for _, topic := range topics {
 		if err := s.removeTopic(topic, dirs); err != nil {
 			return fmt.Errorf("remove the consume queues of topic %s: %w", topic, err)
