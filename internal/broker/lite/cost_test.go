@@ -101,6 +101,9 @@ func TestLagEqualsAScan(t *testing.T) {
 					behind++
 				}
 			}
+			if got := c.s.Lag("G", "P", time.Time{}); got.Progress != want.Progress {
+				t.Fatalf("step %d without store times: %+v, want %+v", step, got, want)
+			}
 			if n, got := len(c.s.Behind("G", "P")), c.lag(); got != want || n != behind || len(c.s.Queues("P")) != len(c.queues) {
 				t.Fatalf("step %d: %+v in %d queues, want %+v in %d", step, got, n, want, behind)
 			}
@@ -119,6 +122,9 @@ func TestSmallChangeLooksAtFewQueues(t *testing.T) {
 			t.Errorf("%d lite topics: lag %+v after %d looks", topics, c.lag(), c.looks)
 		}
 		c.send(queueOf(1), 50_000)
+		if c.looks = 0; c.s.Lag("G", "P", time.Time{}).Unread() != int64(topics+2) || c.looks > 1 {
+			t.Errorf("%d lite topics: a lag without store times is wrong, or takes %d looks", topics, c.looks)
+		}
 		c.looks = 0
 		if err := c.s.expire(t.Context(), "P", 1002); err != nil || c.looks > 5 || len(c.queues) != topics-1 || c.queues[queueOf(0)] != nil {
 			t.Errorf("%d lite topics: %d are left after %d looks, error %v", topics, len(c.queues), c.looks, err)

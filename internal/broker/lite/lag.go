@@ -52,6 +52,9 @@ type blockLag struct {
 	stale  uint64 // a bit for each slot that has changed since sum was computed
 	behind uint64 // a bit for each slot with unfinished messages
 	sum    Lag    // of the slots in behind
+	// waiting has the number of unread messages of each slot in behind, so that a change of one slot needs no look at the others. It is 0
+	// if the number is too large, or some of the messages are delivered.
+	waiting [blockSlots]uint8
 }
 
 // markStale notes a change of a slot. Blocks that refreshLocked has not seen yet are stale as a whole.
@@ -79,18 +82,28 @@ func (s *Service) refreshLocked(c *catalog, f *family, group string, timesUntil 
 			continue
 		}
 		slots, candidates := *f.blocks[i].slots, (b.stale|b.behind)&f.blocks[i].used
+		stale, waiting := b.stale, b.waiting
 		b.stale = 0
 		var behind uint64
 		var sum Lag
 		c.unlocked(func() {
 			for n := range eachBit(candidates) {
-				if l := s.lagIn(group, slots[n].queue, timed); l.Next < l.End {
+				end := slots[n].end
+				next := end - int64(waiting[n])
+				l := Lag{Progress: Progress{Next: next, Delivered: next, End: end}, TimesMissing: true}
+				if timed || waiting[n] == 0 || stale&(1<<n) != 0 {
+					l, waiting[n] = s.lagIn(group, slots[n].queue, timed), 0
+					if l.End == end && l.Next == l.Delivered && l.Unread() <= math.MaxUint8 {
+						waiting[n] = uint8(l.Unread())
+					}
+				}
+				if l.Next < l.End {
 					behind |= 1 << n
 					sum.add(&l)
 				}
 			}
 		})
-		b.behind, b.sum, timed = behind, sum, timed && time.Now().Before(timesUntil)
+		b.behind, b.sum, b.waiting, timed = behind, sum, waiting, timed && time.Now().Before(timesUntil)
 	}
 	return g
 }
