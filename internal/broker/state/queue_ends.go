@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -40,7 +41,8 @@ func (m endsByTopic) set(topic string, id int32, end queueEnd) {
 
 // queueEnds is the table.
 type queueEnds struct {
-	s *State
+	s     *State
+	pager versioned.Pager
 
 	mu   sync.Mutex
 	ends endsFile
@@ -98,34 +100,27 @@ const pageQueues = 20_000
 func (e *queueEnds) page(after string) (page []byte, next string) {
 	st, ends := e.s.store, endsByTopic{}
 	at := st.LogEnd() // first: a topic may be deleted meanwhile
-	var queues []store.QueueName
-	keepFirst := func() { // so that no page sorts all queues
-		slices.SortFunc(queues, func(a, b store.QueueName) int { return cmp.Compare(a.Topic, b.Topic) })
-		if len(queues) > pageQueues {
-			next = queues[pageQueues-1].Topic
-			queues = slices.DeleteFunc(queues, func(q store.QueueName) bool { return q.Topic > next })
+	queues := 0
+	next = e.pager.Page(after, e.shortenedTopics, func(topic string) (full bool) {
+		for _, id := range st.QueueIDs(topic) {
+			if first, _ := st.Local().Range(topic, id); first > 0 {
+				ends.set(topic, id, queueEnd{first, at})
+				queues++
+			}
 		}
-	}
-	sortAt := 2 * pageQueues
-	for _, q := range st.Queues() {
-		if q.Topic <= after || next != "" && q.Topic > next {
-			continue
-		}
-		if first, _ := st.Local().Range(q.Topic, q.QueueID); first > 0 {
-			queues = append(queues, q)
-		}
-		if len(queues) >= sortAt {
-			keepFirst()
-			sortAt = len(queues) + pageQueues
-		}
-	}
-	keepFirst()
-	for _, q := range queues {
-		if first, _ := st.Local().Range(q.Topic, q.QueueID); first > 0 {
-			ends.set(q.Topic, q.QueueID, queueEnd{first, at})
-		}
-	}
+		return queues >= pageQueues
+	})
 	return javajson.Marshal(ends, javajson.Standard), next
+}
+
+// shortenedTopics returns the topic of each queue that has lost its first message.
+func (e *queueEnds) shortenedTopics() (topics []string) {
+	for _, q := range e.s.store.Queues() {
+		if first, _ := e.s.store.Local().Range(q.Topic, q.QueueID); first > 0 {
+			topics = append(topics, q.Topic)
+		}
+	}
+	return topics
 }
 
 func (e *queueEnds) restore(pages [][]byte) error {

@@ -66,6 +66,7 @@ type Table struct {
 	version    protocol.DataVersion
 	pending    []Deletion
 	tombstones map[string]int64
+	pager      versioned.Pager
 }
 
 // New returns an empty table. The caller calls Load, and Close at the end.
@@ -183,14 +184,13 @@ const pageNames = 20_000
 func (t *Table) Page(after string) (page []byte, next string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(t.tombstones)), func(name string) bool { return name <= after })
-	if len(names) > pageNames {
-		names, next = names[:pageNames], names[pageNames-1]
-	}
 	c := Change{Begun: t.pending, Tombstones: map[string]int64{}}
-	for _, name := range names {
-		c.Tombstones[name] = t.tombstones[name]
-	}
+	next = t.pager.Page(after, func() []string { return slices.Collect(maps.Keys(t.tombstones)) }, func(name string) (full bool) {
+		if at, ok := t.tombstones[name]; ok {
+			c.Tombstones[name] = at
+		}
+		return len(c.Tombstones) >= pageNames
+	})
 	return versioned.Encode(c), next
 }
 
