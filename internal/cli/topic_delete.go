@@ -5,6 +5,7 @@ package cli
 
 import (
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -47,6 +48,8 @@ func newTopicDelete() *cobra.Command {
 		},
 	}
 	f.addTo(cmd)
+	f.timeout = 30 * time.Second // a parent topic may have a million lite topics
+	cmd.Flags().Lookup("timeout").DefValue = f.timeout.String()
 	confirm.addTo(cmd)
 	dryRunFlag(cmd, &dryRun)
 	return cmd
