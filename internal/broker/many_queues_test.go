@@ -191,6 +191,15 @@ func TestLiteTopicRefusesMessagesUntilItsFailedDeletionIsFinished(t *testing.T) 
 	c.endsAt(queue, 1)
 }
 
+func TestWildcardClientNeedsNoSubscription(t *testing.T) {
+	t.Parallel()
+	c := start(t, lightQueues).manyLite(1)
+	c.noError(c.lite.Subscribe(&protocol.LiteSubscription{Action: protocol.LiteRemoveAll, ClientID: "c", Group: "G", Topic: "P"}, nil))
+	if got := c.next(); got.LiteTopic != "0" {
+		t.Errorf("popped %+v", got)
+	}
+}
+
 func (r *running) widePopper(queues int32) *popper {
 	p := r.popper()
 	p.topicName = r.topic(func(c *protocol.TopicConfig) { c.ReadQueueNums, c.WriteQueueNums = queues, queues })

@@ -18,7 +18,7 @@ const throttledPause = 100 * time.Millisecond
 // without messages is no error. A group starts at the first message of a lite topic.
 func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol.PopResult, error) {
 	who := protocol.LiteSubscriber{ClientID: h.ClientID, Group: h.ConsumerGroup}
-	if _, err := s.admit(who, h.Topic); err != nil {
+	if err := s.admitPoll(who, h.Topic); err != nil {
 		return nil, err
 	}
 	if h.MaxMessages < 1 || h.MaxMessages > protocol.MaxPopMessages {
@@ -69,7 +69,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 // Await is like Pop, but takes nothing. It reports whether a lite topic of the client may have messages.
 func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bool, error) {
 	who := protocol.LiteSubscriber{ClientID: h.LiteClient, Group: h.ConsumerGroup}
-	if _, err := s.admit(who, h.Topic); err != nil {
+	if err := s.admitPoll(who, h.Topic); err != nil {
 		return false, err
 	}
 	c, err := s.beginPoll(who, h.Topic)
@@ -78,6 +78,23 @@ func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bo
 	}
 	defer s.change(func() { c.polls-- })
 	return s.await(ctx, c, time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds()))*time.Millisecond)), nil
+}
+
+// admitPoll is like admit, and subscribes a new client of a wildcard group. Such a client has nothing to choose, and may send its first
+// subscription only after 30 s.
+func (s *Service) admitPoll(who protocol.LiteSubscriber, parent string) error {
+	g, err := s.admit(who, parent)
+	if err != nil || !isSet(g, attrWildcard) {
+		return err
+	}
+	s.mu.Lock()
+	c := s.clients[who]
+	subscribed := c != nil && c.has(parent)
+	s.mu.Unlock()
+	if subscribed {
+		return nil
+	}
+	return s.Subscribe(&protocol.LiteSubscription{Action: protocol.LiteReplace, ClientID: who.ClientID, Group: who.Group, Topic: parent}, nil)
 }
 
 func (s *Service) beginPoll(who protocol.LiteSubscriber, parent string) (*client, error) {
