@@ -26,7 +26,7 @@ func newConfigSet() *cobra.Command {
 		Short: "Change settings of running servers",
 		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The servers store the change, and it\n" +
 			"overrides their configuration files. The command reports settings that need a restart. On a terminal, it asks for confirmation if a\n" +
-			"lower limit makes brokers delete messages.\n\n" +
+			"lower limit makes brokers delete messages. After a restart, the flags and environment variables of a server override the change.\n\n" +
 			"In a cluster that was started with --join, the controllers store the change, and brokers that do not run or join later get it, too.\n" +
 			"--broker NAME changes one broker group, and --broker HOST:PORT one broker. Both override the value of the cluster until it is set again.\n" +
 			"Without --join, brokers that do not run are not changed.",

@@ -96,7 +96,7 @@ func (d *queueDump) head() error {
 	if d.due {
 		fourth = "DUE"
 	}
-	return d.line("%s, queue %d%s: %s\n%14s %14s %8s  %s", d.q.Topic, d.q.ID, kind, d.q.Dir, "OFFSET", "PHYSICAL", "SIZE", fourth)
+	return d.line("%s, queue %d%s: %s\n%14s %14s %8s  %s", d.q.Topic, d.q.ID, kind, d.q.Location(), "OFFSET", "PHYSICAL", "SIZE", fourth)
 }
 
 // unitLine is the JSON output for an entry, or for several invalid entries.
@@ -128,6 +128,9 @@ func (d *queueDump) put(u *inspect.Units) error {
 		d.end = u.First + u.Count
 		return d.many(u, "filler", fmt.Sprintf("filler without messages: %d entries", u.Count))
 	case inspect.UnusedUnits:
+		if d.q.Packed() { // the rest of a page takes no space
+			return nil
+		}
 		return d.many(u, "unused", fmt.Sprintf("never written: space for %d entries", u.Count))
 	case inspect.MissingUnits:
 		d.damage++

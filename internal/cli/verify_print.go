@@ -33,6 +33,9 @@ func printReport(w io.Writer, r *inspect.Report) error {
 		fmt.Fprintf(out, " (%d with an entry in consumequeue_ext)", r.Extended)
 	}
 	fmt.Fprintf(out, "\n  index  %d files with %d entries, %d correct\n", r.IndexFiles, r.Entries, r.Matched)
+	if r.LogBegin > 0 && (r.Queued < r.Units || r.Matched < r.Entries) {
+		fmt.Fprintln(out, "  entries of expired messages do not count as correct, and are no faults")
+	}
 	if len(r.NotChecked) > 0 {
 		fmt.Fprintf(out, "  not verified: %s\n", strings.Join(r.NotChecked, ", "))
 	}

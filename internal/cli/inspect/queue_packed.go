@@ -41,6 +41,17 @@ func (s *Store) findQueues(kind string) ([]*Queue, error) {
 	return queues, nil
 }
 
+// Packed reports whether the queue is in a packed index.
+func (q *Queue) Packed() bool { return len(q.Files) > 0 && q.Files[0].packed != nil }
+
+// Location returns the directory that stores the queue. Dir does not exist if the queue is packed.
+func (q *Queue) Location() string {
+	if q.Packed() {
+		return filepath.Dir(filepath.Dir(q.Dir))
+	}
+	return q.Dir
+}
+
 // open opens a file, or a page of a packed index.
 func (f *RunFile) open() (*source, error) {
 	if f.packed == nil {

@@ -22,6 +22,9 @@ func TestPackedIndex(t *testing.T) {
 	units := func() (list []string) {
 		queues, err := FindQueues(dir)
 		for _, q := range queues {
+			if !exists(q.Location()) {
+				t.Errorf("%s does not exist", q.Location())
+			}
 			err = errors.Join(err, q.Walk(t.Context(), 0, math.MaxInt64, func(u *Units) error {
 				if u.Kind != UnusedUnits {
 					list = append(list, fmt.Sprint(q.Topic, q.ID, u.First, u.Unit))
