@@ -223,21 +223,35 @@ func receiveMessages(ctx context.Context, c *call, in *receiveInput) (*received,
 	timeout := time.NewTimer(wait + time.Millisecond)
 	defer timeout.Stop()
 	for size := 0; len(out.Messages) < limit && size < maxReceivedBytes; {
-		select {
-		case d := <-r.messages:
-			r.mu.Lock()
-			r.pending[d.receipt] = d
-			r.mu.Unlock()
-			out.Messages = append(out.Messages, messageOf(d))
-			size += len(d.message.Body)
-			timeout.Reset(5 * time.Millisecond) // others that are ready
-		case <-timeout.C:
-			return out, nil
-		case <-ctx.Done():
-			return out, nil
+		d := r.next(ctx, timeout.C)
+		if d == nil {
+			break
 		}
+		r.mu.Lock()
+		r.pending[d.receipt] = d
+		r.mu.Unlock()
+		out.Messages = append(out.Messages, messageOf(d))
+		size += len(d.message.Body)
+		timeout.Reset(5 * time.Millisecond) // others that are ready
 	}
 	return out, nil
+}
+
+// next returns the next message, or nil after the timeout. A message that is ready is returned even if the timeout has passed.
+func (r *receiver) next(ctx context.Context, timeout <-chan time.Time) *delivery {
+	select {
+	case d := <-r.messages:
+		return d
+	case <-ctx.Done():
+		return nil
+	case <-timeout:
+	}
+	select {
+	case d := <-r.messages:
+		return d
+	default:
+		return nil
+	}
 }
 
 func messageOf(d *delivery) receivedMessage {
