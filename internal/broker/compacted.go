@@ -8,10 +8,15 @@ package broker
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -27,6 +32,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 	b.tier.Compactor = c
 	b.state.Add(state.Table{
 		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
+		Kind: compactedKind, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
 		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic,
 		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
 		Pending: c.Messages, // they never expire, so the removal of the group would lose them
@@ -38,6 +44,31 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 		},
 		FreesSpace: func(kind string) bool { return kind == statelog.Topic && c.Keeping() }, // the topic may be deleted
 	})
+	return nil
+}
+
+// compactedKind is a state record without content. Slaves raise their format when they copy it.
+const compactedKind = "compacted"
+
+// raiseFormatForCompaction raises the data format of the group once it has a compacted topic, because the retention of an older release would
+// delete last values. Compaction itself does not wait for that: a Java slave would pin the log.
+func (b *Broker) raiseFormatForCompaction(ctx context.Context) error {
+	var older faultlog.Fault
+	for pause := time.Second; ctx.Err() == nil; background.Wait(ctx, pause, nil) {
+		topics := b.topics.Compacted()
+		if len(topics) == 0 {
+			continue
+		}
+		if err := b.format.Require(dataformat.V4); err != nil {
+			older.Failed(b.log, slog.LevelWarn, "another broker of the group may not keep the last values of compacted topics: do not make it the master",
+				"topic", topics[0], "err", err)
+			pause = 10 * time.Second
+			continue
+		}
+		b.state.Record(compactedKind, []byte("{}"))
+		b.store.Commit()
+		<-ctx.Done()
+	}
 	return nil
 }
 

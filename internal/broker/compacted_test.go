@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -172,7 +173,6 @@ func TestCompactionWithOtherAttributes(t *testing.T) {
 			}
 		}
 	}
-	r.call(protocol.SendBatchMessage, sendExt("T", ext{"m": true}), letters("ab")...).is(protocol.MessageIllegal, "Required message key is missing")
 
 	// An earlier release has accepted this topic.
 	old := protocol.NewTopicConfig("Old")
@@ -188,6 +188,30 @@ func TestCompactionWithOtherAttributes(t *testing.T) {
 	r.hasValues("T", "b1@1 a2@2 c1@3")
 	r.hasValues("Old", "b1@1 a2@2")
 	r.success(protocol.ViewMessageByID, ext{"offset": r.first("T", 0).PhysicalOffset})
+}
+
+// Releases and RocketMQ check the key of single messages only.
+func TestBatchWithoutKeysExpiresFromCompactedTopic(t *testing.T) {
+	t.Parallel()
+	r := start(t, expiringAtOnce)
+	r.setAttributes("T", compaction).is(protocol.Success, "")
+	r.call(protocol.SendBatchMessage, sendExt("T", ext{"m": true}), letters("ab")...).is(protocol.Success, "")
+	r.sendValues("T", "c1")
+	r.hasValues("T", "a@0 b@1 c1@2")
+	r.expireAll()
+	r.hasValues("T", "c1@2")
+}
+
+func TestCompactedTopicKeepsOlderReleasesOut(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	slave := startSlave(t, master)
+	slave.until("the slave is complete", slave.state.Complete)
+	if master.format.Allows(dataformat.V4) {
+		t.Fatal("the format has risen without a compacted topic")
+	}
+	master.setAttributes("T", compaction).is(protocol.Success, "")
+	slave.until("both have the new format", func() bool { return master.format.Allows(dataformat.V4) && slave.format.Allows(dataformat.V4) })
 }
 
 func TestFullDiskLosesNoLastValue(t *testing.T) {

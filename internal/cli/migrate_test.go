@@ -119,7 +119,8 @@ func TestAttributesAreNamedInErrorsAndWarnings(t *testing.T) {
 		key, _, _ := strings.Cut(a, "=")
 		g.expect(g.admin, "topic create t --attribute "+a, false, "attribute "+key+": ")
 	}
-	g.expect(g.admin, "group create g --attribute priority.factor=101", false, "attribute priority.factor: value is not in range(0, 100)")
+	g.expect(g.admin, "group create released --attribute priority.factor=101", true, "no effect: value is not in range(0, 100)")
+	g.expect(g.admin, "group create g --attribute order.by=tag", false, "want queue or key")
 	g.expect(g.admin, "topic create t --attribute lite.topic.expiration=5", true, "no effect: it needs message.type=LITE")
 	g.expect(g.admin, "group create g --attribute lite.sub.model=Exclusive", true, "no effect: it needs lite.bind.topic")
 	g.expect(g.admin, "group create h --attribute lite.sub.client.max.event.cnt=50", true, "no effect")

@@ -35,7 +35,7 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 			delete(after, key)
 			continue
 		}
-		if old, set := after[key]; !set || old != changes[change] { // earlier releases stored any value
+		if attr.Group[key].Own { // releases accept any value for the others, so tools only warn: see attr.Table.Ineffective
 			if err := attr.Group.Check(key, changes[change]); err != nil {
 				return nil, err
 			}

@@ -60,18 +60,9 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 		return protocol.Errorf(protocol.SystemError, "the batch is too large: the limit is %d bytes for all bodies, and %d more for the other fields of the stored messages", limit, batchOverhead)
 	case err != nil:
 		return &protocol.Error{Code: protocol.MessageIllegal, Remark: err.Error()}
-	case compacted && message.EachBatchItem(m.Body, requireKey) != nil:
-		return errNoKey
 	}
 	m.NoWait = p.noWait
 	s.uniqueID = append(s.uniqueID[:0], p.unique...)
-	return nil
-}
-
-func requireKey(it message.BatchItem) error {
-	if key, _ := message.FindProperty(it.Properties, message.PropKeys); len(key) == 0 {
-		return errNoKey
-	}
 	return nil
 }
 
