@@ -11,6 +11,6 @@ func newMirror() *cobra.Command {
 		Short: "Watch and promote a cluster that follows another one",
 		Long:  "Watch and promote a mirror: a cluster whose servers were started with --mirror. -n names the name servers of the mirror.",
 	}
-	cmd.AddCommand(newMirrorStatus(), newMirrorPromote(), newMirrorUnfence())
+	cmd.AddCommand(newMirrorStatus(), newMirrorPromote(), newMirrorUnfence(), newMirrorForget())
 	return cmd
 }

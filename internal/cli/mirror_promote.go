@@ -42,9 +42,9 @@ func newMirrorPromote() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case f.force && f.undo:
-				return errors.New("--force and --undo exclude each other: a promotion cannot be undone")
+				return usagef("--force and --undo exclude each other: a promotion cannot be undone")
 			case f.cutover.Settle < 0:
-				return fmt.Errorf("--settle is %v: want 0 or more", f.cutover.Settle)
+				return usagef("--settle is %v: want 0 or more", f.cutover.Settle)
 			}
 			a, done, err := f.open()
 			if err != nil {
@@ -155,7 +155,7 @@ func (f *mirrorPromoteFlags) promotePlanned(cmd *cobra.Command, site *clusteradm
 		return f.reportSite(cmd, promotionLine{Result: "undone"}, "the source serves the clients, and the mirror follows")
 	}
 	if err := c.Run(cmd.Context()); err != nil {
-		if c.Begun() {
+		if c.Begun() && !admin.IsCode(err, protocol.IllegalOperation) {
 			cmd.PrintErrln("the cut-over is not finished: the same command continues. Until the mirror leads a group, --undo goes back")
 		}
 		return err

@@ -16,7 +16,8 @@ import (
 
 // Mirror is the part of the State of a cluster that was created as a mirror. It is replaced, never modified.
 type Mirror struct {
-	Groups []MirroredGroup `json:"groups"` // by their numbers
+	Groups []MirroredGroup     `json:"groups"` // by their numbers
+	Undo   protocol.MirrorUndo `json:"undo,omitzero"`
 }
 
 // MirroredGroup is a broker group of the source. As an event, it adds the group or replaces its decision.
@@ -25,6 +26,9 @@ type MirroredGroup struct {
 	Cluster  string            `json:"cluster"`
 	Settings map[string]string `json:"settings"` // of the source's master when the group was found
 	protocol.MirrorDecision
+	// Forgotten is set while the group has left the source. It has no brokers, and keeps its number, which decides the ports of later groups.
+	Forgotten bool   `json:"forgotten,omitempty"`
+	Undo      string `json:"undo,omitempty"` // only in an event, see protocol.LeadMirrorHeader
 }
 
 // MaxMirroredGroups is the highest number of groups of a mirror.
@@ -61,7 +65,36 @@ func (m *Mirror) Promoted() (n int) {
 }
 
 // Follows reports whether the cluster is a mirror that is not completely promoted. m may be nil.
-func (m *Mirror) Follows() bool { return m != nil && m.Promoted() < max(len(m.Groups), 1) }
+func (m *Mirror) Follows() bool { return m != nil && m.Promoted() < max(len(m.Copied()), 1) }
+
+// Copied returns the groups that are not forgotten.
+func (m *Mirror) Copied() []MirroredGroup {
+	return slices.DeleteFunc(slices.Clone(m.Groups), func(g MirroredGroup) bool { return g.Forgotten })
+}
+
+// Forgot reports whether a group is forgotten. m may be nil.
+func (m *Mirror) Forgot(name string) bool {
+	g := m.Group(name)
+	return g != nil && g.Forgotten
+}
+
+// undo begins or ends an undo.
+func (m *Mirror) undo(e *MirroredGroup) error {
+	switch {
+	case m.Promoted() > 0:
+		return refusal("the mirror leads a group already, which cannot be undone: finish the cut-over")
+	case e.Phase == protocol.MirrorUndoing:
+		m.Undo = protocol.MirrorUndo{ID: e.Undo, Running: true}
+	case e.Undo != m.Undo.ID:
+		return refusal("a later 'goddard mirror promote --undo' has taken over")
+	case m.Undo.Running:
+		m.Undo.Running = false
+		for i := range m.Groups {
+			m.Groups[i].Phase = protocol.MirrorFollowing
+		}
+	}
+	return nil
+}
 
 // groupName is State.groupName for a mirror. Groups that are added after the promotion get the usual names, as far as these are free.
 func (m *Mirror) groupName(number int) string {
@@ -82,7 +115,7 @@ func (s *State) mirror(e *MirroredGroup) error {
 	if s.Mirror == nil {
 		return refusal("this cluster is no mirror")
 	}
-	next := &Mirror{slices.Clone(s.Mirror.Groups)}
+	next := &Mirror{slices.Clone(s.Mirror.Groups), s.Mirror.Undo}
 	known, g := next.Group(e.Name), s.Group(e.Name)
 	switch {
 	case known == nil && !mirroredName.MatchString(e.Name):
@@ -93,8 +126,22 @@ func (s *State) mirror(e *MirroredGroup) error {
 		next.Groups = append(next.Groups, *e)
 	case known.Phase == protocol.MirrorPromoted && e.Phase != protocol.MirrorPromoted:
 		return refusal("group %s is promoted, which cannot be undone", e.Name)
+	case e.Phase == protocol.MirrorForgotten:
+		if known.Forgotten, known.Phase = true, protocol.MirrorFollowing; len(next.Copied()) == 0 {
+			return refusal("%s is the last group of this mirror: promote the mirror, or stop it", e.Name)
+		}
+	case known.Forgotten && (e.Phase != protocol.MirrorFollowing || !next.Follows()):
+		return refusal("the mirror has forgotten group %s: run the command again", e.Name)
+	case known.Forgotten: // the source has the group again
+		known.Forgotten, known.Settings = false, e.Settings
+	case e.Phase == protocol.MirrorUndoing || e.Phase == protocol.MirrorFollowing:
+		if err := next.undo(e); err != nil {
+			return err
+		}
 	case g != nil && g.Epoch > 0:
 		return nil
+	case !e.Forced && next.Undo.Admits(e.Undo) != nil:
+		return next.Undo.Admits(e.Undo)
 	default: // another server may be the first one now
 		known.MirrorDecision = e.MirrorDecision
 		s.Groups = slices.DeleteFunc(s.Groups, func(other *Group) bool { return other == g })

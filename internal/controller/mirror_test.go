@@ -50,3 +50,35 @@ func TestMirroredGroupWaitsForItsFirstServer(t *testing.T) {
 		t.Errorf("with two further groups, the names are %q, want %q", got, want)
 	}
 }
+
+func TestUndoAndPromotionExcludeEachOther(t *testing.T) {
+	t.Parallel()
+	s := &State{Mirror: new(Mirror)}
+	for _, step := range []struct {
+		name, group, phase, undo string
+		accepted                 bool
+	}{
+		{"a group is found", "a", protocol.MirrorFollowing, "", true},
+		{"another one", "b", protocol.MirrorFollowing, "", true},
+		{"an undo", "a", protocol.MirrorUndoing, "1", true},
+		{"an earlier cut-over", "b", protocol.MirrorPromoted, "", false},
+		{"a cut-over during the undo", "b", protocol.MirrorForwarding, "1", false},
+		{"a second undo", "a", protocol.MirrorUndoing, "2", true},
+		{"the first one ends", "a", protocol.MirrorFollowing, "1", false},
+		{"the second one ends", "a", protocol.MirrorFollowing, "2", true},
+		{"a new cut-over", "b", protocol.MirrorForwarding, "2", true},
+		{"the earlier cut-over, whose fence is gone", "b", protocol.MirrorPromoted, "", false},
+		{"a group leaves", "b", protocol.MirrorForgotten, "", true},
+		{"its promotion", "b", protocol.MirrorPromoted, "2", false},
+		{"the last group leaves", "a", protocol.MirrorForgotten, "", false},
+		{"the group returns", "b", protocol.MirrorFollowing, "", true},
+		{"the new cut-over promotes", "b", protocol.MirrorPromoted, "2", true},
+		{"a late undo", "a", protocol.MirrorUndoing, "3", false},
+		{"a promoted group is forgotten", "b", protocol.MirrorForgotten, "", false},
+	} {
+		e := &MirroredGroup{Name: step.group, Undo: step.undo, MirrorDecision: protocol.MirrorDecision{Phase: step.phase}}
+		if err := s.Apply(Event{Mirror: e}).Err; (err == nil) != step.accepted {
+			t.Fatalf("%s: %v", step.name, err)
+		}
+	}
+}

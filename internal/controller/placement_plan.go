@@ -183,6 +183,9 @@ func (p *planning) addHolder(id string, groups []string) {
 func (p *planning) adopt() {
 	next := p.Placement
 	for number, name := range p.state.ServerGroups() {
+		if next.NextNumber = number + 1; p.state.Mirror.Forgot(name) {
+			continue
+		}
 		placed := PlacedGroup{Name: name, Number: number}
 		for _, s := range next.Servers {
 			placed.Hosts = append(placed.Hosts, s.ID)
@@ -193,7 +196,7 @@ func (p *planning) adopt() {
 			}
 		}
 		placed.Target = slices.Clone(placed.Hosts)
-		next.Groups, next.NextNumber = append(next.Groups, placed), number+1
+		next.Groups = append(next.Groups, placed)
 	}
 }
 

@@ -133,7 +133,9 @@ func (c *Controller) Assignment() Assignment {
 	p, id := c.state.Placement, nodeName(c.storage.nodeID)
 	if p == nil {
 		for number, name := range c.state.ServerGroups() {
-			a.Groups = append(a.Groups, AssignedGroup{name, number})
+			if !c.state.Mirror.Forgot(name) {
+				a.Groups = append(a.Groups, AssignedGroup{name, number})
+			}
 		}
 		return a
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -75,7 +76,13 @@ func (n *node) openMirror(ctx context.Context) error {
 		if err != nil {
 			return errors.New(strings.Replace(err.Error(), "--cluster-key-file", "--mirror-key-file", 1))
 		}
-		dial = key.Dial
+		dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := key.Dial(ctx, addr)
+			if err != nil && strings.Contains(err.Error(), "--cluster-key-file") {
+				err = fmt.Errorf("--mirror-key-file must have the cluster key of the source: %w", err)
+			}
+			return conn, err
+		}
 	}
 	n.mirror.remote = mirror.Dial(c.NameServers, dial, c.Credentials)
 	n.stops = append(n.stops, n.mirror.remote.Close)
@@ -142,11 +149,28 @@ func (n *node) findGroups(ctx context.Context, c *controller.Controller) error {
 		err = errors.New("the name servers of the source know no broker")
 	}
 	for _, name := range slices.Sorted(maps.Keys(masters)) {
-		if c.Mirror().Group(name) == nil {
+		if g := c.Mirror().Group(name); g == nil || g.Forgotten {
 			err = cmp.Or(err, n.addMirrored(ctx, c, name, masters[name]))
 		}
 	}
+	for _, g := range c.Mirror().Copied() {
+		if _, listed := masters[g.Name]; err == nil && !listed && g.Phase == protocol.MirrorFollowing {
+			err = fmt.Errorf("the source has no broker of %s. If the group was removed for good, run 'goddard mirror forget %[1]s'", g.Name)
+		}
+	}
 	return err
+}
+
+// checkLeftSource returns an error if the source lists a group. The name servers of a lost site list none.
+func (n *node) checkLeftSource(ctx context.Context, group string) error {
+	if n.mirror.remote == nil {
+		return nil
+	}
+	masters, _ := n.mirror.remote.Masters(ctx)
+	if _, listed := masters[group]; listed {
+		return protocol.Errorf(protocol.IllegalOperation, "the source still has brokers of %s: drain the group there, and remove it first", group)
+	}
+	return nil
 }
 
 func (n *node) addMirrored(ctx context.Context, c *controller.Controller, name string, master mirror.Master) error {

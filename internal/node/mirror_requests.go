@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -114,14 +115,17 @@ func (n *node) mirrorStatus() protocol.MirrorStatus {
 		status.Source = n.cfg.Mirror.NameServers
 	}
 	if fault := n.mirror.fault.Load(); fault != nil && *fault != nil {
-		status.Fault = (*fault).Error()
+		status.Fault = strings.ReplaceAll((*fault).Error(), "\n", "; ")
 	}
 	running := map[string]protocol.MirrorGroup{}
 	for _, b := range n.mirroredBrokers() {
 		g := b.MirrorStatus()
+		g.Reason = strings.ReplaceAll(g.Reason, "\n", "; ")
 		running[g.Name] = g
 	}
-	for _, g := range c.Mirror().Groups {
+	view := c.Mirror()
+	status.Undo = view.Undo
+	for _, g := range view.Copied() {
 		absent := protocol.MirrorGroup{Name: g.Name, Cluster: g.Cluster, State: protocol.MirrorPromoted, Forced: g.Forced}
 		if g.Phase != protocol.MirrorPromoted {
 			absent.State, absent.Reason = protocol.MirrorConnecting, errNoMirrorBroker.Error()
@@ -167,10 +171,14 @@ func (n *node) leadMirror(ctx context.Context, c *controller.Controller, h proto
 		return askMirror[protocol.MirrorStatus](ctx, client, view.Leader, protocol.LeadMirror, h)
 	}
 	var err error
-	switch g := *view.Group(h.Group); h.Phase {
-	case protocol.MirrorFollowing, protocol.MirrorForwarding:
-		if g.Phase = h.Phase; h.Phase == protocol.MirrorForwarding {
+	g := *view.Group(h.Group)
+	switch g.Undo = h.Undo; h.Phase {
+	case protocol.MirrorFollowing, protocol.MirrorForwarding, protocol.MirrorUndoing, protocol.MirrorForgotten:
+		switch g.Phase = h.Phase; h.Phase {
+		case protocol.MirrorForwarding:
 			err = n.copyMetadata(ctx, c) // clients need their users from now on
+		case protocol.MirrorForgotten:
+			err = n.checkLeftSource(ctx, g.Name)
 		}
 		if err == nil {
 			err = c.ChangeMirror(ctx, g)

@@ -14,6 +14,7 @@ package clusteradmin
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,6 +48,7 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
+	undoID    string // see protocol.LeadMirrorHeader
 
 	saving   sleep.Mutex // guards redirect while groups are promoted
 	redirect protocol.Redirect
@@ -54,7 +56,7 @@ type Cutover struct {
 
 // NewCutover checks that the name servers of the clients can name the mirror, and reads how far an earlier attempt has got. It changes nothing.
 func NewCutover(ctx context.Context, o CutoverOptions) (*Cutover, error) {
-	c := &Cutover{CutoverOptions: o}
+	c := &Cutover{CutoverOptions: o, undoID: o.Mirror.undo.ID}
 	if err := o.Mirror.Silent; err != nil {
 		c.reportf("warning: %v", err)
 	}
@@ -74,6 +76,9 @@ func (c *Cutover) Begun() bool { return !c.redirect.To.IsZero() }
 func (c *Cutover) Run(ctx context.Context) error {
 	if len(c.Mirror.Unpromoted()) < len(c.Mirror.Groups) && !c.Begun() {
 		return errors.New("this mirror leads already, but the name servers of its old source do not name it: stop that site, unless it runs as the mirror")
+	}
+	if err := c.Mirror.undo.Admits(c.undoID); err != nil {
+		return err
 	}
 	if !c.redirect.Settled {
 		// Storing the present redirect again tests the rights. A missing right must show before the mirror accepts clients.
@@ -107,6 +112,17 @@ func (c *Cutover) Run(ctx context.Context) error {
 		return err
 	}
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
+}
+
+// checkNotUndone keeps a cut-over that was undone from changing the source again. The controllers of the mirror refuse its promotions in any
+// case, so a server that does not respond is no reason to stop.
+func (c *Cutover) checkNotUndone(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if status, err := askMirrorStatus(ctx, c.Mirror.conn, c.Mirror.responding[0]); err == nil {
+		return status.Undo.Admits(c.undoID)
+	}
+	return nil
 }
 
 // checkSource returns an error if a Java broker has something that the mirror would lose.
@@ -184,7 +200,7 @@ func (c *Cutover) moveClients(ctx context.Context) error {
 // setPhase returns when all servers of the mirror forward to the source, or only follow it.
 func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	for _, g := range c.Mirror.Unpromoted() {
-		if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: g.Name, Phase: phase}); err != nil {
+		if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: g.Name, Phase: phase, Undo: c.undoID}); err != nil {
 			return err
 		}
 	}
@@ -201,10 +217,10 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 
 // promote fences a group at the source, and makes its mirror lead.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
-	var err error
+	err := c.checkNotUndone(ctx)
 	lasting := context.WithoutCancel(ctx) // between fence and election, no site stores messages
 	switch {
-	case g.State == protocol.MirrorPromoted:
+	case err != nil, g.State == protocol.MirrorPromoted:
 	case !c.isJava(ctx, g):
 		err = fenceGoddard(lasting, c.Source, g.Name, c.Mirror.Site)
 	default:
@@ -216,7 +232,10 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Mirror.change(lasting, protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted}); err != nil {
+	if err := c.Mirror.change(lasting, protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted, Undo: c.undoID}); err != nil {
+		if admin.IsCode(err, protocol.IllegalOperation) {
+			return fmt.Errorf("%w. If sends fail, the source is still fenced: repeat the undo", err)
+		}
 		return fmt.Errorf("the source is fenced, so sends fail: %w", err)
 	}
 	c.reportf("%s: the source is fenced, and the mirror leads", g.Name)
@@ -236,12 +255,36 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	if i := slices.IndexFunc(c.Mirror.Groups, isPromoted); i >= 0 {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	if err := Unfence(ctx, c.Source, c.ClientNameServers); err != nil {
+	// Another command may have fenced the source, and be about to promote. The controllers of the mirror admit only one of the two.
+	c.undoID = rand.Text()
+	if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}); err != nil {
 		return err
 	}
-	c.reportf("the name servers name the source: waiting %v for clients to notice", c.Settle)
-	if !sleep.For(ctx, c.Settle) {
-		return ctx.Err()
+	if c.Begun() || slices.ContainsFunc(c.Mirror.copies, func(g protocol.MirrorGroup) bool { return g.Forwarding }) {
+		if err := c.unfence(ctx); err != nil {
+			return err
+		}
+		c.reportf("the name servers name the source: waiting %v for clients to notice", c.Settle)
+		if !sleep.For(ctx, c.Settle) {
+			return ctx.Err()
+		}
+	}
+	if err := c.unfence(ctx); err != nil { // a fence or redirect of that command may have been on its way
+		return err
 	}
 	return c.setPhase(ctx, protocol.MirrorFollowing)
+}
+
+// unfence ends the fences and redirects of the source, unless a later undo has taken over: a new cut-over may have followed that.
+func (c *Cutover) unfence(ctx context.Context) error {
+	if err := persist(ctx, func() error { // the server that responds may not know of this undo yet
+		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
+		if err == nil && status.Undo.ID != c.undoID {
+			return errors.New("a later 'goddard mirror promote --undo' has taken over")
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	return Unfence(ctx, c.Source, c.ClientNameServers)
 }

@@ -50,7 +50,9 @@ func ownMaster(ctx context.Context, a *admin.Conn, group string) (admin.Node, er
 	if err != nil {
 		return admin.Node{}, err
 	}
-	if g := groups[group]; g != nil && g.Master() != "" {
+	if g := groups[group]; g == nil {
+		return admin.Node{}, fmt.Errorf("the source has no master of %s: start the servers of the group. If it was removed for good, run 'goddard mirror forget %[1]s'", group)
+	} else if g.Master() != "" {
 		return nodeAt(group, g.Master()), nil
 	}
 	return admin.Node{}, fmt.Errorf("the source has no master of %s: start the servers of the group", group)
@@ -147,7 +149,7 @@ func (c *Cutover) readRedirects(ctx context.Context) (err error) {
 			return err
 		}
 		for name := range groups {
-			if !slices.ContainsFunc(c.Mirror.Groups, func(g protocol.MirrorGroup) bool { return g.Name == name }) {
+			if _, copied := c.Mirror.Group(name); !copied {
 				return fmt.Errorf("the name server %s has the broker group %s, which the mirror lacks, so clients would lose its queues: see 'goddard mirror status'", addr, name)
 			}
 		}
@@ -159,6 +161,9 @@ func (c *Cutover) readRedirects(ctx context.Context) (err error) {
 func (c *Cutover) save(ctx context.Context, change func(*protocol.Redirect)) error {
 	c.saving.Lock()
 	defer c.saving.Unlock()
+	if err := c.checkNotUndone(ctx); err != nil {
+		return err
+	}
 	change(&c.redirect)
 	return setRedirect(ctx, c.Source, c.ClientNameServers, &c.redirect)
 }

@@ -26,7 +26,8 @@ import (
 func persist(ctx context.Context, step func() error) error {
 	for began := time.Now(); ; {
 		err := step()
-		final := admin.IsCode(err, protocol.NoPermission) || admin.IsCode(err, protocol.IllegalOperation) || admin.IsCode(err, protocol.RequestCodeNotSupported)
+		final := admin.IsCode(err, protocol.NoPermission) || admin.IsCode(err, protocol.IllegalOperation) || admin.IsCode(err, protocol.RequestCodeNotSupported) ||
+			admin.IsCode(err, protocol.ControllerInvalidRequest)
 		if err == nil || final || time.Since(began) > takeoverTimeout || !sleep.For(ctx, takeoverPoll) {
 			return err
 		}

@@ -27,6 +27,7 @@ type MirrorSite struct {
 	responding []string               // servers
 	copies     []protocol.MirrorGroup // at all servers
 	fault      error                  // why groups, users or settings are not copied
+	undo       protocol.MirrorUndo
 }
 
 // ReadMirrorSite asks all servers of a mirror what they have copied.
@@ -37,12 +38,19 @@ func ReadMirrorSite(ctx context.Context, a *admin.Conn) (*MirrorSite, error) {
 
 func (m *MirrorSite) read(ctx context.Context) error {
 	report, err := ReportMirror(ctx, m.conn, "")
-	if errors.Is(err, ErrNoMirror) || err == nil && len(report.Copies) == 0 {
+	if errors.Is(err, ErrNoMirror) {
 		return errors.New("this cluster mirrors no broker group: give the name servers of the servers that run with --mirror")
 	} else if err != nil {
 		return err
 	}
-	*m = MirrorSite{conn: m.conn, Source: report.Source}
+	if len(report.Copies) == 0 { // then each server has a fault, but only the leader of the controllers knows the cause
+		err := errors.New("the mirror has copied no broker group yet")
+		for _, f := range report.Faults {
+			err = fmt.Errorf("%w; server %s: %s", err, f.Server, f.Reason)
+		}
+		return err
+	}
+	*m = MirrorSite{conn: m.conn, Source: report.Source, undo: report.undo}
 	for _, c := range report.Copies {
 		if m.copies = append(m.copies, c.MirrorGroup); !slices.Contains(m.responding, c.Server) {
 			m.responding = append(m.responding, c.Server)
@@ -96,6 +104,28 @@ func (m *MirrorSite) Force(ctx context.Context) (err error) {
 		err = errors.Join(err, m.change(ctx, protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted, Force: true}))
 	}
 	return err
+}
+
+// Group returns the copy of a group that is furthest.
+func (m *MirrorSite) Group(name string) (g protocol.MirrorGroup, ok bool) {
+	if i := slices.IndexFunc(m.Groups, func(g protocol.MirrorGroup) bool { return g.Name == name }); i >= 0 {
+		return m.Groups[i], true
+	}
+	return g, false
+}
+
+// Forget stops the copy of a group that has left the source. The servers keep its stores.
+func (m *MirrorSite) Forget(ctx context.Context, group string) error {
+	if err := m.change(ctx, protocol.LeadMirrorHeader{Group: group, Phase: protocol.MirrorForgotten}); err != nil {
+		return err
+	}
+	return persist(ctx, func() error {
+		err := m.read(ctx)
+		if _, copied := m.Group(group); err == nil && copied {
+			return fmt.Errorf("a server of the mirror still has %s: see 'goddard mirror status'", group)
+		}
+		return err
+	})
 }
 
 // QueueEnd is where the copy of a queue has ended. The offsets from there on belong to other messages than at the source.

@@ -24,6 +24,8 @@ type MirrorReport struct {
 	Source []string      `json:"source" doc:"name servers of the source"`
 	Copies []MirrorCopy  `json:"copies" doc:"sorted by broker group and server"`
 	Faults []MirrorFault `json:"faults"`
+
+	undo protocol.MirrorUndo
 }
 
 // MirrorCopy is the copy of one broker group at one server.
@@ -66,7 +68,7 @@ func ReportMirror(ctx context.Context, a *admin.Conn, addr string) (*MirrorRepor
 		}
 		return s, nil
 	})
-	r := &MirrorReport{Source: first.Source, Copies: []MirrorCopy{}, Faults: []MirrorFault{}}
+	r := &MirrorReport{Source: first.Source, Copies: []MirrorCopy{}, Faults: []MirrorFault{}, undo: first.Undo}
 	for _, s := range append(all, first) {
 		for _, g := range s.Groups {
 			r.Copies = append(r.Copies, MirrorCopy{s.Server, g})

@@ -95,14 +95,22 @@ const (
 func (f *Follower) Run(ctx context.Context) error {
 	f.m.Store.Confirm(f.m.Store.LogEnd()) // the source has confirmed all of it
 	if f.Phase() == protocol.MirrorPromoted {
-		return nil
+		return f.endCopy()
 	}
 	err := background.RunAll(ctx, f.awaitPromotion, f.followLog, f.followTables, f.followObjects, f.keepProgress)
 	if errors.Is(err, errPromoted) {
 		f.d.Logger.Info("the mirror is promoted, and no longer follows its source", "log_end", f.m.Store.LogEnd())
-		return nil
+		return f.endCopy()
 	}
 	return err
+}
+
+// endCopy is called after the promotion. The first tables are copied without waiting for the log: see tables.isFirstCopy.
+func (f *Follower) endCopy() error {
+	if f.HasTables() {
+		return nil
+	}
+	return f.d.State.ForgetDeliveries()
 }
 
 // Standing returns what the controllers have decided.

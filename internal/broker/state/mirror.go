@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/timer"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // What a mirror needs beyond Follow.
@@ -32,4 +34,16 @@ func (s *State) SaveApplied(ctx context.Context) error {
 		}
 	}
 	return inOrder(s.Unapplied, s.d.Offsets.Flush, s.Sync)
+}
+
+// ForgetDeliveries is called after Follow if the tables may be ahead of a log that will not grow any further. Their progress would skip the
+// delayed, timed and half messages whose delivery is in the missing part. Lead then searches the whole log for what was delivered.
+func (s *State) ForgetDeliveries() error {
+	begin, _ := s.store.LogRange()
+	s.progress.setTimers(&timer.Progress{ReadTime: s.d.Timers.Now().UnixMilli(), Decided: -1, First: begin, LogOffset: begin})
+	s.d.Offsets.TruncateTopic(protocol.TopicTransHalf, true, func(int32) int64 { return 0 })
+	if err := s.d.Delay.Apply([]byte(`{"offsetTable":{}}`)); err != nil {
+		return err
+	}
+	return s.d.Offsets.Flush() // with all other tables: see Sync
 }

@@ -28,6 +28,30 @@ const (
 // MirrorForwarding is the phase in which a mirror serves clients, and forwards their writes to the source.
 const MirrorForwarding = "forwarding"
 
+// Values of LeadMirrorHeader.Phase in which no group stays.
+const (
+	MirrorUndoing   = "undoing"   // begins a MirrorUndo, for all groups. MirrorFollowing ends it
+	MirrorForgotten = "forgotten" // stops the copy of a group that has left the source
+)
+
+// MirrorUndo is the last undo of a cut-over. An undo ends the fences of the source, so a cut-over that has begun before the end of the undo
+// must not promote.
+type MirrorUndo struct {
+	ID      string `json:"id"` // random; "": there was none
+	Running bool   `json:"running,omitempty"`
+}
+
+// Admits returns an error unless a cut-over may go on that has seen an ID at its beginning.
+func (u MirrorUndo) Admits(seen string) error {
+	switch {
+	case u.Running:
+		return Errorf(IllegalOperation, "the cut-over is being undone: wait for 'goddard mirror promote --undo', or repeat it if it was interrupted")
+	case u.ID != seen:
+		return Errorf(IllegalOperation, "'goddard mirror promote --undo' has undone this cut-over meanwhile")
+	}
+	return nil
+}
+
 // MirrorEpoch is the epoch of the part of a log that a mirror has copied.
 const MirrorEpoch = 1
 
@@ -47,6 +71,7 @@ type MirrorStatus struct {
 	Servers []string      `json:"servers"`         // likewise, of all servers of the mirror
 	Fault   string        `json:"fault,omitempty"` // why new groups, users or settings are not copied
 	Groups  []MirrorGroup `json:"groups"`
+	Undo    MirrorUndo    `json:"undo,omitzero"`
 }
 
 // MirrorGroup is the copy of one broker group at one server. Times are Unix milliseconds; 0: unknown.
@@ -80,6 +105,7 @@ type LeadMirrorHeader struct {
 	// Force leads with what the mirror has. Otherwise the source must be fenced, and the mirror first copies the rest of its log and its tables.
 	Force   bool   `header:"force"`
 	Phase   string `header:"phase,omitempty"` // see MirrorDecision; "": MirrorPromoted
+	Undo    string `header:"undo,omitempty"`  // the MirrorUndo.ID that a cut-over has seen, or that of this undo
 	Relayed bool   `header:"relayed"`         // by a server, to the leader of the controllers
 }
 
