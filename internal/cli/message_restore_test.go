@@ -51,3 +51,36 @@ func TestMessageRestore(t *testing.T) {
 	}
 	restore("0 messages sent, 2 exist, 2 not sent")
 }
+
+func TestMessageRestoreOfSeveralGroupsKeepsNewerValues(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	c := testcluster.Start(t, testcluster.Config{Brokers: 1})
+	must(t, c, "", "topic", "create", "prices", "--queues", "8", "--attribute", "cleanup.policy=COMPACTION")
+	must(t, c, "", "produce", "prices", "--quiet", "--key-separator", "=", "tea=newer")
+	args, host := []string{"message", "restore"}, netip.MustParseAddrPort("127.0.0.1:10911")
+	for start, values := range map[int64]string{500: "tea=outdated milk=outdated milk=last salt=outdated salt=", 510: "half:rice=committed rice=committed"} {
+		var log []byte
+		for value := range strings.FieldsSeq(values) {
+			id, half := strings.CutPrefix(value, "half:")
+			key, body, _ := strings.Cut(id, "=")
+			r := message.Record{
+				Topic: []byte("prices"), Body: []byte(body), PhysicalOffset: start + int64(len(log)), BornHost: host, StoreHost: host,
+				Properties: message.AppendProperty(message.AppendProperty(nil, message.PropUniqueKey, id), message.PropKeys, key),
+			}
+			if half {
+				r.Topic = []byte(protocol.TopicTransHalf)
+			}
+			log = message.AppendRecord(log, &r)
+		}
+		args = append(args, filepath.Join(t.TempDir(), fmt.Sprintf("%020d", start)))
+		if err := os.WriteFile(args[len(args)-1], log, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out := must(t, c, "", args...); !strings.Contains(out, "5 messages sent, 1 exist, 0 not sent") {
+		t.Errorf("restore: %s", out)
+	}
+	if out := run(t, c, "", "topic", "export", "prices", "--latest").out; strings.Contains(out, "outdated") || strings.Count(out, "\n") != 3 {
+		t.Errorf("last values: %s", out)
+	}
+}

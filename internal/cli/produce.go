@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -73,7 +75,7 @@ func newProduce() *cobra.Command {
 	flags.StringArrayVarP(&f.properties, "property", "p", nil, "property as NAME=VALUE; can be repeated")
 	flags.StringVar(&f.shardingKey, "sharding-key", "", "messages with the same sharding key go to the same queue")
 	flags.StringVar(&f.keySeparator, "key-separator", "", "the text before the first occurrence of this separator is the key of the message, the rest is its body")
-	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic")
+	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic; implies --shard-by-key unless a flag chooses the queue")
 	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key, as compacted topics need")
 	flags.StringVar(&f.queue, "queue", "", "queue to send to, BROKER:NUMBER (default: all queues in turn)")
 	flags.IntVar(&f.count, "count", 1, "how often to send all messages")
@@ -102,6 +104,9 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 		return err
 	}
 	defer done()
+	if err := f.checkCompaction(cmd, topic); err != nil {
+		return err
+	}
 	options := []client.ProducerOption{f.option(), client.SendTimeout(f.timeout)}
 	if f.group != "" {
 		options = append(options, client.ProducerGroup(f.group))
@@ -112,6 +117,34 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 	}
 	defer func() { _ = p.Close() }()
 	return f.send(cmd, p, template, queue, bodies)
+}
+
+// checkCompaction refuses tombstones for a topic that is not compacted, and warns if the values of a key would go to different queues.
+func (f *produceFlags) checkCompaction(cmd *cobra.Command, topic string) error {
+	spread := !f.shardByKey && f.queue == "" && f.shardingKey == ""
+	if f.tombstone {
+		f.shardByKey = f.shardByKey || spread
+	} else if !spread || f.quiet || f.keySeparator == "" && len(f.keys) == 0 {
+		return nil
+	}
+	a, err := f.admin(f.timeout)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = a.Close() }()
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	defer cancel()
+	configs, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{}, topic) // the send reports what is wrong
+	for _, c := range configs {
+		switch compacted := protocol.IsCompacted(c.Attributes); {
+		case f.tombstone && !compacted:
+			return fmt.Errorf("--tombstone: topic %s is not compacted", topic)
+		case !f.tombstone && compacted && (c.WriteQueueNums > 1 || len(configs) > 1):
+			cmd.PrintErrf("goddard: topic %s is compacted, and a value replaces only those in its queue: add --shard-by-key\n", topic)
+			return nil
+		}
+	}
+	return nil
 }
 
 // template returns the fields that all messages have in common, and the queue of --queue.

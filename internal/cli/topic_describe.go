@@ -152,7 +152,7 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	}
 	size := fmt.Sprintf("%d messages in %d queues", total, len(d.Queues))
 	if c := d.Compaction; c != nil {
-		size = fmt.Sprintf("%d messages in %d queues; compaction keeps %d of them, and has removed %d others",
+		size = fmt.Sprintf("%d messages in %d queues; compaction keeps %d of them, and has removed %d others, which the column MESSAGES still counts",
 			max(total-c.RemovedMessages, 0), len(d.Queues), c.CompactedMessages, c.RemovedMessages)
 	}
 	if d.lacksQueues && len(d.Queues) == 0 {

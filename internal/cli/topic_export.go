@@ -55,7 +55,7 @@ func newTopicExport() *cobra.Command {
 	flags.StringVar(&f.choice.until, "until", "", "only messages stored up to this time")
 	flags.StringVarP(&f.choice.key, "key", "k", "", "only messages with this key")
 	flags.StringArrayVar(&f.queues, "queue", nil, "only this queue, BROKER:NUMBER; can be repeated")
-	flags.BoolVar(&f.latest, "latest", false, "only the last message of each key in each queue, without deleted keys, as after compaction")
+	flags.BoolVar(&f.latest, "latest", false, "only the newest message of each key, without deleted keys")
 	return cmd
 }
 
@@ -85,19 +85,24 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 			cmd.PrintErrf("goddard: %s is down: if it has messages of topic %s, the export lacks them\n", b.Name, topic)
 		}
 	}
+	var last messageadmin.LastValues
+	if f.latest {
+		if last, err = messageadmin.FindLastValues(cmd.Context(), a, spans, &sel); err != nil {
+			return err
+		}
+	}
 	var count int64
 	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
 		for _, s := range spans {
-			messages := messageadmin.Chosen(cmd.Context(), a, s, &sel)
-			if f.latest {
-				messages = messageadmin.Latest(messages)
-			}
-			for m, err := range messages {
+			for m, err := range messageadmin.Chosen(cmd.Context(), a, s, &sel) {
 				if cmd.Context().Err() != nil {
 					return errors.New("interrupted")
 				}
 				if err != nil {
 					return err
+				}
+				if f.latest && !last.Has(m) {
+					continue
 				}
 				line := exportLineOf(m)
 				if line.Fault != "" {

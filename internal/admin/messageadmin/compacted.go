@@ -5,36 +5,40 @@ package messageadmin
 
 import (
 	"context"
-	"iter"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Latest returns those messages of one queue that compaction would keep: the last one of each key, unless its body is empty. It iterates over
-// messages twice, and keeps the keys in memory.
-func Latest(messages iter.Seq2[*Stored, error]) iter.Seq2[*Stored, error] {
-	return func(yield func(*Stored, error) bool) {
-		last := map[string]int64{}
-		for m, err := range messages {
+// LastValues has the last message of each key.
+type LastValues map[string]lastValue
+
+type lastValue struct {
+	place  topicadmin.Place
+	stored int64 // ms
+}
+
+// FindLastValues reads the chosen messages. If a key is in several queues, as after a change of their number, the store time decides.
+func FindLastValues(ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpan, choice *Selection) (LastValues, error) {
+	all := LastValues{}
+	for _, s := range spans {
+		for m, err := range Chosen(ctx, a, s, choice) {
 			if err != nil {
-				yield(nil, err)
-				return
+				return nil, err
 			}
-			last[m.Property(message.PropKeys)] = m.QueueOffset
-		}
-		for m, err := range messages {
-			if err == nil {
-				if key := m.Property(message.PropKeys); key == "" || len(m.Body) == 0 || m.QueueOffset < last[key] {
-					continue
-				}
-			}
-			if !yield(m, err) {
-				return
+			key := m.Property(message.PropKeys)
+			if last := all[key]; key != "" && (m.StoreTimestamp >= last.stored || last.place == s.At(last.place.Offset)) {
+				all[key] = lastValue{m.Place(), m.StoreTimestamp}
 			}
 		}
 	}
+	return all, nil
+}
+
+// Has reports whether a message is the last one of its key, and no tombstone.
+func (v LastValues) Has(m *Stored) bool {
+	return len(m.Body) > 0 && v[m.Property(message.PropKeys)].place == m.Place()
 }
 
 // EndOfMessages returns the offset behind the last message in a span, or its start if it has none. It makes a binary search, because a compacted

@@ -117,45 +117,8 @@ type resending struct {
 	routes  map[string]*route.Route // by topic; nil where there is none
 	summary ResendSummary
 	last    time.Time // when the last one was sent
-}
-
-// Errors of Restore.
-var (
-	ErrExists   = errors.New("the cluster has this message")
-	ErrInternal = errors.New("the message was delayed, timed, part of a transaction or a retry")
-)
-
-// Restore sends messages to their topics that a broker has removed from its log, and reports each. It does not send those that exist, because
-// their producers have sent them again (ErrExists), and those in topics of brokers (ErrInternal). An error that would also affect the next
-// message ends it.
-func Restore(ctx context.Context, a *admin.Conn, dryRun bool, messages []*Stored, report func(Resent) error) error {
-	r := &resending{a: a, job: &ResendJob{ToTopic: true}, routes: map[string]*route.Route{}}
-	for _, m := range messages {
-		done := Resent{Stored: m, Topic: string(m.Topic)}
-		if done.Err = checkRestore(ctx, a, m); done.Err == nil && !dryRun {
-			done.To, done.Code, done.Err = r.send(context.WithoutCancel(ctx), admin.Broker{}, m)
-		}
-		if err := done.Err; err != nil && !aboutMessage(err) && !errors.Is(err, ErrExists) && !errors.Is(err, ErrInternal) {
-			return fmt.Errorf("send message %s again: %w", m.ID(), err)
-		}
-		if err := errors.Join(report(done), ctx.Err()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkRestore returns an error if a message should not be restored.
-func checkRestore(ctx context.Context, a *admin.Conn, m *Stored) error {
-	topic := string(m.Topic)
-	if protocol.IsSystemTopic(topic) || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
-		return ErrInternal
-	}
-	found, err := ByKey(ctx, a, admin.Target{}, KeyQuery{Topic: topic, Key: m.ID(), Unique: true, Max: 1})
-	if len(found) > 0 {
-		return ErrExists
-	}
-	return err
+	// keyQueue is the queue of a compacted topic that has the key of the next message, or zero.
+	keyQueue protocol.MessageQueue
 }
 
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
@@ -265,6 +228,9 @@ func (r *resending) send(ctx context.Context, from admin.Broker, m *Stored) (p t
 	q, err := queueFor(rt, from, m)
 	if err != nil {
 		return topicadmin.Place{}, 0, err
+	}
+	if slices.Contains(rt.Write, r.keyQueue) {
+		q = r.keyQueue
 	}
 	b, _ := rt.Broker(q.BrokerName)
 	p, code, _, err = r.sendTo(ctx, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
