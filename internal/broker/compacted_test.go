@@ -143,6 +143,19 @@ func TestReplicasFetchCompactedMessages(t *testing.T) {
 		complete()
 	}
 
+	// Damage that nobody reads is repaired, too.
+	slave.stop()
+	unread := slave.segments()[0]
+	intact, err := os.ReadFile(unread)
+	slave.noError(err)
+	slave.noError(os.WriteFile(unread, make([]byte, len(intact)), 0o600))
+	slave = startWith(t, slave.cfg)
+	slave.follow(master)
+	slave.until("the segment is fetched again", func() bool {
+		content, _ := os.ReadFile(unread)
+		return string(content) == string(intact)
+	})
+
 	// A master skips no message until the operator says so.
 	path := master.segments()[0]
 	master.noError(os.Truncate(path, 10))

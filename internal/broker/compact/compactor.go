@@ -145,6 +145,7 @@ const roundPause = 10 * time.Second
 // Run copies and merges, in every role, until ctx ends.
 func (c *Compactor) Run(ctx context.Context) error {
 	var fault faultlog.Fault
+	var pass scrub
 	for scheduled := time.Now(); ; {
 		var r *request
 		select {
@@ -163,6 +164,7 @@ func (c *Compactor) Run(ctx context.Context) error {
 		if r != nil {
 			close(r.done)
 		}
+		c.continueScrub(ctx, &pass)
 		if err == nil {
 			fault.Resolved(c.d.Logger, "compaction works again")
 		} else if ctx.Err() == nil {

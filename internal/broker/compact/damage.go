@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -39,6 +40,42 @@ func (c *Compactor) failed(s *segment, err error) error {
 	}
 	return fmt.Errorf("%w. A replica fetches the messages again, so make another broker the master, or put a copy of the file back. "+
 		"To go on without its %d messages, create the file %s", err, s.Count, c.d.Files.Path(s.Name+skipSuffix))
+}
+
+const (
+	scrubInterval = 24 * time.Hour
+	scrubBytes    = 16 << 20 // in each round
+)
+
+// scrub is a pass that reads all segments. Nobody else reads those of a replica, which would notice damage only as the master.
+type scrub struct {
+	began time.Time
+	read  map[string]bool // by name of the segment; nil: the pass is complete
+}
+
+// continueScrub reads the next segments. A pass begins at the start, and then after each scrubInterval.
+func (c *Compactor) continueScrub(ctx context.Context, pass *scrub) {
+	if pass.read == nil {
+		if time.Since(pass.began) < scrubInterval {
+			return
+		}
+		*pass = scrub{time.Now(), map[string]bool{}}
+	}
+	c.working.Lock()
+	defer c.working.Unlock()
+	var size int64
+	for _, q := range c.catalog.all() {
+		for _, s := range q.Segments {
+			if pass.read[s.Name] {
+				continue
+			}
+			_, _ = c.load(ctx, &s) // it records damage, which the next round reports
+			if pass.read[s.Name], size = true, size+s.Size; size >= scrubBytes {
+				return
+			}
+		}
+	}
+	pass.read = nil
 }
 
 // repair looks whether the damaged segments of a queue were put back or given up. It returns an error for the others.
