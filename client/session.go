@@ -418,7 +418,7 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 	body := s.heartbeat()
 	s.eachBroker(func(addr string) {
 		_, err := s.callWithTimeout(ctx, "heartbeat", addr, &remoting.Command{Code: protocol.HeartBeat, Body: body})
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && s.warnings.due("heartbeat "+addr, time.Now()) { // each rebalance repeats a refused heartbeat
 			s.cfg.logger.Warn("heartbeat failed", "addr", addr, "err", err)
 		}
 	})

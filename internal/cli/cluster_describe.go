@@ -90,6 +90,9 @@ func newClusterDescribe() *cobra.Command {
 				}
 				infos, inSync, syncErr := addReplicas(ctx, a, f.target, infos)
 				asking.Wait()
+				if inSync != nil && noteRedirect(cmd, a) { // these controllers do not know the listed brokers
+					inSync = nil
+				}
 				head, err := servers+controllers, errors.Join(err, syncErr)
 				if outage != nil && err == nil && whole && outage.Cause != clusteradmin.ServersDown { // all brokers of a group may be missing
 					err = outage

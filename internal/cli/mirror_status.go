@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -24,7 +25,7 @@ func newMirrorStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show how far a mirror is behind its source",
 		Long: "Show the lag of each broker group at each server of a mirror, in bytes and seconds. The seconds grow while the source does not answer.\n" +
-			"The exit code is 1 if a copy has stopped or cannot read the source, or if a server does not respond.",
+			"The exit code is 1 if a copy has stopped or cannot read the source, if a server does not respond, or during a cut-over.",
 		Example: "  goddard mirror status -n standby1:9876\n  goddard mirror status -n standby1:9876 --max-lag 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if maxLag < 0 {
@@ -36,6 +37,9 @@ func newMirrorStatus() *cobra.Command {
 			}
 			defer done()
 			report, err := clusteradmin.ReportMirror(cmd.Context(), a, "")
+			if err == nil || errors.Is(err, clusteradmin.ErrNoMirror) {
+				noteRedirect(cmd, a)
+			}
 			if errors.Is(err, clusteradmin.ErrNoMirror) {
 				return fmt.Errorf("%w: give -n the address of a server that was started with --mirror", err)
 			} else if err != nil {
@@ -48,6 +52,15 @@ func newMirrorStatus() *cobra.Command {
 	_ = cmd.Flags().MarkHidden("cluster") // a mirror is one cluster
 	cmd.Flags().DurationVar(&maxLag, "max-lag", 0, "also exit with 1 if a copy is not complete yet, or is further behind than this")
 	return cmd
+}
+
+// noteRedirect reports whether the name servers are those of the source of a cut-over, and then prints a note.
+func noteRedirect(cmd *cobra.Command, a *admin.Conn) bool {
+	to := clusteradmin.RedirectedTo(cmd.Context(), a)
+	if !to.IsZero() {
+		cmd.PrintErrf("note: since a cut-over, these name servers name the brokers of another site. Ask that site, with -n '%s'\n", readable(to.String()))
+	}
+	return !to.IsZero()
 }
 
 func printMirrorCopies(w io.Writer, copies []clusteradmin.MirrorCopy, format string) error {
@@ -74,6 +87,9 @@ func printMirrorCopies(w io.Writer, copies []clusteradmin.MirrorCopy, format str
 // mirrorFaults returns what is wrong with a mirror. With a maxLag of 0, any lag is allowed.
 func mirrorFaults(r *clusteradmin.MirrorReport, maxLag time.Duration) error {
 	var faults []error
+	if r.Unfinished() {
+		faults = append(faults, errors.New("a cut-over is not finished, and clients may depend on both sites: 'goddard mirror promote' continues it, or goes back with --undo"))
+	}
 	for _, f := range r.Faults {
 		faults = append(faults, fmt.Errorf("server %s: %s", f.Server, readable(f.Reason)))
 	}

@@ -25,6 +25,7 @@ func TestMirrorStatusAsksAllServers(t *testing.T) {
 		{`{"name":"a","state":"copying"}`, "--max-lag 1m", 1, "a at second is not complete"},
 		{`{"name":"a","state":"stopped","reason":"overtaken"}`, "", 1, "a at second has stopped: overtaken"},
 		{`{"name":"a","state":"connecting","reason":"timeout"}`, "", 1, "cannot read the source: timeout"},
+		{`{"name":"a","state":"following","forwarding":true}`, "", 1, "a cut-over is not finished"},
 		{"", "", 1, "server second: no broker group"},
 		{"{", "", 1, "ask for the state of the mirror"},
 	} {

@@ -39,6 +39,9 @@ func (c *call) mirrorProblems() (errs, warnings []problem) {
 		return nil, nil
 	}
 	warn := func(text string) { warnings = append(warnings, problem{Level: levelWarning, Text: text}) }
+	if c.snap.Mirror.Unfinished() {
+		warn(c.say("A cut-over is not finished, and clients may depend on both sites."))
+	}
 	for _, f := range c.snap.Mirror.Faults {
 		warn(c.say("Server %s of the mirror: %s", f.Server, f.Reason))
 	}

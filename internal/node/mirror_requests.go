@@ -255,8 +255,8 @@ func (p *promotion) leads(ctx context.Context) bool {
 	return err == nil && slices.ContainsFunc(status.Groups, func(g protocol.MirrorGroup) bool { return g.Name == p.request.Group && g.Leads })
 }
 
-// ownServerWait is how long a planned promotion waits for this server after another one has finished. Clients are connected to this one.
-const ownServerWait = 300 * time.Millisecond
+// lastServerWait is how long a planned promotion waits for the other servers after one has finished.
+const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst returns the broker that becomes the first master: one that has everything, or with Force the one that has most.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
@@ -264,7 +264,7 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	if p.request.Force {
 		timeout = reportTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	asking, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	type answer struct {
 		finished
@@ -274,7 +274,7 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	answers := make(chan answer, len(servers))
 	for _, addr := range servers {
 		go func() {
-			f, err := askMirror[finished](ctx, p.client, addr, protocol.FinishMirror, p.request)
+			f, err := askMirror[finished](asking, p.client, addr, protocol.FinishMirror, p.request)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", addr, err)
 			}
@@ -287,11 +287,9 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 		switch a := <-answers; {
 		case a.err != nil:
 			errs = append(errs, a.err)
-		case a.Server == self && !p.request.Force:
-			return a.finished, nil
 		default:
 			if candidates = append(candidates, a.finished); !p.request.Force {
-				time.AfterFunc(ownServerWait, cancel)
+				time.AfterFunc(lastServerWait, cancel)
 			}
 		}
 	}
@@ -299,7 +297,15 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 		return finished{}, fmt.Errorf("no server of the mirror can lead %s: %w", p.request.Group, errors.Join(errs...))
 	}
 	rank := map[bool]int{true: 1}
-	return slices.MaxFunc(candidates, func(a, b finished) int {
+	first := slices.MaxFunc(candidates, func(a, b finished) int {
 		return cmp.Or(rank[a.HasTables]-rank[b.HasTables], cmp.Compare(a.LogEnd, b.LogEnd), rank[a.Server == self]-rank[b.Server == self])
-	}), nil
+	})
+	if first.Server != self && !p.request.Force { // clients are connected to this server, which may lack only some state records
+		again, cancel := context.WithTimeout(ctx, lastServerWait)
+		defer cancel()
+		if own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request); err == nil {
+			return own, nil
+		}
+	}
+	return first, nil
 }

@@ -252,13 +252,19 @@ func TestGrowingServerSharesItsDefinitions(t *testing.T) {
 // consoleOf sends a request to the API of the console of a server. The password is that which any server has printed.
 func (c *cluster) consoleOf(s *server, method, path string) (status int, body string) {
 	c.t.Helper()
+	return c.sendToConsole(s, method, path, "{}")
+}
+
+// sendToConsole is consoleOf for a request with a body.
+func (c *cluster) sendToConsole(s *server, method, path, input string) (status int, body string) {
+	c.t.Helper()
 	addrs := httpAddress.FindAllStringSubmatch(s.log.String(), -1) // of each start
 	for _, printed := range append([]*server{s}, c.servers...) {
 		password := firstPassword.FindStringSubmatch(printed.log.String())
 		if password == nil {
 			continue
 		}
-		req, _ := http.NewRequest(method, "http://"+addrs[len(addrs)-1][1]+"/api/v1"+path, strings.NewReader("{}"))
+		req, _ := http.NewRequest(method, "http://"+addrs[len(addrs)-1][1]+"/api/v1"+path, strings.NewReader(input))
 		req.SetBasicAuth("admin", password[1])
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := http.DefaultClient.Do(req)

@@ -79,6 +79,7 @@ func TestPlannedPromotionThereAndBack(t *testing.T) {
 		west.awaitOutput(true, "the mirror leads", "mirror", "promote", "--settle", "0")
 	}
 	west.awaitOutput(false, "finish the cut-over", "mirror", "promote", "--undo")
+	east.awaitOutput(false, west.nameServer, "mirror", "status")
 
 	east.killAndRestart()
 	rawClient(t, east.broker)(protocol.ServiceNotAvailable, protocol.SendMessageV2, sendOrder, 0, "LATE")
@@ -92,6 +93,20 @@ func TestPlannedPromotionThereAndBack(t *testing.T) {
 	east.awaitOutput(true, "second-order", "message", "browse", "orders")
 	west.kill()
 	west.returnAsMirror(east)
+}
+
+// The gRPC endpoint reads a half message before it ends the transaction.
+func TestForwardingMirrorShowsWhatItHasAcknowledged(t *testing.T) {
+	t.Parallel()
+	_, west := startWithStandby(t)
+	ask := rawClient(t, west.askStandby(protocol.LeadMirror, protocol.LeadMirrorHeader{Group: brokerName, Phase: protocol.MirrorForwarding}).Groups[0].Addr)
+	for i := range 5 {
+		_, at, err := message.ParseOffsetID(ask(protocol.Success, protocol.SendMessageV2, sendOrder, 0, fmt.Sprint("ID", i)).Fields.Text("msgId"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		ask(protocol.Success, protocol.ViewMessageByID, "offset=%d", at)
+	}
 }
 
 func TestPromotionNeedsTheKeysOfBothSites(t *testing.T) {
@@ -116,6 +131,7 @@ func TestPromotionNeedsTheKeysOfBothSites(t *testing.T) {
 	run(false, "--source-context", "mirror", "promote", "--settle", "0")
 	run(true, "the mirror follows", "mirror", "promote", "--settle", "0", "--source-context", "east", "--undo")
 	west.awaitOutput(false, "is a mirror", "topic", "create", "orders")
+	run(true, "gRPC clients fail", "mirror", "promote", "--settle", "0", "--source-context", "east")
 	run(true, "the mirror leads", "mirror", "promote", "--settle", "0", "--source-context", "east")
 	run(false, "key", "mirror", "unfence", "-y", "-n", east.nameServer)
 	east.awaitOutput(true, "", "topic", "create", "orders")

@@ -48,6 +48,22 @@ func (r *MirrorReport) Promoted() bool {
 	return len(r.Copies) > 0 && !slices.ContainsFunc(r.Copies, func(c MirrorCopy) bool { return c.State != protocol.MirrorPromoted })
 }
 
+// Unfinished reports whether a cut-over or its undo has begun, and not ended.
+func (r *MirrorReport) Unfinished() bool {
+	return !r.Promoted() && (r.undo.Running || slices.ContainsFunc(r.Copies, func(c MirrorCopy) bool { return c.Forwarding }))
+}
+
+// RedirectedTo returns the site to which the name servers send their clients. It is zero if there is none, or if they do not say.
+func RedirectedTo(ctx context.Context, a *admin.Conn) protocol.Site {
+	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.GetRedirect})
+	if err == nil {
+		if r, err := admin.Read[protocol.Redirect](resp, "the redirect"); err == nil {
+			return r.To
+		}
+	}
+	return protocol.Site{}
+}
+
 // ReportMirror asks all servers of a mirror for their state. It gets their addresses from the broker at addr, or from a name server if addr
 // is "".
 func ReportMirror(ctx context.Context, a *admin.Conn, addr string) (*MirrorReport, error) {

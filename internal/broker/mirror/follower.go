@@ -88,6 +88,7 @@ const (
 	standingPause = 20 * time.Millisecond  // between two looks at the Standing while clients may wait for the promotion
 	connectPause  = 500 * time.Millisecond // between two attempts to connect
 	stoppedPause  = 10 * time.Second       // likewise for a stopped mirror: the right source may come back
+	finishPause   = 3 * time.Second        // in which the promotion follows Finish, see session.finishing
 	masterPause   = 5 * time.Second        // between two questions whether the source has another master
 )
 
@@ -232,6 +233,7 @@ func (f *Follower) finishOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.finishing.Store(new(time.Now().Add(finishPause)))
 	for _, step := range []func(context.Context) error{s.awaitLog, f.refreshTables, s.awaitLog, f.d.State.SaveApplied, f.copyObjects} {
 		if err := step(ctx); err != nil {
 			return err

@@ -4,19 +4,33 @@
 package mirror
 
 import (
+	"context"
+	"time"
+
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // ErrReadOnly is the response of a mirror to everything but read-only tools.
 var ErrReadOnly = &protocol.Error{
 	Code:   protocol.NoPermission,
-	Remark: "this cluster is a mirror, and read-only: use its source, or promote it with 'goddard mirror promote'",
+	Remark: protocol.MirrorReadOnly + ": use its source, or promote it with 'goddard mirror promote'",
 }
 
 // Restrict returns a route that refuses its requests while the mirror follows, unless they only read. The role refuses those that need a master.
 func (f *Follower) Restrict(r router.Route) router.Route {
+	if view := r.Handle; r.Code == protocol.ViewMessageByID {
+		r.Handle = func(x *remoting.Exchange) (*remoting.Command, error) {
+			var h protocol.ViewRequest
+			if header.Decode(x.Request.Fields, &h) == nil {
+				f.awaitRecord(h.Offset)
+			}
+			return view(x)
+		}
+	}
 	if onlyReads(r) {
 		return r
 	}
@@ -33,6 +47,21 @@ func (f *Follower) Restrict(r router.Route) router.Route {
 	}
 	r.Inline, r.Handle = restricted(r.Inline), restricted(r.Handle)
 	return r
+}
+
+// awaitRecord lets a mirror that forwards copy a record whose offset a client has just got from the source. The gRPC endpoint reads the
+// record to check the rights for the end of a transaction, and for a dead letter.
+func (f *Follower) awaitRecord(offset int64) {
+	s := f.session.Load()
+	if s == nil || offset < f.m.Store.Released() || f.Phase() != protocol.MirrorForwarding {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // clients wait for 3 s
+	defer cancel()
+	_ = s.awaitLog(ctx) // after an error, the record is not found
+	for offset >= f.m.Store.Released() && offset < f.m.Store.LogEnd() && ctx.Err() == nil {
+		background.Wait(ctx, time.Millisecond, nil)
+	}
 }
 
 func onlyReads(r router.Route) bool {

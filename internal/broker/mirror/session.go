@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -26,6 +27,9 @@ type session struct {
 	asks    chan chan struct{} // see awaitLog
 	wake    chan struct{}
 	ended   chan struct{}
+	// finishing is set while the log is copied only for awaitLog. A fenced source still writes state records. A broker with more of them than
+	// the first master would have to cut its log, and then read all of it again.
+	finishing atomic.Pointer[time.Time] // until when
 
 	// Used by copyLog only.
 	end     int64  // where the next record belongs
@@ -167,6 +171,10 @@ func (s *session) awaitLog(ctx context.Context) error {
 
 func (s *session) copyLog(ctx context.Context) error {
 	for ctx.Err() == nil {
+		if until := s.finishing.Load(); until != nil && time.Now().Before(*until) && len(s.asks)+len(s.waiters) == 0 {
+			background.Wait(ctx, time.Until(*until), s.wake)
+			continue
+		}
 		before := s.end
 		behind, err := s.round(ctx)
 		switch {

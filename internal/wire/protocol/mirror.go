@@ -52,6 +52,9 @@ func (u MirrorUndo) Admits(seen string) error {
 	return nil
 }
 
+// MirrorReadOnly begins the remark with which a mirror refuses a request.
+const MirrorReadOnly = "this cluster is a mirror, and read-only"
+
 // MirrorEpoch is the epoch of the part of a log that a mirror has copied.
 const MirrorEpoch = 1
 
