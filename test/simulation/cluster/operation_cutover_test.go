@@ -88,7 +88,12 @@ func (w *world) cutOver(rng *rand.Rand, disturbed bool) {
 			w.outage(faults, []*server{pick(faults, slices.Concat(w.servers(), w.standby))}, (*server).kill)
 		})
 		if rng.IntN(2) == 0 {
-			w.logf("undo: %v", attempt(patience, (*clusteradmin.Cutover).Undo))
+			w.do("undo", func() error {
+				if err := attempt(patience, (*clusteradmin.Cutover).Undo); err != nil && !strings.Contains(err.Error(), "finish the cut-over") {
+					return err
+				}
+				return nil
+			})
 		}
 		w.do("cut over", func() error { return attempt(patience, (*clusteradmin.Cutover).Run) })
 		return
