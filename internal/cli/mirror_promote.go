@@ -4,8 +4,10 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"time"
 
@@ -112,7 +114,7 @@ func (f *clusterFlags) reportSite(cmd *cobra.Command, line promotionLine, text s
 	return err
 }
 
-func (f *mirrorPromoteFlags) openSource(nameServers []string) (*admin.Conn, error) {
+func (f *mirrorPromoteFlags) openSource(cmd *cobra.Command, nameServers []string) (*admin.Conn, error) {
 	if len(nameServers) == 0 {
 		return nil, errors.New("the servers run without --mirror, so they copy nothing: add the flag, or use --force")
 	}
@@ -130,6 +132,12 @@ func (f *mirrorPromoteFlags) openSource(nameServers []string) (*admin.Conn, erro
 		if err != nil {
 			return nil, fmt.Errorf("--source-context: %w", err)
 		}
+		theirs, _ := os.ReadFile(source.keyFile) // an unreadable key is reported when it is used
+		ours, _ := os.ReadFile(f.keyFile)
+		if !f.undo && !bytes.Equal(bytes.TrimSpace(theirs), bytes.TrimSpace(ours)) {
+			cmd.PrintErrln("warning: the sites have different cluster keys, so gRPC clients can fail at the old endpoints from the redirect on. " +
+				"To avoid that, interrupt this command, run it with --undo, and give both sites the same key")
+		}
 	}
 	return source.admin(f.timeout)
 }
@@ -139,7 +147,7 @@ func (f *mirrorPromoteFlags) promotePlanned(cmd *cobra.Command, site *clusteradm
 	o.Mirror, o.Report = site, func(text string) { cmd.PrintErrln(text) }
 	o.Allow = func(found migration.Findings) error { return allowMove(cmd, found, migration.Mirror, f.accepted) }
 	var c *clusteradmin.Cutover
-	if o.Source, err = f.openSource(site.Source); err == nil {
+	if o.Source, err = f.openSource(cmd, site.Source); err == nil {
 		defer func() { _ = o.Source.Close() }()
 		c, err = clusteradmin.NewCutover(cmd.Context(), o)
 	}

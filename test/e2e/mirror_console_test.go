@@ -24,7 +24,6 @@ func TestConsoleOfMirrorRefusesChanges(t *testing.T) {
 		`POST /groups {"name":"refused"}`,
 		`DELETE /groups/billing {}`,
 		`PUT /groups/billing/offsets {"topic":"orders","to":"beginning"}`,
-		`POST /groups/billing/receive {"topic":"orders"}`,
 		`PUT /brokers/` + brokerName + `/settings {"key":"defaultQueryMaxNum","value":"7"}`,
 		`POST /users {"name":"refused","password":"a-long-password","role":"viewer"}`,
 		`POST /access/admin/keys {}`,

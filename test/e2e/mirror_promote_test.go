@@ -131,7 +131,7 @@ func TestPromotionNeedsTheKeysOfBothSites(t *testing.T) {
 	run(false, "--source-context", "mirror", "promote", "--settle", "0")
 	run(true, "the mirror follows", "mirror", "promote", "--settle", "0", "--source-context", "east", "--undo")
 	west.awaitOutput(false, "is a mirror", "topic", "create", "orders")
-	run(true, "gRPC clients fail", "mirror", "promote", "--settle", "0", "--source-context", "east")
+	run(true, "gRPC clients can fail", "mirror", "promote", "--settle", "0", "--source-context", "east")
 	run(true, "the mirror leads", "mirror", "promote", "--settle", "0", "--source-context", "east")
 	run(false, "key", "mirror", "unfence", "-y", "-n", east.nameServer)
 	east.awaitOutput(true, "", "topic", "create", "orders")

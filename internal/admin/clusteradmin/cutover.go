@@ -90,10 +90,6 @@ func (c *Cutover) Run(ctx context.Context) error {
 		if err := c.checkSource(ctx); err != nil {
 			return err
 		}
-		if _, err := askMirrorStatus(ctx, c.Source, c.Mirror.responding[0]); err != nil {
-			c.reportf("warning: the mirror does not accept the keys of the source (%v). gRPC clients fail from now on, until they use the endpoints of the mirror. "+
-				"To avoid that, interrupt this command, run it with --undo, and give both sites the same cluster key", err)
-		}
 		if err := c.awaitCopy(ctx); err != nil {
 			return err
 		}
