@@ -207,9 +207,23 @@ func (m *Master) runRounds(ctx context.Context) error {
 			fault.Resolved(m.d.Logger, "topics and groups agree with the cluster's metadata again")
 		case ctx.Err() == nil:
 			fault.FailedBecause(m.d.Logger, slog.LevelWarn, "topics and groups of this broker may differ from the cluster's metadata, retrying", err)
+			m.postponeChanges()
 			if retry = time.After(retryPause); errors.Is(err, metadata.ErrInvalid) {
 				retry = time.After(refusedPause)
 			}
+		}
+	}
+}
+
+// postponeChanges leaves what has changed during a failed round to the retry, unless a request waits. The round itself may have changed a
+// table, and would otherwise be repeated without a pause.
+func (m *Master) postponeChanges() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.waiting) == 0 {
+		select {
+		case <-m.wake:
+		default:
 		}
 	}
 }

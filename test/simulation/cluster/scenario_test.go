@@ -111,3 +111,19 @@ func TestShrinkIsRefusedWhileOnlyASlaveRuns(t *testing.T) {
 		}
 	})
 }
+
+// Each attempt of the master to apply the deletion changes the topic, and fails. Without a pause between them, virtual time stands still.
+func TestTopicIsRecreatedWhileADiskIsFull(t *testing.T) {
+	scenario(t, "one-replica,recreate", func(w *world) {
+		recreated, disk := w.model.topics["recreated"], w.servers()[2].disk
+		w.sleep(3 * time.Second)
+		w.model.locked(func() { recreated.paused = true })
+		w.sleep(3 * time.Second)
+		disk.SetCapacity(disk.UsedBytes() + 8192)
+		time.AfterFunc(faultTime, func() { disk.SetCapacity(w.diskBytes) })
+		w.sleep(2 * time.Second)
+		w.recreate(recreated, func() {})
+		w.sleep(2 * faultTime)
+		w.must(w.auditTopic(recreated))
+	})
+}
