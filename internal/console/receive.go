@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
 // receivers lets programs without a RocketMQ client consume over HTTP. For each group and topic that is asked for there is one
@@ -211,7 +212,11 @@ func receiveMessages(ctx context.Context, c *call, in *receiveInput) (*received,
 	if in.Max != 0 {
 		limit = min(max(in.Max, 1), maxUnacknowledged)
 	}
-	if _, err := c.admin.TopicRoute(ctx, in.Topic); err != nil {
+	route, err := c.admin.TopicRoute(ctx, in.Topic)
+	if err == nil && c.snap != nil && c.snap.Mirror != nil { // a member would wait until the promotion
+		err = groupadmin.MayConsume(ctx, c.admin, route, in.Topic, in.Group)
+	}
+	if err != nil {
 		return nil, err
 	}
 	r, release, err := c.receivers.use(subscription{in.Group, in.Topic, in.Tag})

@@ -14,8 +14,9 @@ func TestConsoleOfMirrorRefusesChanges(t *testing.T) {
 	source.awaitOutput(true, "first-order", "consume", "orders", "--group", "billing", "--max", "1")
 	c := &cluster{t: t}
 	eventually(t, "the console of the mirror shows the group", func() bool {
+		_, overview := c.consoleOf(standby, "GET", "/overview")
 		status, body := c.consoleOf(standby, "GET", "/groups/billing")
-		return status == 200 && strings.Contains(body, "orders")
+		return strings.Contains(overview, "following") && status == 200 && strings.Contains(body, "orders")
 	})
 	for _, request := range []string{
 		`POST /topics {"name":"refused"}`,
@@ -24,6 +25,7 @@ func TestConsoleOfMirrorRefusesChanges(t *testing.T) {
 		`POST /groups {"name":"refused"}`,
 		`DELETE /groups/billing {}`,
 		`PUT /groups/billing/offsets {"topic":"orders","to":"beginning"}`,
+		`POST /groups/billing/receive {"topic":"orders"}`,
 		`PUT /brokers/` + brokerName + `/settings {"key":"defaultQueryMaxNum","value":"7"}`,
 		`POST /users {"name":"refused","password":"a-long-password","role":"viewer"}`,
 		`POST /access/admin/keys {}`,

@@ -22,6 +22,7 @@ func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateRespon
 	if !s.leads.Load() {
 		return head, nil, protocol.Errorf(protocol.SlaveNotAvailable, "this broker is a slave, too")
 	}
+	s.d.Format.SavePeers()
 	s.recorder.Start()
 	head.Recorder = s.recorder.ID()
 	head.LogOffset = s.store.LogEnd() // before anything is read: a change that is recorded meanwhile is applied again

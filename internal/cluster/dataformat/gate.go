@@ -155,17 +155,29 @@ func (g *Gate) raiseLocked(version int) error {
 	if version > Current {
 		return fmt.Errorf("the group uses data format %d, and this binary understands formats up to %d: upgrade this server", version, Current)
 	}
-	for higher, p := range g.peers {
-		if higher > version && p.lastSeen != nil {
-			p.save() // a single broker writes state records from now on, which the next start must not take for a sign of unknown peers
-		}
-	}
+	g.savePeersLocked(version) // a single broker writes state records from now on
 	if err := write(g.o.FS, g.o.Root, version); err != nil {
 		return err
 	}
 	g.stored.Store(int64(version))
 	g.o.Logger.Info("the format of the data directory has risen; older brokers cannot join this group any more", "format", version)
 	return nil
+}
+
+// SavePeers is called before a master writes state records for a reader that may be no peer, such as a mirror. Otherwise the next start would
+// take the records for a sign of unknown peers.
+func (g *Gate) SavePeers() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.savePeersLocked(g.Stored())
+}
+
+func (g *Gate) savePeersLocked(above int) {
+	for higher, p := range g.peers {
+		if higher > above && p.lastSeen != nil {
+			p.save()
+		}
+	}
 }
 
 // Admit is called by a master before it sends its log to the peer at addr, which understands a format. It returns an error if the

@@ -102,6 +102,9 @@ func (w *world) refused(err error, text string) {
 func undoAfterFence(w *world, rng *rand.Rand) {
 	startMirror(w, rng)
 	w.awaitMirror()
+	w.servers()[0].stop() // after its restart, the source must not take the mirror for a slave of an older release
+	w.servers()[0].start()
+	w.awaitMirror()
 	slow := filteredNetwork{w.operator, func(frame []byte) bool {
 		if bytes.Contains(frame, []byte(`"phase":"promoted"`)) {
 			if err := w.command(patience, func(ctx context.Context, site *clusteradmin.MirrorSite, _ *admin.Conn) error {
