@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -107,17 +108,7 @@ func (s *Scheduler) cancel(ctx context.Context, h protocol.RecallHandle, group s
 	if err != nil {
 		return a, err
 	}
-	var p []byte
-	for _, property := range [][2]string{
-		{message.PropTags, "_RECALL_TAG_"}, {message.PropTimerDelUniqueKey, h.ID}, {message.PropUniqueKey, h.ID},
-		{message.PropTimerDeliverMs, strconv.FormatInt(h.DeliverAt, 10)}, {message.PropBornTimestamp, strconv.FormatInt(by.BornTimestamp, 10)},
-		{message.PropProducerGroup, group}, {message.PropTimerOutMs, strconv.FormatInt(id.slot, 10)},
-		{message.PropRealTopic, h.Topic}, {message.PropRealQueueID, "0"},
-	} {
-		p = message.AppendProperty(p, property[0], property[1])
-	}
-	by.Topic, by.QueueID, by.PreparedOffset = wheelQueue.Topic, wheelQueue.QueueID, t.due
-	by.Body, by.Properties = []byte("0"), message.AppendInMapOrder(nil, p, nil)
+	by = cancellationOf(&t, h, group, by)
 	result := make(outcome, 1)
 	s.store.Append(&by, result)
 	s.store.Commit()
@@ -139,6 +130,32 @@ func (s *Scheduler) cancel(ctx context.Context, h protocol.RecallHandle, group s
 		return a, fmt.Errorf("the message is cancelled, but may be delivered after a crash, because the cancellation is not on disk: %w", err)
 	}
 	return a, nil
+}
+
+// cancellationOf returns the message that cancels a timed message. The other arguments are those of Cancel.
+func cancellationOf(t *timed, h protocol.RecallHandle, group string, by store.Message) store.Message {
+	var p []byte
+	for _, property := range [][2]string{
+		{message.PropTags, "_RECALL_TAG_"}, {message.PropTimerDelUniqueKey, h.ID}, {message.PropUniqueKey, h.ID},
+		{message.PropTimerDeliverMs, strconv.FormatInt(h.DeliverAt, 10)}, {message.PropBornTimestamp, strconv.FormatInt(by.BornTimestamp, 10)},
+		{message.PropProducerGroup, group}, {message.PropTimerOutMs, strconv.FormatInt(t.slot, 10)},
+		{message.PropRealTopic, h.Topic}, {message.PropRealQueueID, "0"},
+	} {
+		p = message.AppendProperty(p, property[0], property[1])
+	}
+	by.Topic, by.QueueID, by.PreparedOffset = wheelQueue.Topic, wheelQueue.QueueID, t.due
+	by.Body, by.Properties = []byte("0"), message.AppendInMapOrder(nil, p, nil)
+	return by
+}
+
+// skipCancelled is the result of restore for a cancelled message that is due. A moved message may be behind its cancellation in the log, so
+// retention removes the cancellation first. A later master that examines the message again needs a second cancellation.
+func skipCancelled(t *timed, r *message.Record) (store.Message, error) {
+	if !t.moved {
+		return store.Message{}, redelivery.ErrNothing
+	}
+	h := protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}
+	return cancellationOf(t, h, protocol.GroupTools, store.Message{BornTimestamp: r.BornTimestamp, BornHost: r.BornHost, StoreHost: r.StoreHost, Copy: true}), nil
 }
 
 // outcome receives the outcome of an append (store.Waiter).

@@ -326,8 +326,11 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	}
 	// A cancelled message is rolled like its cancellation, until both are due. Alone, the cancellation would be subtracted from the number
 	// of other messages: see Counts.
-	if due && (t.delete || s.isCancelled(t.id())) || s.hasCopy(&t, e.PhysicalOffset) {
+	if due && t.delete || s.hasCopy(&t, e.PhysicalOffset) {
 		return store.Message{}, redelivery.ErrNothing
+	}
+	if due && s.isCancelled(t.id()) {
+		return skipCancelled(&t, &r)
 	}
 	if e.TagsCode == rolled && s.index.wasDelivered(e.PhysicalOffset, t.due) { // it could not be read when it was added
 		return store.Message{}, redelivery.ErrNothing
@@ -336,7 +339,9 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	// may be in another slot. A message from before the start may have been rolled already: hasCopy knows only what was added since.
 	elsewhere := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered || t.moved)
 	if elsewhere || s.mayBeRolled(&t, &r) {
-		if err := s.checkCopies(ctx, &t, due); err != nil {
+		if err := s.checkCopies(ctx, &t, due); errors.Is(err, ErrCancelled) {
+			return skipCancelled(&t, &r)
+		} else if err != nil {
 			return store.Message{}, err
 		}
 	}
@@ -366,12 +371,15 @@ func (s *Scheduler) mayBeRolled(t *timed, r *message.Record) bool {
 	return r.PhysicalOffset < s.recovered && !t.delete && t.due-r.StoreTimestamp >= (s.cfg.RollWindow()-1)*s.cfg.Precision
 }
 
-// checkCopies searches the other records of a message. It returns redelivery.ErrNothing if the message was rolled, or is due and cancelled.
+// checkCopies searches the other records of a message. It returns redelivery.ErrNothing if the message was rolled, and ErrCancelled if it
+// is due and cancelled.
 func (s *Scheduler) checkCopies(ctx context.Context, t *timed, due bool) error {
 	copies, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
 	switch {
 	case errors.Is(err, ErrCancelled) && !due:
-	case errors.Is(err, ErrCancelled), slices.ContainsFunc(copies, func(c storedCopy) bool { return c.rolled > t.rolled }):
+	case errors.Is(err, ErrCancelled):
+		return err
+	case slices.ContainsFunc(copies, func(c storedCopy) bool { return c.rolled > t.rolled }):
 		return redelivery.ErrNothing
 	case err != nil && !errors.Is(err, ErrNotFound):
 		return fmt.Errorf("%w: %w", redelivery.ErrLater, err)
