@@ -88,7 +88,8 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 	for i := range 400 {
 		archived = append(archived, fmt.Sprintf("%04d%s", i, strings.Repeat("x", 1000)))
 	}
-	o.must(strings.Join(archived, "\n"), "produce archive -q")
+	o.must(strings.Join(archived[:200], "\n"), "produce archive -q --queue broker-a:0")
+	o.must(strings.Join(archived[200:], "\n"), "produce archive -q --queue broker-b:0")
 	eventually(t, "the first messages are only in the tiered store", func() bool {
 		first, _ := filepath.Glob(filepath.Join(c.servers[0].data, "..", "*", "store*", "commitlog", strings.Repeat("0", 20)))
 		return len(first) == 0
