@@ -40,7 +40,8 @@ type settingsHandler struct {
 	applyRole func() bool
 	sharing   *sharing
 
-	mu      sync.Mutex // held during an update; guards version
+	mu      sync.Mutex // held during an update; guards the rest
+	unsaved config.Unsaved
 	version protocol.DataVersion
 }
 
@@ -171,7 +172,7 @@ func (h *settingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 		return nil, fmt.Errorf("apply the new settings: %w", err)
 	}
 	if path := h.cfg.Load().Identity.ChangesPath; path != "" {
-		if err := config.SaveChanges(h.fs, path, u.changed); err != nil {
+		if err := h.unsaved.Save(h.fs, path, u.changed); err != nil {
 			return nil, fmt.Errorf("the new settings are in effect until the next restart, because they cannot be saved: %w", err)
 		}
 	}
@@ -246,7 +247,7 @@ func (h *settingsHandler) setLocked(properties []config.Property, addr string) (
 			u.invalid = append(u.invalid, err.Error())
 		case !known:
 			h.log.Warn("unknown setting ignored", "key", p.Key, "addr", addr)
-		case changed:
+		case changed || h.unsaved.Has(p.Key):
 			restart := h.cfg.Pending(p.Key)
 			h.log.Info("setting changed", "key", p.Key, "value", config.Shown(p.Key, p.Value), "addr", addr, "restart", restart)
 			u.changed = append(u.changed, config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)})

@@ -538,3 +538,20 @@ func TestBrokerRegistersAgainAfterDeletion(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedChangeIsSavedAfterAFailure(t *testing.T) {
+	t.Parallel()
+	path, change := filepath.Join(t.TempDir(), "namesrv.properties"), []byte("orderMessageEnable=true")
+	p := start(t, func(c *Config) { c.Files.Settings = path }).dial()
+	if err := os.MkdirAll(filepath.Join(path+".tmp", "obstacle"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if p.call(protocol.UpdateNameServerConfig, change).Code == protocol.Success {
+		t.Error("a change that is not saved is acknowledged")
+	}
+	if err := os.RemoveAll(path + ".tmp"); err != nil {
+		t.Fatal(err)
+	}
+	p.must(protocol.UpdateNameServerConfig, change)
+	checkFile(t, path, string(change))
+}

@@ -17,10 +17,11 @@ import (
 
 // settingsHandler handles the requests to change and read the settings: 318 and 319.
 type settingsHandler struct {
-	fs     vfs.FS
-	config *config.Live[Config]
-	log    *slog.Logger
-	mu     sync.Mutex // held during a change, including writing the file
+	fs      vfs.FS
+	config  *config.Live[Config]
+	log     *slog.Logger
+	mu      sync.Mutex // held during a change, including writing the file; guards unsaved
+	unsaved config.Unsaved
 }
 
 // Limits of one request to change settings: its size, and the log lines about ignored settings.
@@ -61,7 +62,7 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 			h.log.Warn("setting not changed: invalid value", "key", p.Key, "value", p.Value, "addr", x.Conn.RemoteAddr(), "err", err)
 		case !known:
 			h.log.Warn("setting not changed: unknown key", "key", p.Key, "addr", x.Conn.RemoteAddr())
-		case changed:
+		case changed || h.unsaved.Has(p.Key):
 			altered = append(altered, config.KV{Key: p.Key, Value: p.Value})
 			pending := h.config.Pending(p.Key)
 			h.log.Info("setting changed", "key", p.Key, "value", p.Value, "addr", x.Conn.RemoteAddr(), "restart", pending)
@@ -106,7 +107,7 @@ func (h *settingsHandler) saveLocked(changes []config.KV) error {
 	if path == "" {
 		return nil
 	}
-	if err := config.SaveChanges(h.fs, path, changes); err != nil {
+	if err := h.unsaved.Save(h.fs, path, changes); err != nil {
 		h.log.Error("cannot save changed settings: they are lost at the next restart", "err", err)
 		return err
 	}

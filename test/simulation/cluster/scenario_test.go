@@ -127,3 +127,19 @@ func TestTopicIsRecreatedWhileADiskIsFull(t *testing.T) {
 		w.must(w.auditTopic(recreated))
 	})
 }
+
+// The first attempt changes the value in memory, and cannot save it.
+func TestSettingIsChangedWhileTheDiskIsFull(t *testing.T) {
+	scenario(t, "single", func(w *world) {
+		s := w.servers()[0]
+		s.disk.SetCapacity(s.disk.UsedBytes())
+		together(func() { w.setBrokers("defaultQueryMaxNum", "77") }, func() {
+			w.sleep(faultTime)
+			s.disk.SetCapacity(w.diskBytes)
+		})
+		s.stop()
+		s.start()
+		w.awaitHealth()
+		w.verify("defaultQueryMaxNum")
+	})
+}
