@@ -5,7 +5,6 @@ package cli
 
 import (
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -48,8 +47,6 @@ func newTopicDelete() *cobra.Command {
 		},
 	}
 	f.addTo(cmd)
-	f.timeout = 30 * time.Second // a parent topic may have a million lite topics
-	cmd.Flags().Lookup("timeout").DefValue = f.timeout.String()
 	confirm.addTo(cmd)
 	dryRunFlag(cmd, &dryRun)
 	return cmd
