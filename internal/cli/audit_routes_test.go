@@ -51,7 +51,11 @@ func TestEveryChangeAndEverySecretIsAudited(t *testing.T) {
 			req := &remoting.Command{Code: code}
 			req.Fields.Add("username", name) // to delete nobody is no change
 			req.Fields.Add("secrets", "true")
-			req.Fields.Add("part", protocol.BackupSecrets)
+			if code == protocol.ReadForMirror { // the parts with secret keys
+				req.Fields.Add("part", protocol.MirrorMetadata)
+			} else {
+				req.Fields.Add("part", protocol.BackupSecrets)
+			}
 			dialAs(t, g.says[port], keys).call(req)
 			eventually(t, name+" has an entry", func() bool {
 				var page audit.Page
