@@ -54,6 +54,7 @@ func TestMetrics(t *testing.T) {
 		t.Errorf("election of an unknown broker: %d", code)
 	}
 	eventually(t, "the metadata has begun", func() bool { return servers[0].series(t)["dledger_op_total{success append}"] >= 3 })
+	eventually(t, "a heartbeat is counted", func() bool { return servers[0].series(t)["request_total{success CONTROLLER_BROKER_HEARTBEAT}"] > 0 })
 	got := servers[0].series(t)
 	for name, want := range map[string]float64{
 		"role{}":                        3,
@@ -70,8 +71,8 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s is %v, want %v", name, got[name], want)
 		}
 	}
-	if got["dledger_disk_usage_bytes{}"] == 0 || got["request_total{success CONTROLLER_BROKER_HEARTBEAT}"] == 0 {
-		t.Errorf("no files or no heartbeats: %v", got)
+	if got["dledger_disk_usage_bytes{}"] == 0 {
+		t.Errorf("no files: %v", got)
 	}
 	b.stop()
 	eventually(t, "the broker does not count as live", func() bool { return servers[0].series(t)["active_broker_num{broker-a C}"] == 0 })
