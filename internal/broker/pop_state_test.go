@@ -184,16 +184,7 @@ func TestPopSurvivesPowerCuts(t *testing.T) {
 // The log must not get a cursor without the leases of a record that has failed.
 func TestPopWhileTheDiskIsFull(t *testing.T) {
 	t.Parallel()
-	disk := faultfs.NewDisk()
-	var full atomic.Bool
-	disk.FailWrites(func(op faultfs.Op) error {
-		if full.Load() && op.Kind == faultfs.OpWrite && strings.Contains(op.Path, "commitlog") {
-			return syscall.ENOSPC
-		}
-		return nil
-	})
-	cfg := testConfig(t, syncFlush)
-	cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Retention.Interval = "/data", 1<<20, 50*time.Millisecond
+	disk, cfg, full := diskThatFills(t)
 	on := func(d *Deps) { d.FS = disk }
 	p := startWith(t, cfg, on).popper()
 	p.sends("a b c")
@@ -221,16 +212,7 @@ func TestPopWhileTheDiskIsFull(t *testing.T) {
 // A master that can commit nothing may have been replaced, so it must not confirm the ack of a lease that it does not know.
 func TestPopAckWithoutLeaseNeedsACommittedRecord(t *testing.T) {
 	t.Parallel()
-	disk := faultfs.NewDisk()
-	var full atomic.Bool
-	disk.FailWrites(func(op faultfs.Op) error {
-		if full.Load() && op.Kind == faultfs.OpWrite && strings.Contains(op.Path, "commitlog") {
-			return syscall.ENOSPC
-		}
-		return nil
-	})
-	cfg := testConfig(t, syncFlush)
-	cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Retention.Interval = "/data", 1<<20, 50*time.Millisecond
+	disk, cfg, full := diskThatFills(t)
 	p := startWith(t, cfg, func(d *Deps) { d.FS = disk }).popper()
 	p.sends("a b")
 	ofSuccessor := p.gets("a")[0].Handle
@@ -366,4 +348,19 @@ func TestPopImportsCheckpointsOfJava(t *testing.T) {
 	if !strings.Contains(p.log.String(), "mqadmin exportPopRecord") {
 		t.Error("the state in RocksDB is not reported")
 	}
+}
+
+// diskThatFills returns a disk that refuses writes to the log while the flag is set, and the settings of a broker on that disk.
+func diskThatFills(t *testing.T) (*faultfs.Disk, Config, *atomic.Bool) {
+	disk := faultfs.NewDisk()
+	var full atomic.Bool
+	disk.FailWrites(func(op faultfs.Op) error {
+		if full.Load() && op.Kind == faultfs.OpWrite && strings.Contains(op.Path, "commitlog") {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	cfg := testConfig(t, syncFlush)
+	cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Retention.Interval = "/data", 1<<20, 50*time.Millisecond
+	return disk, cfg, &full
 }
