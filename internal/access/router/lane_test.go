@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -280,7 +281,8 @@ func TestJobQueue(t *testing.T) {
 					most = max(most, len(jobs))
 				}
 				j := q.popLargest(conn, false)
-				if (j != nil) != (most > len(waiting[conn])+1) {
+				belowAverage := len(waiting[conn])*len(waiting) < len(byAge) // only such a connection displaces jobs
+				if (j != nil) != (belowAverage && most > len(waiting[conn])+1) {
 					t.Fatalf("connection %d with %d jobs, the most are %d: %v", conn, len(waiting[conn]), most, j)
 				}
 				if j != nil {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 )
 
 // A table has every entry for its length, and the last offset of a hash.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 )
 
 // Random operations against a plain map.

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

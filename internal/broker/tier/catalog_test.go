@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 

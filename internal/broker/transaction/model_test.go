@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

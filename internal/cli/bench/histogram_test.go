@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 )
 
 func TestBucketsAreContiguous(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 )
 
 // vector is one division computed by the Java classes of RocketMQ 5.5.0. Queues are
