@@ -20,11 +20,19 @@ func lockFile(name string) (io.Closer, error) {
 	}
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if err == nil {
-		return f, nil
+		return fileLock{f}, nil
 	}
 	_ = f.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		err = errLocked
 	}
 	return nil, &os.PathError{Op: "lock", Path: name, Err: err}
+}
+
+type fileLock struct{ file *os.File }
+
+// Close unlocks the file and closes it. Closing is not enough: a child process that is being started shares the lock until its exec.
+func (l fileLock) Close() error {
+	_ = syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN)
+	return l.file.Close()
 }

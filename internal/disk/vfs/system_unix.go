@@ -47,13 +47,21 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart, Start: 0, Len: 1}
 	err = retry(func() error { return unix.FcntlFlock(f.Fd(), setLock, &lock) })
 	if err == nil {
-		return f, nil
+		return fileLock{f}, nil
 	}
 	f.Close()
 	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
 		return nil, fmt.Errorf("lock %s: %w", name, ErrLocked)
 	}
 	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
+}
+
+type fileLock struct{ file *os.File }
+
+// Close unlocks the file and closes it. Closing is not enough: a child process that is being started shares the lock until its exec.
+func (l fileLock) Close() error {
+	_ = unix.FcntlFlock(l.file.Fd(), setLock, &unix.Flock_t{Type: unix.F_UNLCK})
+	return l.file.Close()
 }
 
 // OpenFileLimit returns how many file descriptors the process may have, or math.MaxInt32 if no limit is known.
