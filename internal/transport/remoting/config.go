@@ -77,6 +77,8 @@ type Config struct {
 
 	// callGap is the longest time between two responses to a client for which callers read the connection, see readTurn.
 	callGap time.Duration
+	// holdLimit, if set, replaces the constant of that name.
+	holdLimit time.Duration
 }
 
 // DefaultConfig returns the defaults of RocketMQ 5.5.0.

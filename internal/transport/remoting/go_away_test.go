@@ -100,7 +100,7 @@ func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 	} {
 		t.Run(c.client, func(t *testing.T) {
 			h := newLater()
-			addr, s := serve(t, h, nil)
+			addr, s := serve(t, h, func(c *Config) { c.holdLimit = time.Minute })
 			p := dial(t, addr)
 			send := func(number, flag int32) {
 				frame, err := AppendFrame(nil, &Command{Code: number, Opaque: number, Flag: flag, Language: c.language, Version: c.version})

@@ -4,6 +4,7 @@
 package remoting
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -186,7 +187,7 @@ func (c *Conn) drain() error {
 	language, version := c.Peer()
 	holds := version <= goAwayVersion
 	if holds {
-		limit = holdLimit
+		limit = cmp.Or(c.cfg.holdLimit, holdLimit)
 		c.out.hold(true)
 	}
 	c.refusing = true
