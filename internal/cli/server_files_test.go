@@ -5,7 +5,6 @@ package cli
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // loadFile returns the settings of a process that is started with a file.
@@ -109,16 +110,10 @@ func TestControllerFiles(t *testing.T) {
 // The files have the settings of RocketMQ's quick start for controllers.
 func TestControllerModeFilesElectAMaster(t *testing.T) {
 	t.Parallel()
-	free, err := net.Listen("tcp", "127.0.0.1:0") // the file has to name the port
-	if err != nil {
-		t.Fatal(err)
-	}
-	controller, dir := free.Addr().String(), t.TempDir()
+	controller, dir := testport.Addr(testport.Claim(t)), t.TempDir() // the file has to name the port
 	file := writeFile(t, filepath.Join(dir, "namesrv.conf"),
 		"enableControllerInNamesrv = true\ncontrollerDLegerGroup = group1\ncontrollerDLegerPeers = n0-"+controller+"\ncontrollerDLegerSelfId = n0\n")
 	args := quiet(t, "nameserver", "-c", file, "--listen", "127.0.0.1")
-	goddard(t)
-	_ = free.Close()
 	names := start(t, args...).says["name server"]
 	file = writeFile(t, filepath.Join(dir, "broker.conf"), "brokerName = broker-a\nbrokerId = -1\nbrokerRole = SLAVE\nenableControllerMode = true\n"+
 		"controllerAddr = "+controller+"\nnamesrvAddr = http://"+names+"\nallAckInSyncStateSet=true\n")

@@ -4,7 +4,6 @@
 package node
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // diagnosed returns the findings of Diagnose by check.
@@ -66,13 +66,7 @@ func TestDiagnose(t *testing.T) {
 	}
 
 	cfg = doctorConfig(t)
-	for free := false; !free; { // another program may use the port of the first group
-		taken = listenLocal(t, "127.0.0.1:0")
-		l, err := net.Listen("tcp", hostPort("127.0.0.1", portOf(taken)-portStep))
-		if free = err == nil; free {
-			_ = l.Close()
-		}
-	}
+	taken = listenLocal(t, testport.Addr(testport.Claim(t, -portStep)))
 	cfg.Broker.Identity.Port, cfg.Cluster = portOf(taken)-portStep, &ClusterConfig{Groups: 2}
 	if got := diagnosed(t, cfg)["ports"]; got.Severity != Warning || !strings.Contains(got.Text, strconv.Itoa(int(portOf(taken)))) {
 		t.Errorf("the port of a further group is in use: %+v", got)

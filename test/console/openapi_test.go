@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -18,16 +17,13 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // TestEpochs looks at a broker whose master a controller has elected.
 func TestEpochs(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := free.Addr().String()
-	_ = free.Close()
+	addr := testport.Addr(testport.Claim(t))
 	s := startServer(t, nil, "--nameserver-listen", addr, "--ha-listen", "127.0.0.1:0", "--join", addr)
 	var page struct {
 		Epochs []struct{ Epoch, Start, End int64 }

@@ -4,22 +4,18 @@
 package console
 
 import (
-	"net"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // TestOutage kills two of three servers while an operator looks at the console of the third.
 func TestOutage(t *testing.T) {
 	var join []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		join = append(join, l.Addr().String())
-		_ = l.Close()
+		join = append(join, testport.Addr(testport.Claim(t)))
 	}
 	var others []*exec.Cmd
 	for _, addr := range join[1:] {

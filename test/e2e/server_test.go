@@ -6,14 +6,12 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -163,52 +161,16 @@ func (s *server) restart() {
 	s.startReady()
 }
 
-func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
-
-// Ports are below the range that systems use for outgoing connections, so that the port of a stopped server stays free
-// until it starts again.
-const firstPort, portSpan = 15000, 16000
-
-var ports struct {
-	mu   sync.Mutex
-	used map[int]bool
-}
+func address(port int) string { return testport.Addr(port) }
 
 // freePort returns a free port. The other ports of a broker are also free: the VIP port two below and the replication
-// port one above.
+// port one above. So are the ports of further groups, which a server opens in steps of 10 above those of the first group.
 func freePort(t testing.TB) int {
 	t.Helper()
-	ports.mu.Lock()
-	defer ports.mu.Unlock()
-	if ports.used == nil {
-		ports.used = make(map[int]bool)
+	const groups = 10 // more than any test has
+	var around []int
+	for group := range groups {
+		around = append(around, 10*group-2, 10*group, 10*group+1)
 	}
-	for range 1000 {
-		port := firstPort + rand.IntN(portSpan/4)*4
-		if !ports.used[port] && claim(t, port) && isFree(port) && isFree(port-2) && isFree(port+1) {
-			ports.used[port] = true
-			return port
-		}
-	}
-	t.Fatal("no free ports")
-	return 0
-}
-
-// claim keeps other runs of these tests from choosing a port until the test ends. The UDP port with the same number is the lock.
-func claim(t testing.TB, port int) bool {
-	lock, err := net.ListenPacket("udp", address(port))
-	if err != nil {
-		return false
-	}
-	t.Cleanup(func() { _ = lock.Close() })
-	return true
-}
-
-func isFree(port int) bool {
-	l, err := net.Listen("tcp", address(port))
-	if err != nil {
-		return false
-	}
-	_ = l.Close()
-	return true
+	return testport.Claim(t, around...)
 }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // newClient returns a client that counts its attempts to connect. If gate is set, they wait for it.
@@ -85,12 +87,7 @@ func TestClientReconnects(t *testing.T) {
 
 func TestClientConnectErrors(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := testport.Addr(testport.Claim(t))
 	c, dials := newClient(t, nil)
 	var op *net.OpError
 	for range 2 {

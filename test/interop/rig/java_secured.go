@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // StartSecuredJava starts a Java name server and a broker that offer TLS, and stops them when the test ends. The broker serves only one
@@ -30,7 +31,7 @@ func StartSecuredJava(t *testing.T, version string, cert *testcert.Pair, accessK
 			t.Fatal(err)
 		}
 	}
-	o.port = freePort(t, 8, 10, 11)
+	o.port = testport.Claim(t, 8, 10, 11)
 	if err := o.run("namesrv", version, o.dir, fmt.Sprint(o.port)); err != nil {
 		t.Fatal(err)
 	}

@@ -5,12 +5,13 @@ package rig
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // JavaGroup is the broker group broker-a of Java brokers. Its name server is Goddard's, as before a planned cut-over.
@@ -52,7 +53,7 @@ func StartJavaControlled(t *testing.T, brokers int, set ...string) *JavaGroup {
 	t.Helper()
 	g := newJavaGroup(t, "5")
 	g.controller = newOracle(t, nil)
-	port := strconv.Itoa(freePort(t))
+	port := strconv.Itoa(testport.Claim(t))
 	if err := g.controller.run("controller", g.controller.dir, port); err != nil {
 		t.Fatal(err)
 	}
@@ -72,17 +73,9 @@ func newJavaGroup(t *testing.T, version string) *JavaGroup {
 func (g *JavaGroup) add(t *testing.T, common []string, own ...string) {
 	t.Helper()
 	o := newOracle(t, slices.Concat(common, own))
-	o.port = freePort(t, 8, 10, 11)
+	o.port = testport.Claim(t, 8, 10, 11)
 	g.brokers = append(g.brokers, o)
 	g.Start(t, len(g.brokers)-1)
-}
-
-// freePort returns the port of FreeAddr.
-func freePort(t *testing.T, around ...int) int {
-	t.Helper()
-	_, text, _ := net.SplitHostPort(FreeAddr(t, around...))
-	port, _ := strconv.Atoi(text)
-	return port
 }
 
 // Start starts a broker that was killed.

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -23,6 +22,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
 // Server is a name server and a broker. Each is a separate process, so that a test can kill and restart one of them.
@@ -358,51 +359,11 @@ func StartJavaSlave(t *testing.T, of Server, set ...string) (store string) {
 	return o.Store()
 }
 
-// Ports of servers are below the range that the system uses for outgoing connections and for port 0, so that the port
-// of a stopped server stays free until it starts again.
-const (
-	firstPort = 20_000
-	portSpan  = 12_000
-)
-
-var reserved struct {
-	sync.Mutex
-	ports map[int]bool
-}
-
 // FreeAddr returns a loopback address with a free port and reserves it. The ports at the given distances from it are
 // also free and reserved.
 func FreeAddr(t *testing.T, around ...int) string {
 	t.Helper()
-	reserved.Lock()
-	defer reserved.Unlock()
-	if reserved.ports == nil {
-		reserved.ports = map[int]bool{}
-	}
-	for range 1000 {
-		port := firstPort + rand.IntN(portSpan)
-		if free(port) && !slices.ContainsFunc(around, func(distance int) bool { return !free(port + distance) }) {
-			for _, distance := range append(around, 0) {
-				reserved.ports[port+distance] = true
-			}
-			return fmt.Sprintf("127.0.0.1:%d", port)
-		}
-	}
-	t.Fatal("no free ports")
-	return ""
-}
-
-// free reports whether a port is free and not reserved. The caller holds the lock of reserved.
-func free(port int) bool {
-	if reserved.ports[port] {
-		return false
-	}
-	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-	if err != nil {
-		return false
-	}
-	_ = l.Close()
-	return true
+	return testport.Addr(testport.Claim(t, around...))
 }
 
 // registered waits until a broker has registered with the name server, which then has a route for the cluster topic.
