@@ -84,7 +84,7 @@ func (m *Mirror) undo(e *MirroredGroup) error {
 	case m.Promoted() > 0:
 		return refusal("the mirror leads a group already, which cannot be undone: finish the cut-over")
 	case e.Phase == protocol.MirrorUndoing:
-		m.Undo = protocol.MirrorUndo{ID: e.Undo, Running: true}
+		m.Undo = protocol.MirrorUndo{ID: e.Undo, Running: true, Count: m.Undo.Count + 1}
 	case e.Undo != m.Undo.ID:
 		return refusal("a later 'goddard mirror promote --undo' has taken over")
 	case m.Undo.Running:

@@ -88,6 +88,8 @@ func (r *redirector) set(to protocol.Redirect) error {
 	switch old := r.now.Load(); {
 	case old.To.Conflicts(to.To):
 		return protocol.Errorf(protocol.IllegalOperation, "this name server sends its clients to another mirror already, at %s", old.To)
+	case old.To.CheckOrder(to.To) != nil:
+		return old.To.CheckOrder(to.To)
 	case old.To.IsZero() && to.To.IsZero():
 		return nil
 	case r.path != "":

@@ -49,6 +49,7 @@ type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
 	undoID    string // see protocol.LeadMirrorHeader
+	token     int64  // of Run, see protocol.Site
 
 	saving   sleep.Mutex // guards redirect while groups are promoted
 	redirect protocol.Redirect
@@ -56,7 +57,7 @@ type Cutover struct {
 
 // NewCutover checks that the name servers of the clients can name the mirror, and reads how far an earlier attempt has got. It changes nothing.
 func NewCutover(ctx context.Context, o CutoverOptions) (*Cutover, error) {
-	c := &Cutover{CutoverOptions: o, undoID: o.Mirror.undo.ID}
+	c := &Cutover{CutoverOptions: o, undoID: o.Mirror.undo.ID, token: o.Mirror.undo.Token()}
 	if err := o.Mirror.Silent; err != nil {
 		c.reportf("warning: %v", err)
 	}
@@ -222,7 +223,7 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	switch {
 	case err != nil, g.State == protocol.MirrorPromoted:
 	case !c.isJava(ctx, g):
-		err = fenceGoddard(lasting, c.Source, g.Name, c.Mirror.Site)
+		err = fenceGoddard(lasting, c.Source, g.Name, protocol.Site{NameServers: c.Mirror.Site.NameServers, Token: c.token})
 	default:
 		var master admin.Node
 		if master, err = c.endElections(ctx, g.Name); err == nil {
@@ -277,14 +278,19 @@ func (c *Cutover) Undo(ctx context.Context) error {
 
 // unfence ends the fences and redirects of the source, unless a later undo has taken over: a new cut-over may have followed that.
 func (c *Cutover) unfence(ctx context.Context) error {
+	var token int64
 	if err := persist(ctx, func() error { // the server that responds may not know of this undo yet
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
-		if err == nil && status.Undo.ID != c.undoID {
+		if err != nil {
+			return err
+		}
+		if status.Undo.ID != c.undoID {
 			return errors.New("a later 'goddard mirror promote --undo' has taken over")
 		}
-		return err
+		token = status.Undo.Token()
+		return nil
 	}); err != nil {
 		return err
 	}
-	return Unfence(ctx, c.Source, c.ClientNameServers)
+	return endFences(ctx, c.Source, c.ClientNameServers, protocol.Site{Token: token})
 }

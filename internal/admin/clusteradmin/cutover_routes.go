@@ -165,6 +165,7 @@ func (c *Cutover) save(ctx context.Context, change func(*protocol.Redirect)) err
 		return err
 	}
 	change(&c.redirect)
+	c.redirect.To.Token = c.token
 	return setRedirect(ctx, c.Source, c.ClientNameServers, &c.redirect)
 }
 

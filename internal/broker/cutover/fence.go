@@ -37,6 +37,9 @@ func (t *Table) setFence(site protocol.Site) error {
 	if next.FencedFor.Conflicts(site) {
 		return protocol.Errorf(protocol.IllegalOperation, "this broker group is fenced for another mirror already, at %s", next.FencedFor)
 	}
+	if err := next.FencedFor.CheckOrder(site); err != nil {
+		return err
+	}
 	if err := t.d.State.StartRecording(); err != nil {
 		return err
 	}

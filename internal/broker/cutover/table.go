@@ -118,7 +118,8 @@ func (t *Table) flush() error {
 	t.saving.Lock()
 	defer t.saving.Unlock()
 	s := t.now.Load()
-	if slices.Equal(s.FencedFor.NameServers, t.saved.FencedFor.NameServers) && slices.Equal(s.Promotions, t.saved.Promotions) {
+	if slices.Equal(s.FencedFor.NameServers, t.saved.FencedFor.NameServers) && s.FencedFor.Token == t.saved.FencedFor.Token &&
+		slices.Equal(s.Promotions, t.saved.Promotions) {
 		return nil
 	}
 	if err := statefile.Write(t.d.FS, pathIn(t.d.Root), javajson.Marshal(s, javajson.Bare)); err != nil {

@@ -24,6 +24,8 @@ const OwnBrokersField = "goddardOwnBrokers"
 // Site names a cluster by its name servers. The zero value is no site.
 type Site struct {
 	NameServers []string `json:"nameServers,omitempty"`
+	// Token is the fencing token of the command that sets or ends a fence or a redirect, see MirrorUndo.Token. A command without one is never late.
+	Token int64 `json:"token,omitempty"`
 }
 
 // IsZero reports whether s names no site.
@@ -34,6 +36,14 @@ func (s Site) String() string { return strings.Join(s.NameServers, ";") }
 // Conflicts reports whether s and other name two different sites.
 func (s Site) Conflicts(other Site) bool {
 	return !s.IsZero() && !other.IsZero() && !slices.ContainsFunc(s.NameServers, func(addr string) bool { return slices.Contains(other.NameServers, addr) })
+}
+
+// CheckOrder returns an error if a change of the fence or redirect s comes from an earlier command than s.
+func (s Site) CheckOrder(change Site) error {
+	if !s.IsZero() && change.Token != 0 && change.Token < s.Token {
+		return Errorf(IllegalOperation, "a later 'goddard mirror promote' to %s has taken over. If that mirror was lost, run 'goddard mirror unfence'", s)
+	}
+	return nil
 }
 
 // Check returns an error unless the site has at most 100 addresses of the form HOST:PORT.

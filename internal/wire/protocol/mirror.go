@@ -39,6 +39,15 @@ const (
 type MirrorUndo struct {
 	ID      string `json:"id"` // random; "": there was none
 	Running bool   `json:"running,omitempty"`
+	Count   int64  `json:"count,omitempty"` // of all undos that have begun
+}
+
+// Token returns the fencing token of the running undo, or else of the cut-over that follows the undo. Later commands have higher tokens.
+func (u MirrorUndo) Token() int64 {
+	if u.Running {
+		return 2 * u.Count
+	}
+	return 2*u.Count + 1
 }
 
 // Admits returns an error unless a cut-over may go on that has seen an ID at its beginning.

@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -33,6 +34,8 @@ func TestPromotions(t *testing.T) {
 		feature
 	}{
 		{"single,normal", feature{name: "undo after the fence", configure: configureMirror, disaster: undoAfterFence}},
+		{"single,normal", feature{name: "late end of the fence", configure: configureMirror, disaster: lateUndo(protocol.SetFence)}},
+		{"single,normal", feature{name: "late end of the redirect", configure: configureMirror, disaster: lateUndo(protocol.SetRedirect)}},
 		{"single", feature{
 			name: "force during the first copy", configure: stallFirstCopy, disaster: forceDuringFirstCopy, settings: map[string]string{"recallMessageEnable": "true"},
 		}},
@@ -125,6 +128,38 @@ func undoAfterFence(w *world, rng *rand.Rand) {
 	w.refused(w.cutoverOf(site).Run(w.ctx), "has undone this cut-over")
 	w.cutOver(rng, false)
 	w.swapSites()
+}
+
+// lateUndo lets a request of an undo arrive after a second undo and a whole cut-over.
+func lateUndo(code int32) func(*world, *rand.Rand) {
+	return func(w *world, rng *rand.Rand) {
+		startMirror(w, rng)
+		w.awaitMirror()
+		var late remoting.Command
+		var target string
+		source, err := admin.New(admin.Config{NameServers: addrsOf(w.servers()), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			return filteredNetwork{w.operator, func(frame []byte) bool {
+				var req remoting.Command
+				if remoting.DecodeFrame(&req, bytes.Clone(frame[4:])) == nil && req.Code == code && target == "" {
+					late, target = req, addr
+				}
+				return true
+			}}.DialContext(ctx, "tcp", addr)
+		}})
+		w.must(err)
+		defer func() { _ = source.Close() }()
+		for range 2 {
+			w.must(w.command(patience, func(ctx context.Context, site *clusteradmin.MirrorSite, _ *admin.Conn) error {
+				c := w.cutoverOf(site)
+				c.Source = source
+				return c.Undo(ctx)
+			}))
+		}
+		w.cutOver(rng, false)
+		w.checkFence(rng) // the tokens survive a restart
+		w.refused(errOf(w.admin().Ask(w.ctx, target, &late)), "has taken over")
+		w.swapSites()
+	}
 }
 
 // stallFirstCopy lets a mirror get the tables, but only the first file of the log.
