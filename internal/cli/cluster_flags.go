@@ -103,6 +103,14 @@ func (c *connection) explain(err error) error {
 	return err
 }
 
+// explain also names the remedy for a server that needs longer than --timeout.
+func (f *clusterFlags) explain(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) && !isNoNameServer(err) && f.tlsRemedy(err) == "" {
+		return fmt.Errorf("%w: the server may still execute the request; --timeout gives it more time", err)
+	}
+	return f.connection.explain(err)
+}
+
 // missingMasters describes which brokers have no master now. Name servers know only the topics of masters. It returns "" if all have one, or if
 // that is not known.
 func (c *connection) missingMasters() string {
