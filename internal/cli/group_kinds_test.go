@@ -114,6 +114,7 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 		r.run("topic shrink T -q 1 --settle 0s")
 	},
 	"check and delete": func(r *kindRig, _ bool) {
+		r.shows("group check G", "(?i)no (fault|problem)") // waits for the first check of the broker
 		r.run("group check G")
 		r.shows("mqadmin deleteSubGroup -c DefaultCluster -g G -r true", "goddard: group G has . members? connected and 3 messages to consume")
 		if n := r.metric("rocketmq_consumer_lag_messages"); n != 0 {

@@ -70,11 +70,14 @@ func (p *peer) awaitClosed(what string) {
 // A route without one of the groups makes producers choose other queues for their sharding keys, and consumers give up queues, for 30 s.
 func TestQueriesWaitForAllMasters(t *testing.T) {
 	t.Parallel()
-	s, d := startWithController(t)
+	s, d := start(t, nil), new(decisions)
 	var clients []*peer
 	for range 40 { // enough for event loops, which must go on reading the registrations
-		clients = append(clients, s.dialAs(remoting.LanguageGo))
+		c := s.dialAs(remoting.LanguageGo)
+		c.must(protocol.GetNameServerConfig, nil) // or it may be closed as unused
+		clients = append(clients, c)
 	}
+	s.SetMasters(d.masters)
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for i, c := range clients {
