@@ -44,7 +44,6 @@ func TestDamageBehindALostMessage(t *testing.T) {
 	g.has(master, "first message", "third message", "fourth message")
 	damageLog(t, master, "third message")
 	cfg := testConfig(t)
-	cfg.Replication.Timeout = testTimeout
 	next := startReplica(t, g.testController, cfg)
 	master.until("the new replica is in the in-sync set", func() bool { return len(g.members()) == 3 })
 	g.has(next, "first message", "third message", "fourth message")

@@ -283,7 +283,6 @@ func startReplicas(t testing.TB, n int, change ...func(*Config)) *replicaGroup {
 	g := &replicaGroup{testController: startController(t), topic: "T"}
 	for range n {
 		cfg := testConfig(t, change...)
-		cfg.Replication.Timeout = testTimeout // a message that is sent again would be there twice
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg))
 	}
 	g.elect(1)

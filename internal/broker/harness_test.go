@@ -85,6 +85,7 @@ func testConfig(t testing.TB, change ...func(*Config)) Config {
 	// A busy machine or a slow disk must not make the broker refuse requests.
 	cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = testTimeout, testTimeout, testTimeout, testTimeout
 	cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = testTimeout, testTimeout
+	cfg.Replication.Timeout = testTimeout // a message that is sent again would be there twice
 	for _, c := range change {
 		c(&cfg)
 	}

@@ -287,11 +287,12 @@ func TestOtherMaster(t *testing.T) {
 
 			slave.follow(other)
 			master.stop()
+			_, last := master.store.LogRange() // the master may have recorded its state meanwhile
 			slave.until("the difference is logged", func() bool {
 				return strings.Contains(slave.log.String(), "messages that its master does not have")
 			})
-			if _, now := slave.store.LogRange(); now != end || slave.topics.Get(topic) == nil {
-				t.Errorf("the log ends at %d, want %d; topic %v", now, end, slave.topics.Get(topic))
+			if _, now := slave.store.LogRange(); now < end || now > last || slave.topics.Get(topic) == nil {
+				t.Errorf("the log ends at %d, want %d to %d; topic %v", now, end, last, slave.topics.Get(topic))
 			}
 			slave.until("the slave is not ready", func() bool { return len(slave.Unready()) > 0 }) // while it does not try again
 		})
@@ -334,7 +335,6 @@ func TestSyncMaster(t *testing.T) {
 		t.Run(fmt.Sprint(flush), func(t *testing.T) {
 			master := startMaster(t, func(c *Config) {
 				c.Identity.Role, c.Store.Flush = SyncMaster, flush
-				c.Replication.Timeout = testTimeout
 			})
 			topic := master.topic()
 			if a := master.trySend(topic, "a", nil); a.Code != protocol.SlaveNotAvailable || a.ext("queueOffset") != "0" {

@@ -22,7 +22,7 @@ import (
 
 // joinTiered starts a replica with small log files.
 func (g *replicaGroup) joinTiered(t *testing.T, change ...func(*Deps)) *replica {
-	cfg := testConfig(t, smallTieredFiles, func(c *Config) { c.Replication.Timeout = testTimeout })
+	cfg := testConfig(t, smallTieredFiles)
 	g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, change...))
 	return g.replicas[len(g.replicas)-1]
 }
@@ -227,7 +227,7 @@ func TestTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	tiers.disturb(func(context.Context, string, string) error { return errors.New("the service is down") })
 	for range 2 {
-		cfg := testConfig(t, smallTieredFiles, func(c *Config) { c.Replication.Timeout = testTimeout })
+		cfg := testConfig(t, smallTieredFiles)
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, tiers.use, func(d *Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} }))
 	}
 	r := g.leadTiered()

@@ -327,7 +327,7 @@ func TestFailingTieredStoreLosesNothing(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	tiers.corrupt.Store(true)
 	for range 2 {
-		cfg := testConfig(t, smallTieredFiles, func(c *Config) { c.Replication.Timeout = testTimeout })
+		cfg := testConfig(t, smallTieredFiles)
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, tiers.use, func(d *Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} }))
 	}
 	r := g.leadTiered()
@@ -464,7 +464,7 @@ func TestReplicasShareTheTieredStore(t *testing.T) {
 	shared, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	own := tieredStoreAt(t, shared.dir) // of the first master
 	join := func(tiers *tieredStore) *replica {
-		cfg := testConfig(t, smallTieredFiles, func(c *Config) { c.Replication.Timeout = testTimeout })
+		cfg := testConfig(t, smallTieredFiles)
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, tiers.use))
 		return g.replicas[len(g.replicas)-1]
 	}

@@ -521,7 +521,7 @@ func TestCheckIntervalIsChanged(t *testing.T) {
 // A producer gets no more checks than it can answer.
 func TestChecksWaitForAnswers(t *testing.T) {
 	t.Parallel()
-	r := start(t, quickChecks, func(c *Config) { c.Transactions.CheckInterval = time.Minute })
+	r := start(t, quickChecks, func(c *Config) { c.Transactions.CheckInterval = time.Hour }) // no round but that of the test
 	const all = 1500
 	topic, group := r.topic(), name("P")
 	p := r.producer("p", group)
@@ -530,7 +530,7 @@ func TestChecksWaitForAnswers(t *testing.T) {
 		halves = append(halves, r.sendHalf(topic, group, "x", ""))
 	}
 	var checking sync.WaitGroup
-	defer checking.Wait()
+	t.Cleanup(checking.Wait)
 	checking.Go(func() { r.transactions.CheckNow(t.Context()) })
 	r.until("the first checks came", func() bool { return len(p.checks) >= 1000 })
 	if pending := r.transactionsOf(topic); pending[1000].Checks != 0 || pending[999].Checks != 1 {
