@@ -138,7 +138,12 @@ func TestRepairWithinAValidRecord(t *testing.T) {
 	master := g.replicas[0]
 	g.accepts(master, "first message")
 	b := master.server.Broker()
-	if err := b.role.Probe().Repair(b.store.Entries(g.topic, 0, 0, 1)[0].PhysicalOffset + 1); !errors.Is(err, store.ErrNoMessage) {
+	var err error
+	master.until("the controller answers in time", func() bool {
+		err = b.role.Probe().Repair(b.store.Entries(g.topic, 0, 0, 1)[0].PhysicalOffset + 1)
+		return err == nil || !strings.Contains(err.Error(), "no controller answers")
+	})
+	if !errors.Is(err, store.ErrNoMessage) {
 		t.Errorf("repair: %v", err)
 	}
 	checkNothingLost(t, master)

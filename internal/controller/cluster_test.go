@@ -428,6 +428,11 @@ func TestFirstMasterHasTheMessages(t *testing.T) {
 		defer mu.Unlock()
 		return log.Write(p)
 	}), nil))
+	t.Cleanup(func() { // after the servers have stopped
+		if t.Failed() {
+			t.Log(log.String())
+		}
+	})
 	const first = 1000 // id of the server with messages
 	others := 0
 	servers := startCluster(t, 3, func(c *controller.Config) {
