@@ -205,10 +205,15 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 		return
 	}
 	if now-r.ticked > maxPause {
+		isolated := r.Isolated(r.ticked) // only a response ends that, not a pause
 		for _, f := range r.followers {
-			f.heard, f.reached = now, now
+			if !isolated || !f.failed(r.ticked) {
+				f.heard, f.reached = now, now
+			}
 		}
-		r.asked = now
+		if !isolated {
+			r.asked = now
+		}
 	}
 	r.ticked = now
 	for id, f := range r.followers {

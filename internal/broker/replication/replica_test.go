@@ -195,6 +195,10 @@ func TestSilentMember(t *testing.T) {
 	if !r.Isolated(now) {
 		t.Error("not isolated although the controller does not answer")
 	}
+	now += 10 * time.Second
+	if r.Tick(now, 1000); !r.Isolated(now) {
+		t.Error("a pause of the master has ended its isolation")
+	}
 	if r.Answered(); r.Isolated(now) {
 		t.Error("isolated although the controller has answered")
 	}
