@@ -26,11 +26,21 @@ import (
 func (r *running) afterCrash() *running {
 	r.Helper()
 	cfg := r.cfg
-	cfg.Store.Root = r.TempDir()
+	var err error
+	r.until("no file is renamed during the copy", func() bool {
+		cfg.Store.Root = r.TempDir()
+		err = copyRunningStore(r.cfg.Store.Root, cfg.Store.Root)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+	r.noError(err)
+	return startWith(r.TB, cfg)
+}
+
+func copyRunningStore(from, to string) error {
 	for _, pattern := range []string{"config/*.journal", "config/*.journal.old", "config/*.json", "config/*.bak", "config/*.bin", "*"} {
-		paths, err := filepath.Glob(filepath.Join(r.cfg.Store.Root, pattern))
+		paths, err := filepath.Glob(filepath.Join(from, pattern))
 		if err != nil {
-			r.Fatal(err)
+			return err
 		}
 		for _, path := range paths {
 			if pattern == "*" && filepath.Base(path) == "config" {
@@ -40,13 +50,13 @@ func (r *running) afterCrash() *running {
 				if err != nil || d.IsDir() {
 					return err
 				}
-				return copyFile(path, filepath.Join(cfg.Store.Root, path[len(r.cfg.Store.Root):]))
+				return copyFile(path, filepath.Join(to, path[len(from):]))
 			}); err != nil {
-				r.Fatal(err)
+				return err
 			}
 		}
 	}
-	return startWith(r.TB, cfg)
+	return nil
 }
 
 func copyFile(from, to string) error {
