@@ -164,6 +164,8 @@ func TestMoveIsInterruptedByACrash(t *testing.T) {
 			}
 			must(os.CopyFS(crashed.Store.Root, os.DirFS(r.cfg.Store.Root)))
 			r = startWith(t, r.cfg, c.set)
+			// The delayed message must be the first copy: only as a timed message does it follow the clock of the test.
+			r.until("the scheduler of delayed messages runs", func() bool { return r.delay.Move(t.Context(), &move.Job{}) == nil })
 			end := r.store.LogEnd()
 			r.until("the messages are moved", func() bool { return !r.free(end) && r.state.Needs() >= end })
 			left := copies
