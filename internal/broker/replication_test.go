@@ -283,16 +283,16 @@ func TestOtherMaster(t *testing.T) {
 			slave := startSlave(t, master)
 			slave.copied(master)
 			slave.until("the slave has the topic", func() bool { return slave.topics.Get(topic) != nil })
+			master.stop() // until then, the master can add state records to the log
+			slave.until("the copy has ended", func() bool { return strings.Contains(slave.log.String(), "the log of the master is not copied") })
 			_, end := slave.store.LogRange()
 
 			slave.follow(other)
-			master.stop()
-			_, last := master.store.LogRange() // the master may have recorded its state meanwhile
 			slave.until("the difference is logged", func() bool {
 				return strings.Contains(slave.log.String(), "messages that its master does not have")
 			})
-			if _, now := slave.store.LogRange(); now < end || now > last || slave.topics.Get(topic) == nil {
-				t.Errorf("the log ends at %d, want %d to %d; topic %v", now, end, last, slave.topics.Get(topic))
+			if _, now := slave.store.LogRange(); now != end || slave.topics.Get(topic) == nil {
+				t.Errorf("the log ends at %d, want %d; topic %v", now, end, slave.topics.Get(topic))
 			}
 			slave.until("the slave is not ready", func() bool { return len(slave.Unready()) > 0 }) // while it does not try again
 		})

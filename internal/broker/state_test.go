@@ -5,6 +5,7 @@ package broker
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -285,10 +286,13 @@ func TestKilledSlaveBecomesMaster(t *testing.T) {
 
 	cfg := slave.cfg
 	cfg.Identity.Role, cfg.Identity.ID = AsyncMaster, protocol.MasterID
+	var err error
 	slave.until("no file is renamed during the copy", func() bool {
 		cfg.Store.Root = t.TempDir()
-		return os.CopyFS(cfg.Store.Root, os.DirFS(slave.cfg.Store.Root)) == nil // what a kill leaves
+		err = os.CopyFS(cfg.Store.Root, os.DirFS(slave.cfg.Store.Root)) // what a kill leaves
+		return !errors.Is(err, os.ErrNotExist)
 	})
+	slave.noError(err)
 	next := startWith(t, cfg)
 	if next.end(topic) != 5 || next.end(batches) != 4 || next.end(deleted) != 0 || next.topics.Get(topic) == nil || next.topics.Get(deleted) != nil {
 		t.Errorf("%d, %d and %d messages, want 5, 4 and 0; topics %v, %v", next.end(topic), next.end(batches), next.end(deleted), next.topics.Get(topic), next.topics.Get(deleted))

@@ -182,12 +182,11 @@ func TestSendsContinueWhenABrokerStops(t *testing.T) {
 	r.topic("T", 1, "")
 	c := r.connect()
 	c.send(newMessage("T", "m"), newMessage("T", "m"))
-	earlier := len(c.pull("T", 0).messages) // usually one, but a refresh of the route begins at a random queue
 	r.cluster.Brokers[1].Stop()
 	for range 6 {
 		c.send(newMessage("T", "m"))
 	}
-	c.stored("T", earlier+6)
+	c.stored("T", 7)
 }
 
 func TestRecall(t *testing.T) {
