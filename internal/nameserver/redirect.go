@@ -85,11 +85,12 @@ func (r *redirector) use(to protocol.Redirect) {
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
-	switch old := r.now.Load(); {
+	old := r.now.Load()
+	switch late := old.To.CheckOrder(to.To); {
 	case old.To.Conflicts(to.To):
 		return protocol.Errorf(protocol.IllegalOperation, "this name server sends its clients to another mirror already, at %s", old.To)
-	case old.To.CheckOrder(to.To) != nil:
-		return old.To.CheckOrder(to.To)
+	case late != nil:
+		return late
 	case old.To.IsZero() && to.To.IsZero():
 		return nil
 	case r.path != "":

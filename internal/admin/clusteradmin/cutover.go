@@ -49,7 +49,7 @@ type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
 	undoID    string // see protocol.LeadMirrorHeader
-	token     int64  // of Run, see protocol.Site
+	token     int64  // the fencing token that Run sends
 
 	saving   sleep.Mutex // guards redirect while groups are promoted
 	redirect protocol.Redirect
@@ -292,5 +292,5 @@ func (c *Cutover) unfence(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	return endFences(ctx, c.Source, c.ClientNameServers, protocol.Site{Token: token})
+	return endFences(ctx, c.Source, c.ClientNameServers, token)
 }

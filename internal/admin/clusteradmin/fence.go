@@ -166,18 +166,19 @@ func (c *Cutover) endElections(ctx context.Context, group string) (admin.Node, e
 
 // Unfence makes the source of a cut-over store messages again, and its name servers name its own brokers. The mirror must not lead.
 func Unfence(ctx context.Context, source *admin.Conn, nameServers []string) error {
-	return endFences(ctx, source, nameServers, protocol.Site{})
+	return endFences(ctx, source, nameServers, 0)
 }
 
-// endFences is Unfence with the fencing token in none, which names no site.
-func endFences(ctx context.Context, source *admin.Conn, nameServers []string, none protocol.Site) error {
+// endFences is Unfence with a fencing token, see protocol.Site.Token.
+func endFences(ctx context.Context, source *admin.Conn, nameServers []string, token int64) error {
+	noSite := protocol.Site{Token: token}
 	java := map[string]protocol.JavaFence{}
 	for _, addr := range nameServers {
 		r, err := redirectAt(ctx, source, addr)
 		if err != nil {
 			return err
 		}
-		if err := r.To.CheckOrder(none); err != nil { // Java brokers check no token
+		if err := r.To.CheckOrder(noSite); err != nil { // Java brokers check no token
 			return err
 		}
 		maps.Copy(java, r.Fences)
@@ -193,12 +194,12 @@ func endFences(ctx context.Context, source *admin.Conn, nameServers []string, no
 		}
 		if fence := java[name]; fence.Addr == master.Addr { // otherwise an election has ended the fence
 			_, err = changeSettings(ctx, source, []admin.SettingsServer{admin.NodeSettings(master)}, withKeysOf(javaFence, fence.Before), nil)
-		} else if err = fenceGoddard(ctx, source, name, none); admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		} else if err = fenceGoddard(ctx, source, name, noSite); admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return setRedirect(ctx, source, nameServers, &protocol.Redirect{To: none})
+	return setRedirect(ctx, source, nameServers, &protocol.Redirect{To: noSite})
 }

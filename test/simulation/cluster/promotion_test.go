@@ -130,7 +130,7 @@ func undoAfterFence(w *world, rng *rand.Rand) {
 	w.swapSites()
 }
 
-// lateUndo lets a request of an undo arrive after a second undo and a whole cut-over.
+// lateUndo returns a disaster in which a request of an undo arrives after a second undo and a whole cut-over.
 func lateUndo(code int32) func(*world, *rand.Rand) {
 	return func(w *world, rng *rand.Rand) {
 		startMirror(w, rng)
