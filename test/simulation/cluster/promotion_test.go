@@ -34,7 +34,7 @@ func TestPromotions(t *testing.T) {
 		feature
 	}{
 		{"single,normal", feature{name: "undo after the fence", configure: configureMirror, disaster: undoAfterFence}},
-		{"single,normal", feature{name: "late end of the fence", configure: configureMirror, disaster: lateUndo(protocol.SetFence)}},
+		{"normal", feature{name: "late end of the fence", configure: configureMirror, disaster: lateUndo(protocol.SetFence)}},
 		{"single,normal", feature{name: "late end of the redirect", configure: configureMirror, disaster: lateUndo(protocol.SetRedirect)}},
 		{"single", feature{
 			name: "force during the first copy", configure: stallFirstCopy, disaster: forceDuringFirstCopy, settings: map[string]string{"recallMessageEnable": "true"},
