@@ -73,6 +73,7 @@ func (h *runtimeHandler) serve(x *remoting.Exchange) (*remoting.Command, error) 
 		h.appendTimes(t)
 		h.topicRates(t)
 		addTierStatus(t, h.tier)
+		diskLevels(t, cfg)
 		t.text(protocol.GoddardVersionKey, h.version)
 		t.text(protocol.AccessControlKey, h.access)
 		t.number(protocol.FormatKey, dataformat.Current)
@@ -198,6 +199,13 @@ func disk(t table, cfg *Config, info *store.Info) {
 	t.text("commitLogDirCapacity", fmt.Sprintf("Total : %s, Free : %s.", textvalue.FormatBytes(info.DiskTotal), textvalue.FormatBytes(info.DiskFree)))
 	t.text("remainHowManyDataToFlush", textvalue.FormatBytes(max(info.LogMax-info.Flushed, 0)))
 	t.number("remainTransientStoreBufferNumbs", 1<<31-1)
+}
+
+// diskLevels adds the percentages of disk usage from which tools report the disk.
+func diskLevels(t table, cfg *Config) {
+	expired, clean, refuse := cfg.Store.Retention.DiskLevels()
+	t.number(protocol.DiskWarningKey, int64(min(expired, clean, refuse)))
+	t.number(protocol.DiskCriticalKey, int64(min(clean, refuse)))
 }
 
 // waiting adds the queue lengths of the lanes, with the names of RocketMQ's thread pools.

@@ -4,6 +4,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -106,11 +107,11 @@ func overview(_ context.Context, c *call, in *chartQuery) (*overviewPage, error)
 	return p, nil
 }
 
-// Disk usage from which brokers are reported. RocketMQ's brokers remove messages early from 85 %, and refuse new ones from 90 %.
-const (
-	diskWarning = 0.75
-	diskError   = 0.85
-)
+// diskLevels returns the used parts of its disk from which a broker is reported with a warning, and with an error. A broker that does not
+// report its levels is taken to have RocketMQ's defaults: it removes expired messages at any hour from 75 %, and others from 85 %.
+func diskLevels(n *clusteradmin.NodeInfo) (warning, critical float64) {
+	return cmp.Or(n.Number(protocol.DiskWarningKey), 75) / 100, cmp.Or(n.Number(protocol.DiskCriticalKey), 85) / 100
+}
 
 // refusedFor is how long a broker is reported after it has refused a message.
 const refusedFor = 10 * time.Minute
@@ -233,6 +234,7 @@ func (c *call) problems() []problem {
 		n := &s.Nodes[i]
 		path := "/brokers/" + url.PathEscape(n.Addr)
 		disk := n.Number("commitLogDiskRatio")
+		diskWarning, diskError := diskLevels(n)
 		switch {
 		case n.Refused:
 			errs = append(errs, problem{levelError, c.say("Broker %s at %s refuses the credentials of the console.", nodeTitle(&n.Node), n.Addr), path})

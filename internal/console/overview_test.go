@@ -4,6 +4,7 @@
 package console
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -125,6 +127,46 @@ func TestRefusalIsNoAbsentBroker(t *testing.T) {
 		}
 		if has("refuses the credentials") != refused || has("does not respond") == refused {
 			t.Errorf("refused: %t, problems: %v", refused, problems)
+		}
+	}
+}
+
+// A full disk is reported from the levels that its broker is set to.
+func TestDiskLevelsAreThoseOfTheBroker(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	reported := func(expired, clean int32) map[string]string {
+		r := startWith(t, options{broker: func(c *broker.Config) {
+			c.Store.Retention.MaxUsedPercent, c.Store.Retention.CleanPercent = expired, clean
+		}})
+		nodes, err := clusteradmin.ExtendedNodeInfos(t.Context(), r.console.admin, admin.Target{})
+		if err != nil || len(nodes) != 1 {
+			t.Fatalf("%d nodes, %v", len(nodes), err)
+		}
+		return nodes[0].Table
+	}
+	for _, tt := range []struct {
+		name   string
+		table  map[string]string
+		levels map[string]string // by disk usage; "": no problem
+	}{
+		{"RocketMQ", map[string]string{}, map[string]string{"0.74": "", "0.75": levelWarning, "0.85": levelError}},
+		{"defaults", reported(75, 85), map[string]string{"0.74": "", "0.75": levelWarning, "0.85": levelError}},
+		{"diskMaxUsedSpaceRatio=88", reported(88, 85), map[string]string{"0.84": "", "0.85": levelError}},
+		{"diskSpaceCleanForciblyRatio=60", reported(50, 60), map[string]string{"0.49": "", "0.50": levelWarning, "0.60": levelError}},
+	} {
+		for used, want := range tt.levels {
+			n := node("a", 0, maps.Clone(tt.table))
+			n.Table["commitLogDiskRatio"] = used
+			var got string
+			for _, p := range (&call{Console: r.console, snap: &snapshot{Nodes: []clusteradmin.NodeInfo{n}}}).problems() {
+				if strings.HasPrefix(p.Text, "The disk of broker") {
+					got = p.Level
+				}
+			}
+			if got != want {
+				t.Errorf("%s, with %s of the disk used: level %q, want %q", tt.name, used, got, want)
+			}
 		}
 	}
 }

@@ -295,21 +295,26 @@ func nearestExisting(dir string) string {
 }
 
 func (d *diagnosis) checkDisk() {
-	const check = "disk space"
 	dir := d.dataDir()
 	u, err := vfs.OS.Usage(dir)
+	d.judgeDisk(dir, u, err)
+}
+
+// judgeDisk adds the finding for the usage of the disk of a directory, or for the error of measuring it.
+func (d *diagnosis) judgeDisk(dir string, u vfs.Usage, err error) {
+	const check = "disk space"
 	if err != nil {
 		d.add(check, Failure, "correct --data or storePathRootDir", "%v", err)
 		return
 	}
-	retention := &d.cfg.Broker.Store.Retention
+	expired, clean, refuse := d.cfg.Broker.Store.Retention.DiskLevels()
 	used, text := u.Ratio()*100, fmt.Sprintf("%.0f %% of the disk of %s are used, %s are free", u.Ratio()*100, dir, textvalue.FormatBytes(u.Available))
 	const remedy = "free disk space, or reduce fileReservedTime"
 	switch {
-	case used > float64(retention.WarningPercent):
-		d.add(check, Failure, remedy, "%s: messages are refused above %d %%", text, retention.WarningPercent)
-	case used > float64(retention.MaxUsedPercent):
-		d.add(check, Warning, remedy, "%s: messages are refused above %d %%", text, retention.WarningPercent)
+	case used > float64(refuse):
+		d.add(check, Failure, remedy, "%s: messages are refused above %d %%", text, refuse)
+	case used > float64(min(expired, clean)):
+		d.add(check, Warning, remedy, "%s: messages are refused above %d %%", text, refuse)
 	case u.Available < 2*d.cfg.Broker.Store.LogFileBytes:
 		d.add(check, Warning, "use a larger disk, or reduce mappedFileSizeCommitLog", "%s, less than two files of the commit log (%s each)", text, textvalue.FormatBytes(d.cfg.Broker.Store.LogFileBytes))
 	default:

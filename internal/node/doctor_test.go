@@ -54,9 +54,8 @@ func TestDiagnose(t *testing.T) {
 	}
 	taken := listenLocal(t, "127.0.0.1:0")
 	cfg.Broker.Identity.Port, cfg.Broker.Names.Addrs = portOf(taken), []string{"127.0.0.1:1"}
-	cfg.Broker.Store.Retention.WarningPercent = -1
 	got = diagnosed(t, cfg)
-	for _, check := range []string{"ports", "name servers", "disk space"} {
+	for _, check := range []string{"ports", "name servers"} {
 		if got[check].Severity != Failure {
 			t.Errorf("%s: %+v", check, got[check])
 		}
@@ -98,5 +97,33 @@ func TestDiagnoseRunningServer(t *testing.T) {
 	h.set(RoleBroker)
 	if f := diagnosed(t, cfg)["running server"]; f.Severity != OK {
 		t.Errorf("when it is ready: %+v", f)
+	}
+}
+
+// The disk is judged by the levels that the broker uses, also if a setting is out of range.
+func TestDiagnoseDiskSpace(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		expired, refuse int32 // diskMaxUsedSpaceRatio and diskSpaceWarningLevelRatio
+		used            int64 // percent
+		want            Severity
+		text            string
+	}{
+		{75, 90, 70, OK, "70 % of the disk"},
+		{75, 90, 77, Warning, "refused above 90 %"},
+		{75, 90, 91, Failure, "refused above 90 %"},
+		{88, 90, 77, OK, "77 % of the disk"},
+		{88, 90, 87, Warning, "refused above 90 %"}, // messages are removed above 85 %
+		{75, 98, 93, Failure, "refused above 90 %"},
+		{75, -1, 20, OK, "20 % of the disk"},
+		{75, -1, 40, Failure, "refused above 35 %"},
+	} {
+		cfg := doctorConfig(t)
+		cfg.Broker.Store.Retention.MaxUsedPercent, cfg.Broker.Store.Retention.WarningPercent = tt.expired, tt.refuse
+		d, free := diagnosis{cfg: &cfg}, (100-tt.used)<<30
+		d.judgeDisk("/data", vfs.Usage{Total: 100 << 30, Free: free, Available: free}, nil)
+		if len(d.findings) != 1 || d.findings[0].Severity != tt.want || !strings.Contains(d.findings[0].Text, tt.text) {
+			t.Errorf("%+v: %+v", tt, d.findings)
+		}
 	}
 }

@@ -213,7 +213,7 @@ func (r *round) mayExpire() bool {
 		return true
 	}
 	hours, _ := r.cfg.deleteHours()
-	level, _, _ := r.cfg.diskLevels()
+	level, _, _ := r.cfg.DiskLevels()
 	return hours[day.Hour()] || c.usedPercent() > level
 }
 
@@ -243,7 +243,7 @@ func (r *round) cause(next int64, expire bool) Cause {
 // lackOfSpace is like cause, for the causes that also remove messages which are not expired, or not delivered.
 func (r *round) lackOfSpace(next int64) Cause {
 	c := r.c
-	_, clean, _ := r.cfg.diskLevels()
+	_, clean, _ := r.cfg.DiskLevels()
 	switch {
 	case r.tooLarge():
 		return r.early(next, CauseSize)

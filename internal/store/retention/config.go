@@ -46,9 +46,9 @@ func (c *Config) deleteHours() (hours [24]bool, err error) {
 	return hours, nil
 }
 
-// diskLevels returns the percentages of disk usage above which expired files are removed at any hour, other files are
+// DiskLevels returns the percentages of disk usage above which expired files are removed at any hour, other files are
 // removed, and messages are refused, within the limits that RocketMQ sets.
-func (c *Config) diskLevels() (expired, clean, refuse int) {
+func (c *Config) DiskLevels() (expired, clean, refuse int) {
 	limit := func(v int32, low, high int) int { return min(max(int(v), low), high) }
 	return limit(c.MaxUsedPercent, 10, 95), limit(c.CleanPercent, 30, 85), limit(c.WarningPercent, 35, 90)
 }
@@ -61,7 +61,7 @@ func (c *Config) Capped() map[string]string {
 			capped[key] = fmt.Sprintf("is out of range: %d is used, as in RocketMQ", used)
 		}
 	}
-	expired, clean, refuse := c.diskLevels()
+	expired, clean, refuse := c.DiskLevels()
 	add("diskMaxUsedSpaceRatio", c.MaxUsedPercent, expired)
 	add("diskSpaceCleanForciblyRatio", c.CleanPercent, clean)
 	add("diskSpaceWarningLevelRatio", c.WarningPercent, refuse)

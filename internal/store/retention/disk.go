@@ -55,7 +55,7 @@ func (c *Cleaner) MeasureDisks() {
 	if u, err := c.o.FS.Usage(c.o.Root); err == nil {
 		d.queues.Store(&u)
 	}
-	_, clean, refuse := c.o.Config().diskLevels()
+	_, clean, refuse := c.o.Config().DiskLevels()
 	used := c.usedPercent()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *Cleaner) RoomFor(bytes int64) error {
 	if u == nil {
 		return nil
 	}
-	_, level, refuse := cfg.diskLevels()
+	_, level, refuse := cfg.DiskLevels()
 	effect := "removed before they are expired (diskSpaceCleanForciblyRatio)"
 	if !cfg.CleanForcibly || refuse < level {
 		level, effect = refuse, "refused (diskSpaceWarningLevelRatio)"

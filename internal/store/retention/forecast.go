@@ -56,7 +56,7 @@ const maxForecast = 90 * 24 * time.Hour
 // DiskFullIn returns when messages will be refused because the disk is full, if its usage increases as in the last hour. ok is false if
 // that is not to be expected.
 func (c *Cleaner) DiskFullIn() (d time.Duration, ok bool) {
-	_, _, refuse := c.o.Config().diskLevels()
+	_, _, refuse := c.o.Config().DiskLevels()
 	c.disks.mu.Lock()
 	defer c.disks.mu.Unlock()
 	return c.disks.growth.until(float64(refuse) / 100)
@@ -68,7 +68,7 @@ const warnEvery = time.Hour
 // warnLocked logs when the disk usage has passed the level from which expired messages are removed at any hour, and the one from which
 // others are removed. disks.mu is held.
 func (c *Cleaner) warnLocked(now time.Duration, used int) {
-	expired, clean, refuse := c.o.Config().diskLevels()
+	expired, clean, refuse := c.o.Config().DiskLevels()
 	level, text := 0, ""
 	switch {
 	case used > clean:

@@ -35,7 +35,7 @@ func (r *round) keptForTier(next int64) bool {
 	if c.o.Tier == nil {
 		return false
 	}
-	_, clean, _ := r.cfg.diskLevels()
+	_, clean, _ := r.cfg.DiskLevels()
 	if r.kept = c.o.Tier.Keeps(next); r.kept != nil && (r.tooLarge() || c.usedPercent() > clean) && c.mayLog("kept for the tier") {
 		c.o.Logger.Warn("log files are kept although there is too little space; messages are refused when the disk is full",
 			"err", r.kept, "used_percent", c.usedPercent())

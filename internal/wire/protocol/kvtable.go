@@ -5,7 +5,8 @@ package protocol
 
 // RuntimeInfoHeader is the header of GET_BROKER_RUNTIME_INFO (28). RocketMQ has none.
 type RuntimeInfoHeader struct {
-	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, AccessControlKey, FormatKey and StoredFormatKey.
+	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, AccessControlKey, FormatKey, StoredFormatKey,
+	// DiskWarningKey and DiskCriticalKey.
 	Extended bool `header:"extended"`
 	// Pending requests the values with PendingPrefix.
 	Pending bool `header:"pending,omitempty"`
@@ -41,6 +42,13 @@ const (
 	AccessOn      = "on"
 	AccessLogOnly = "log"
 	AccessOff     = "off"
+)
+
+// Names of percentages of disk usage in the state of a broker, which follow from its settings. Earlier releases and RocketMQ's brokers do not
+// have them.
+const (
+	DiskWarningKey  = "diskWarningPercent"  // above it the broker logs a warning
+	DiskCriticalKey = "diskCriticalPercent" // above it the broker removes messages that are not expired, or refuses new ones
 )
 
 // KVTable is a body with a table of names and values, such as runtime info or the key-value settings of a name server.
