@@ -4,7 +4,6 @@
 package console
 
 import (
-	"os/exec"
 	"testing"
 	"time"
 )
@@ -12,7 +11,7 @@ import (
 // An open page applies to the cluster that it shows, also after another window has selected another cluster.
 func TestClusterOfPage(t *testing.T) {
 	s := startServer(t, nil, "--set", "brokerClusterName=east")
-	cmd := exec.Command(binary(), "broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer,
+	cmd := goddard("broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer,
 		"--set", "brokerName=second", "--set", "brokerClusterName=west")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

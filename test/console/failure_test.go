@@ -5,7 +5,6 @@ package console
 
 import (
 	"os"
-	"os/exec"
 	"syscall"
 	"testing"
 )
@@ -13,7 +12,7 @@ import (
 // TestBrokerFailure freezes a broker and kills it, while an operator looks at the console.
 func TestBrokerFailure(t *testing.T) {
 	s := startServer(t, nil)
-	cmd := exec.Command(binary(), "broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer, "--set", "brokerName=second")
+	cmd := goddard("broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer, "--set", "brokerName=second")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func TestOutage(t *testing.T) {
 	}
 	var others []*exec.Cmd
 	for _, addr := range join[1:] {
-		cmd := exec.Command(binary(), "server", "--data", t.TempDir(), "--nameserver-listen", addr, "--broker-listen", "127.0.0.1:0", "--http-listen", "",
+		cmd := goddard("server", "--data", t.TempDir(), "--nameserver-listen", addr, "--broker-listen", "127.0.0.1:0", "--http-listen", "",
 			"--grpc-listen", "127.0.0.1:0", "--join", strings.Join(join, ","))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

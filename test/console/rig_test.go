@@ -40,6 +40,11 @@ type server struct {
 // binary returns the path of the program: E2E_BINARY, by default bin/goddard.
 func binary() string { return cmp.Or(os.Getenv("E2E_BINARY"), "../../bin/goddard") }
 
+// goddard returns the command for a server or broker. It does not warn of the disk of this machine, which would be a problem on every page.
+func goddard(args ...string) *exec.Cmd {
+	return exec.Command(binary(), append(args, "--set", "diskMaxUsedSpaceRatio=95")...)
+}
+
 // startServer runs goddard server until the test ends. prepare, if set, can add files to the data
 // directory. args are further arguments.
 func startServer(t testing.TB, prepare func(data string), args ...string) *server {
@@ -51,7 +56,7 @@ func startServer(t testing.TB, prepare func(data string), args ...string) *serve
 	if !slices.Contains(args, "--mirror") { // a mirror takes the names of its source
 		args = append([]string{"--set", "brokerName=broker-a"}, args...)
 	}
-	cmd := exec.Command(binary(), append([]string{"server", "--data", data, "--nameserver-listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
+	cmd := goddard(append([]string{"server", "--data", data, "--nameserver-listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
 		"--grpc-listen", "127.0.0.1:0", "--set", "enablePropertyFilter=true", "--set", "traceTopicEnable=true", "--set", "transactionCheckInterval=600000"}, args...)...)
 	var log bytes.Buffer
 	cmd.Stderr = &log

@@ -79,7 +79,8 @@ func prepare(t testing.TB, what setup) *server {
 			s.broker = address(freePort(t))
 		}
 		args = append(args, "--broker-listen", s.broker, "--ha-listen", "127.0.0.1:0",
-			"--set", "brokerName="+brokerName)
+			"--set", "brokerName="+brokerName,
+			"--set", "diskMaxUsedSpaceRatio=95") // warnings and the hours of expiry must not depend on the disk of this machine
 		for _, key := range mustNotExpire {
 			args = append(args, "--set", fmt.Sprint(key, "=", maxWait.Milliseconds()))
 		}
