@@ -18,6 +18,7 @@ type Env struct {
 	Disk    vfs.FS
 	Network Network
 	Boot    *Boot
+	Wall    *WallClock
 	// Buckets returns the storage behind the URL of an archive.
 	Buckets func(url string) archive.Bucket
 }
