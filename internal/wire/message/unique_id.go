@@ -106,13 +106,12 @@ func AppendUniqueIDAt(dst []byte, now time.Time) []byte { return unique.append(d
 func (u *uniqueSource) append(dst []byte, now time.Time) []byte {
 	ms := now.UnixMilli()
 	m := u.month.Load()
-	if ms >= m.end {
+	if ms >= m.end || ms < m.begin { // the clock may have been set back
 		m = monthOf(now)
 		u.month.Store(m)
 	}
-	since := max(ms-m.begin, 0) // the clock may have been set back to the previous month
 	var raw [uniqueTail]byte
-	binary.BigEndian.PutUint32(raw[:], uint32(since))
+	binary.BigEndian.PutUint32(raw[:], uint32(ms-m.begin))
 	binary.BigEndian.PutUint16(raw[4:], uint16(u.counter.Add(1)-1))
 	dst = append(dst, u.fixed...)
 	return appendHex(dst, raw[:])

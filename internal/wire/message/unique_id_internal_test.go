@@ -21,7 +21,7 @@ func TestUniqueIDAtEndOfMonth(t *testing.T) {
 		{"last moment of a month of 31 days", may, "9FA523FF"}, // more than 31 bits
 		{"first moment of the next", may.Add(time.Millisecond), "00000000"},
 		{"a moment later", may.Add(2 * time.Millisecond), "00000001"},
-		{"clock set back into the month before", may, "00000000"},
+		{"clock set back into the month before", may, "9FA523FF"}, // with a constant time, ids would repeat with the counter
 	}
 	u := newUniqueSource()
 	u.month.Store(monthOf(may))
