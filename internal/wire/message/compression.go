@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
@@ -66,6 +67,15 @@ type resetReader interface {
 	Reset(io.Reader) error
 }
 
+// unpooled is a decoder that is used only once.
+type unpooled struct{ resetReader }
+
+// inBubble reports whether the caller runs in a bubble of testing/synctest, whose clock has no monotonic reading.
+func inBubble() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
+
 func unpack(pool *sync.Pool, body []byte, limit int) ([]byte, error) {
 	r := pool.Get().(resetReader)
 	if err := r.Reset(bytes.NewReader(body)); err != nil {
@@ -76,7 +86,9 @@ func unpack(pool *sync.Pool, body []byte, limit int) ([]byte, error) {
 		return nil, err
 	}
 	_ = r.Reset(bytes.NewReader(nil)) // releases the body; fails because there is no data
-	pool.Put(r)
+	if _, once := r.(unpooled); !once {
+		pool.Put(r)
+	}
 	return out, nil
 }
 
@@ -131,6 +143,9 @@ var (
 		d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(zstdWindow))
 		if err != nil {
 			panic(err) // options are constant
+		}
+		if inBubble() { // the decoder has a channel, whose use outside this bubble would end the process
+			return unpooled{d}
 		}
 		return d
 	}}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -50,10 +49,6 @@ func split(list string) []string {
 
 // simulate runs a plan in virtual time.
 func (p *plan) simulate(t *testing.T) {
-	// A channel or timer in a sync.Pool belongs to the bubble of the last run. Two collections empty all pools. For the same reason,
-	// runs cannot be parallel.
-	runtime.GC()
-	runtime.GC()
 	h := new(history)
 	defer func() { // also if synctest panics because goroutines are left
 		if t.Failed() || *always {
