@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 

@@ -82,8 +82,8 @@ func testConfig(t testing.TB, change ...func(*Config)) Config {
 	cfg.Store.LogFileBytes = 8 << 20
 	cfg.Store.Flush = store.AsyncFlush
 	cfg.Store.Index.Slots, cfg.Store.Index.Entries = 1000, 10_000 // the default makes a file of 400 MB, which afterCrash copies
-	// Expired files go when a test asks for it, and not because of the hour or the disk of this machine.
-	cfg.Store.Retention.DeleteWhen, cfg.Store.Retention.MaxUsedPercent = "", 95
+	// Expired files go when a test asks for it, and not because of the hour.
+	cfg.Store.Retention.DeleteWhen = ""
 	// A busy machine or a slow disk must not make the broker refuse requests.
 	cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = testTimeout, testTimeout, testTimeout, testTimeout
 	cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = testTimeout, testTimeout

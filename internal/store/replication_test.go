@@ -334,7 +334,6 @@ func TestReplicateRecreatedTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log bytes.Buffer
-		copied.Retention.MaxUsedPercent = 95 // no warning about the disk of this machine
 		follower = open(t, copied, func(d *Deps) {
 			d.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		})

@@ -39,6 +39,7 @@ func small(dir string) Config {
 	cfg.Index.Slots, cfg.Index.Entries = 100, 200
 	cfg.Files.AheadBytes = 16 << 10
 	cfg.Flushing.SyncTimeout = time.Minute
+	cfg.Retention.DeleteWhen = "" // no test depends on the hour
 	return cfg
 }
 

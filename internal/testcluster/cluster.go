@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -243,6 +244,7 @@ func (c *Cluster) broker(s *Server, root string, change func(*broker.Config), sl
 		cfg.Identity.Port = int32(l.Addr().(*net.TCPAddr).Port)
 		cfg.Names.Addrs = strings.Split(c.NameServerText(), ";")
 		cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Flush = root, 16<<20, store.AsyncFlush
+		cfg.Store.Retention.DeleteWhen = "" // no test depends on the hour
 		// A busy machine or a slow disk must not make the broker refuse requests.
 		cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = timeout, timeout, timeout, timeout
 		cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = timeout, timeout

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 )
 
 // timeout limits how long a test waits for anything.
@@ -40,9 +41,9 @@ type server struct {
 // binary returns the path of the program: E2E_BINARY, by default bin/goddard.
 func binary() string { return cmp.Or(os.Getenv("E2E_BINARY"), "../../bin/goddard") }
 
-// goddard returns the command for a server or broker. It does not warn of the disk of this machine, which would be a problem on every page.
+// goddard returns the command for a server or broker.
 func goddard(args ...string) *exec.Cmd {
-	return exec.Command(binary(), append(args, "--set", "diskMaxUsedSpaceRatio=95")...)
+	return exec.Command(binary(), args...)
 }
 
 // startServer runs goddard server until the test ends. prepare, if set, can add files to the data

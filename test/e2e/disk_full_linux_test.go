@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -36,7 +37,9 @@ func TestDiskFullAndSpaceAgain(t *testing.T) {
 		"mappedFileSizeCommitLog=1048576", "preallocateBytes=262144", "mappedFileSizeConsumeQueue=20000",
 		"maxHashSlotNum=1000", "maxIndexNum=20000", "cleanResourceInterval=200",
 	}
-	s := start(t, setup{data: filepath.Join(disk, "data"), set: set})
+	s := prepare(t, setup{data: filepath.Join(disk, "data"), set: set})
+	s.env = []string{testrun.RealDiskLevel}
+	s.startReady()
 	const queues = 3
 	w := dial(t, s.broker)
 	w.createTopic("load", queues)

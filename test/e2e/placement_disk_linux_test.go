@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,7 +27,7 @@ func TestMoveWaitsForDiskSpace(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	small.args = append(small.args, "--set", "cleanFileForciblyEnable=true")
+	small.env = []string{testrun.RealDiskLevel}
 	c.startAll()
 	c.settled(2, 1)
 	load := c.newTraffic()

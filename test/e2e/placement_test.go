@@ -52,7 +52,7 @@ func newPlacedCluster(t *testing.T, n int, flags ...string) *placedCluster {
 
 // add adds a server that is not started yet.
 func (c *placedCluster) add(addr string, join []string) *server {
-	set := []string{"mappedFileSizeCommitLog=1048576", "cleanFileForciblyEnable=false"} // so replicas also move on a disk that is 85 % full
+	set := []string{"mappedFileSizeCommitLog=1048576"}
 	s := prepare(c.t, setup{command: "server", nameServer: addr, broker: "127.0.0.1:0", join: join, set: set})
 	s.args, s.broker = append(s.args, c.flags...), ""
 	c.servers = append(c.servers, s)

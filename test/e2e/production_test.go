@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
 // productionBlocks returns the code blocks in a language of the page about a production cluster.
@@ -32,7 +34,7 @@ func productionBlocks(t *testing.T, language string) (blocks []string) {
 func startMachine(t *testing.T, nameServer string, env, args []string) *process {
 	p := newProcess(t, slices.Concat(args, []string{"--listen", "127.0.0.1", "--nameserver-listen", nameServer, "--broker-listen", address(freePort(t)),
 		"--ha-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--grpc-listen", "127.0.0.1:0"})...)
-	p.args = slices.Concat([]string{"env", "-i"}, env, p.args)
+	p.args = slices.Concat([]string{"env", "-i", testrun.FixedDiskLevel}, env, p.args)
 	if err := p.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +57,7 @@ func shell(t *testing.T, dir string, env []string, script string) (string, error
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-ec", `goddard() { "$0" "$@"; }; scp() { :; }; `+script, goddard(t))
-	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append([]string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, env...), time.Second
+	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append([]string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), testrun.FixedDiskLevel}, env...), time.Second
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

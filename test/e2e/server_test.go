@@ -80,7 +80,7 @@ func prepare(t testing.TB, what setup) *server {
 		}
 		args = append(args, "--broker-listen", s.broker, "--ha-listen", "127.0.0.1:0",
 			"--set", "brokerName="+brokerName,
-			"--set", "diskMaxUsedSpaceRatio=95") // warnings and the hours of expiry must not depend on the disk of this machine
+			"--set", "deleteWhen=") // no test depends on the hour
 		for _, key := range mustNotExpire {
 			args = append(args, "--set", fmt.Sprint(key, "=", maxWait.Milliseconds()))
 		}

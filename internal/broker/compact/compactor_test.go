@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

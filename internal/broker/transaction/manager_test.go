@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

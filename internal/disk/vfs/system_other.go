@@ -20,7 +20,7 @@ func unsupported() error {
 }
 
 func (osFS) SyncAll(string) error           { return unsupported() }
-func (osFS) Usage(string) (Usage, error)    { return Usage{}, unsupported() }
+func measureUsage(string) (Usage, error)    { return Usage{}, unsupported() }
 func (osFS) Lock(string) (io.Closer, error) { return nil, unsupported() }
 
 // OpenFileLimit returns how many file descriptors the process may have, or math.MaxInt32 if no limit is known.

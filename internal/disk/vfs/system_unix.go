@@ -26,7 +26,7 @@ func retry(call func() error) error {
 	}
 }
 
-func (osFS) Usage(path string) (Usage, error) {
+func measureUsage(path string) (Usage, error) {
 	var st unix.Statfs_t
 	if err := retry(func() error { return unix.Statfs(path, &st) }); err != nil {
 		return Usage{}, &fs.PathError{Op: "statfs", Path: path, Err: err}

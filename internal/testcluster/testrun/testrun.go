@@ -2,6 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package testrun decides how many tests run at a time, and how much work the expensive tests do.
+//
+// Importing the package makes all real disks appear nearly empty to the servers in the test process and in its children.
 package testrun
 
 import (

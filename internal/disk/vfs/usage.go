@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package vfs
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+)
+
+// LevelVariable is an environment variable for tests. If it is a percentage, OS reports each file system as a disk of 1 TiB that is
+// so full. Child processes inherit the variable. Its name does not begin with GODDARD_, because it is not a setting.
+const LevelVariable = "TEST_GODDARD_DISK_PERCENT"
+
+func (osFS) Usage(path string) (Usage, error) {
+	measured, err := measureUsage(path)
+	level := os.Getenv(LevelVariable)
+	if err != nil || level == "" {
+		return measured, err
+	}
+	percent, err := strconv.ParseInt(level, 10, 64)
+	if err != nil || percent < 0 || percent > 100 {
+		return Usage{}, fmt.Errorf("%s is %q: set it to a number from 0 to 100, or remove it", LevelVariable, level)
+	}
+	const total = 1 << 40
+	free := total - total*percent/100
+	return Usage{Total: total, Free: free, Available: free}, nil
+}
