@@ -17,13 +17,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // applications are the producers and consumers of a run.
 type applications struct {
 	programs []func(context.Context)
-	process  *sockets
+	process  *virtual.Process
 	quit     func()
 	running  sync.WaitGroup
 
@@ -36,7 +37,7 @@ func (w *world) client(program func(context.Context)) { w.programs = append(w.pr
 
 func (w *world) startClients() {
 	ctx, quit := context.WithCancel(w.ctx)
-	w.process, w.quit = &sockets{network: w.network, host: applicationHost}, quit
+	w.process, w.quit = w.network.Process(applicationHost), quit
 	for _, program := range w.programs {
 		w.running.Go(func() { program(ctx) })
 	}
@@ -45,13 +46,13 @@ func (w *world) startClients() {
 func (w *world) stopClients() {
 	if w.quit != nil {
 		w.quit()
-		w.process.kill()
+		w.process.Kill()
 		w.running.Wait()
 	}
 }
 
 func (w *world) clientOptions() client.Option {
-	return client.Options(client.NameServers(w.nameServers()...), client.Dialer(w.process.dial), client.ClientIP(applicationHost),
+	return client.Options(client.NameServers(w.nameServers()...), client.Dialer(w.process.Dial), client.ClientIP(applicationHost),
 		client.Logger(w.history.logger(w.process)), client.RouteRefresh(routeRefresh))
 }
 

@@ -79,7 +79,7 @@ func (w *world) defineMany(count int) {
 func (w *world) costOfDefinitions() map[string]cost {
 	var written atomic.Int64
 	for _, s := range w.servers() {
-		s.disk.Trace(func(op faultfs.Op) {
+		s.Disk.Trace(func(op faultfs.Op) {
 			if op.Kind == faultfs.OpWrite {
 				written.Add(op.N)
 			}
@@ -91,13 +91,13 @@ func (w *world) costOfDefinitions() map[string]cost {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		written.Store(0)
-		w.network.sentBytes.Store(0)
+		w.network.SentBytes.Store(0)
 		for i := range times {
 			w.must(operation(fmt.Sprint(strings.Fields(what)[1], i)))
 			w.sleep(time.Second)
 		}
 		runtime.ReadMemStats(&after)
-		costs[what] = cost{written.Load() / times, w.network.sentBytes.Load() / times, int64(after.TotalAlloc-before.TotalAlloc) / times}
+		costs[what] = cost{written.Load() / times, w.network.SentBytes.Load() / times, int64(after.TotalAlloc-before.TotalAlloc) / times}
 		w.t.Logf("%s: %+v", what, costs[what])
 	}
 	for range 2 { // the deletion of a group saves all tables: the first writes their snapshots, and the second raises the data format

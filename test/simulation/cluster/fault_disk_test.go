@@ -13,9 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/environ"
 )
 
 var _ = register(
@@ -30,27 +28,27 @@ var _ = register(
 			pick(rng, []func(){s.kill, s.stop})()
 			name := s.anyFile(rng)
 			w.logf("%s loses %s", s, name)
-			w.must(s.disk.Remove(name))
+			w.must(s.Disk.Remove(name))
 		})
 	}},
 	feature{name: "stale-file", share: 0.3, fits: replicated, fault: func(w *world, rng *rand.Rand) {
 		w.damage(rng, func(s *server) {
 			synctest.Wait() // no file is being written
 			name, at := s.anyFile(rng), time.Now()
-			old, err := vfs.ReadFile(s.disk, name)
+			old, err := vfs.ReadFile(s.Disk, name)
 			w.sleep(upTo(rng, 2*faultTime))
 			w.awaitHealth()
 			pick(rng, []func(){s.kill, s.stop})()
 			w.logf("%s gets %s as it was at %s", s, name, clock(at))
-			w.must(errors.Join(err, vfs.CreateDir(s.disk, filepath.Dir(name)), vfs.ReplaceFile(s.disk, name, old)))
+			w.must(errors.Join(err, vfs.CreateDir(s.Disk, filepath.Dir(name)), vfs.ReplaceFile(s.Disk, name, old)))
 		})
 	}},
 	feature{name: "full-disk", share: 0.2, fault: func(w *world, rng *rand.Rand) {
 		s, free := pick(rng, w.servers()), rng.Int64N(5)*4096
 		w.logf("the disk of %s has %d free bytes", s, free)
-		s.disk.SetCapacity(s.disk.UsedBytes() + free)
+		s.Disk.SetCapacity(s.Disk.UsedBytes() + free)
 		w.sleep(upTo(rng, faultTime))
-		s.disk.SetCapacity(w.diskBytes)
+		s.Disk.SetCapacity(w.diskBytes)
 		w.logf("the disk has space again")
 		w.sleep(2 * time.Second) // until the brokers have measured that
 		w.mayHaveExpired()
@@ -59,7 +57,7 @@ var _ = register(
 
 func (s *server) replaceDisk() {
 	s.w.logf("%s gets an empty disk", s)
-	s.disk, s.boot = faultfs.NewDisk(), environ.NewBoot()
+	s.ReplaceDisk()
 }
 
 // damage lets harm stop one server of a healthy cluster and destroy data. The server is started again, and made the master, so that
@@ -73,8 +71,8 @@ func (w *world) damage(rng *rand.Rand, harm func(*server)) {
 	s := pick(rng, w.servers())
 	harm(s)
 	w.sleep(upTo(rng, 3*time.Second))
-	s.mayExit.Store(s.disk.UsedBytes() > 0)
-	logged := w.history.follow(s.host)
+	s.mayExit.Store(s.Disk.UsedBytes() > 0)
+	logged := w.history.follow(s.Host)
 	s.start()
 	w.sleep(3 * time.Second)
 	if s.mayExit.Store(false); !s.runs() || logged("empty data directory") {
@@ -89,7 +87,7 @@ func (w *world) damage(rng *rand.Rand, harm func(*server)) {
 // anyFile returns a file of the server. Files of the log and of queues count as one each, because there are so many.
 func (s *server) anyFile(rng *rand.Rand) string {
 	byKind := map[string][]string{}
-	for _, name := range filesBelow(s.disk, dataDir) {
+	for _, name := range filesBelow(s.Disk, dataDir) {
 		kind, _, _ := strings.Cut(strings.TrimRight(name, "0123456789"), "consumequeue")
 		byKind[kind] = append(byKind[kind], name)
 	}

@@ -22,15 +22,15 @@ func cutOff(w *world, rng *rand.Rand, outgoing, incoming bool) {
 	var others []string
 	for _, other := range w.servers() {
 		if other != s && rng.IntN(5) > 0 {
-			others = append(others, other.host)
+			others = append(others, other.Host)
 		}
 	}
 	if len(others) == 0 || rng.IntN(3) == 0 {
 		others = append(others, applicationHost)
 	}
 	w.logf("%s is cut off from %v (outgoing: %t, incoming: %t)", s, others, outgoing, incoming)
-	defer w.network.cut(func(from, to string) bool {
-		return outgoing && from == s.host && slices.Contains(others, to) || incoming && to == s.host && slices.Contains(others, from)
+	defer w.network.Cut(func(from, to string) bool {
+		return outgoing && from == s.Host && slices.Contains(others, to) || incoming && to == s.Host && slices.Contains(others, from)
 	})()
 	w.sleep(upTo(rng, 2*faultTime))
 	w.logf("the network is repaired")

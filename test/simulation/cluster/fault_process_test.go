@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
-	"github.com/goddard-mq/goddard/internal/environ"
 )
 
 var _ = register(
@@ -45,9 +44,8 @@ func (w *world) outage(rng *rand.Rand, victims []*server, end func(*server)) {
 func losePower(w *world, rng *rand.Rand) {
 	w.outage(rng, w.victims(rng), func(s *server) {
 		w.logf("%s loses power", s)
-		s.powerOn = w.network.cut(func(from, to string) bool { return from == s.host || to == s.host })
-		s.end(func(d *faultfs.Disk) *faultfs.Disk { return d.AfterPowerCut(rng.Uint64()) })
-		s.boot = environ.NewBoot()
+		s.LosePower(rng.Uint64())
+		s.cancel()
 	})
 }
 
@@ -55,11 +53,11 @@ func losePower(w *world, rng *rand.Rand) {
 // such operations, because they take no virtual time. armed is called when the server is being watched.
 func (w *world) crashAt(rng *rand.Rand, kind faultfs.OpKind, armed func()) {
 	s, left, reached := pick(rng, w.servers()), 1+rng.IntN(8), make(chan faultfs.Op, 1)
-	process := s.sockets
-	s.disk.FailWrites(func(op faultfs.Op) error {
+	process := s.Process
+	s.Disk.FailWrites(func(op faultfs.Op) error {
 		if left > 0 && op.Kind == kind {
 			if left--; left == 0 {
-				process.kill()
+				process.Kill()
 				reached <- op
 			}
 		}

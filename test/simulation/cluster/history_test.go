@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // history is what has happened in one run. It is printed after a failure.
@@ -37,21 +39,21 @@ func (w *world) logf(format string, args ...any) {
 }
 
 // logger returns the logger of a process.
-func (h *history) logger(process *sockets) *slog.Logger {
+func (h *history) logger(process *virtual.Process) *slog.Logger {
 	return slog.New(slog.NewTextHandler(processLog{h, process}, nil))
 }
 
 type processLog struct {
 	history *history
-	process *sockets
+	process *virtual.Process
 }
 
 func (l processLog) Write(line []byte) (int, error) {
-	if !l.process.dead() {
+	if !l.process.Dead() {
 		_, withoutTime, _ := bytes.Cut(line, []byte(" level="))
 		l.history.mu.Lock()
 		defer l.history.mu.Unlock()
-		fmt.Fprintf(&l.history.log, "%s %s %s", clock(time.Now()), l.process.host, withoutTime)
+		fmt.Fprintf(&l.history.log, "%s %s %s", clock(time.Now()), l.process.Host(), withoutTime)
 	}
 	return len(line), nil
 }

@@ -12,7 +12,7 @@ import (
 
 // Mostly, all tables count as large, so that their changes go to journals. Some starts have the usual limit, and write them whole again.
 var _ = register(feature{name: "journals", share: 0.7, configure: func(s *server, c *node.Config) {
-	if s.w.random("journals"+s.host+clock(time.Now())).IntN(8) > 0 {
+	if s.w.random("journals"+s.Host+clock(time.Now())).IntN(8) > 0 {
 		c.Env.Disk = statefile.WithSmallBytes(c.Env.Disk, 0)
 	}
 }})

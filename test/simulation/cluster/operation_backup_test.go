@@ -31,7 +31,7 @@ var _ = register(
 )
 
 func (w *world) archive(url string) *archive.Archive {
-	a, err := w.env(w.operator).Archive(url)
+	a, err := w.network.Env(w.operator).Archive(url)
 	w.must(err)
 	return a
 }
@@ -108,7 +108,7 @@ func (w *world) restoreTo(s *server, m *backup.Manifest, group string) {
 	o := backup.RestoreOptions{
 		Archive: w.archive(backupURL), Manifest: m, Group: group, Data: w.t.TempDir(), Progress: new(backup.Progress), Together: node.GroupsWith,
 		Configure: func(settings []config.KV) (store.Config, func(int) time.Duration, error) {
-			c, err := s.load(environ.Env{Disk: s.disk}, settings)
+			c, err := s.load(environ.Env{Disk: s.Disk}, settings)
 			w.must(err)
 			delayOf, err := c.DelayOf()
 			return c.Broker.Store, delayOf, err
@@ -121,6 +121,6 @@ func (w *world) restoreTo(s *server, m *backup.Manifest, group string) {
 	for _, name := range filesBelow(vfs.OS, o.Data) {
 		content, err := os.ReadFile(name)
 		name = dataDir + strings.TrimPrefix(name, o.Data)
-		w.must(errors.Join(err, vfs.CreateDir(s.disk, filepath.Dir(name)), vfs.ReplaceFile(s.disk, name, content)))
+		w.must(errors.Join(err, vfs.CreateDir(s.Disk, filepath.Dir(name)), vfs.ReplaceFile(s.Disk, name, content)))
 	}
 }

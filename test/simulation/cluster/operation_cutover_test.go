@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -47,13 +48,13 @@ func addrsOf(servers []*server) (addrs []string) {
 
 // command runs a command for the mirror in a process of its own, which is killed after a time.
 func (w *world) command(life time.Duration, run func(context.Context, *clusteradmin.MirrorSite, *admin.Conn) error) error {
-	process := &sockets{network: w.network, host: operatorHost}
+	process := w.network.Process(operatorHost)
 	ctx, cancel := context.WithTimeout(w.ctx, life)
 	defer cancel()
-	context.AfterFunc(ctx, process.kill)
+	context.AfterFunc(ctx, process.Kill)
 	var conns []*admin.Conn
 	for _, site := range [][]*server{w.standby, w.servers()} {
-		a, err := admin.New(admin.Config{NameServers: addrsOf(site), Dial: process.dial, Credentials: operatorKey})
+		a, err := admin.New(admin.Config{NameServers: addrsOf(site), Dial: process.Dial, Credentials: operatorKey})
 		w.must(err)
 		defer func() { _ = a.Close() }()
 		conns = append(conns, a)
@@ -158,7 +159,7 @@ func (w *world) swapSites() {
 // drill loses the first site with a tail, forces the promotion, lets the site return as the mirror, and cuts back to it.
 func drill(w *world, rng *rand.Rand) {
 	w.awaitMirror()
-	heal := w.network.cut(func(from, to string) bool {
+	heal := w.network.Cut(func(from, to string) bool {
 		return strings.HasPrefix(to, "127.77.2.") && strings.HasPrefix(from, "127.77.0.")
 	})
 	cut := time.Now()
@@ -201,21 +202,21 @@ func drill(w *world, rng *rand.Rand) {
 
 // balanceToMirror passes connections to the name servers and gRPC endpoints of the lost site on to the mirror, like a load balancer.
 func (w *world) balanceToMirror() (stop func()) {
-	var balancers []*sockets
+	var balancers []*virtual.Process
 	pipe := func(to, from net.Conn) {
 		_, _ = io.Copy(to, from)
 		_ = to.Close()
 	}
 	for i, s := range w.servers() {
-		balancer, target := &sockets{network: w.network, host: s.host}, w.standby[i%len(w.standby)].host
+		balancer, target := w.network.Process(s.Host), w.standby[i%len(w.standby)].Host
 		balancers = append(balancers, balancer)
-		context.AfterFunc(w.ctx, balancer.kill)
+		context.AfterFunc(w.ctx, balancer.Kill)
 		for _, port := range []string{":9876", ":8081"} {
-			l, err := balancer.Listen(w.ctx, "tcp", s.host+port)
+			l, err := balancer.Listen(w.ctx, "tcp", s.Host+port)
 			w.must(err)
 			go func() {
 				for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-					if out, err := balancer.dial(w.ctx, target+port); err == nil {
+					if out, err := balancer.Dial(w.ctx, target+port); err == nil {
 						go pipe(in, out)
 						go pipe(out, in)
 					}
@@ -225,7 +226,7 @@ func (w *world) balanceToMirror() (stop func()) {
 	}
 	return func() {
 		for _, b := range balancers {
-			b.kill()
+			b.Kill()
 		}
 	}
 }
@@ -234,9 +235,9 @@ func (w *world) balanceToMirror() (stop func()) {
 func (w *world) checkTails(tail []*message) {
 	var saved []byte
 	for _, s := range w.standby {
-		for _, name := range filesBelow(s.disk, dataDir) {
+		for _, name := range filesBelow(s.Disk, dataDir) {
 			if strings.Contains(name, "truncated") {
-				content, err := vfs.ReadFile(s.disk, name)
+				content, err := vfs.ReadFile(s.Disk, name)
 				w.must(err)
 				saved = append(saved, content...)
 			}

@@ -15,8 +15,6 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/disk/faultfs"
-	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -60,7 +58,7 @@ func configureMirror(s *server, c *node.Config) {
 func startMirror(w *world, rng *rand.Rand) {
 	var join []string
 	for i := range pick(rng, []int{1, 3, 3}) {
-		s := &server{w: w, host: fmt.Sprint("127.77.2.", i+1), disk: faultfs.NewDisk(), boot: environ.NewBoot(), source: w.nameServers()}
+		s := &server{w: w, Machine: w.network.NewMachine(fmt.Sprint("127.77.2.", i+1)), source: w.nameServers()}
 		w.standby, join = append(w.standby, s), append(join, s.addr())
 	}
 	for _, s := range w.standby {
@@ -80,8 +78,8 @@ func disturbMirror(w *world, rng *rand.Rand) {
 	case 2:
 		w.outage(rng, victims, func(s *server) {
 			w.logf("%s loses power", s)
-			s.end(func(d *faultfs.Disk) *faultfs.Disk { return d.AfterPowerCut(rng.Uint64()) })
-			s.boot = environ.NewBoot()
+			s.LosePower(rng.Uint64())
+			s.cancel()
 		})
 	default:
 		defer w.cutFromSource(s)()
@@ -91,7 +89,7 @@ func disturbMirror(w *world, rng *rand.Rand) {
 
 func (w *world) cutFromSource(s *server) (heal func()) {
 	w.logf("%s is cut off from its source", s)
-	return w.network.cut(func(from, to string) bool { return to == s.host && strings.HasPrefix(from, "127.77.0.") })
+	return w.network.Cut(func(from, to string) bool { return to == s.Host && strings.HasPrefix(from, "127.77.0.") })
 }
 
 // askMirror sends GET_MIRROR_STATUS or LEAD_MIRROR.
@@ -110,7 +108,7 @@ func (w *world) askMirror(s *server, code int32, h protocol.LeadMirrorHeader) (s
 func (w *world) awaitMirror() (groups []protocol.MirrorGroup) {
 	now := time.Now().UnixMilli()
 	for _, s := range w.standby {
-		w.eventually(s.host+" has caught up", func() error {
+		w.eventually(s.Host+" has caught up", func() error {
 			status, err := w.askMirror(s, protocol.GetMirrorStatus, protocol.LeadMirrorHeader{})
 			groups = status.Groups
 			if err != nil || status.Fault != "" || len(groups) != w.shape.groups || slices.ContainsFunc(groups, func(g protocol.MirrorGroup) bool {

@@ -34,7 +34,7 @@ func (w *world) promote(s *server) {
 	for _, master := range masters {
 		states, _ := clusteradmin.SyncStates(w.ctx, w.admin(), []string{master.Name})
 		for _, r := range states[master.Name].InSync {
-			if hostOf(r.BrokerAddr) == s.host && r.BrokerAddr != master.Addr {
+			if hostOf(r.BrokerAddr) == s.Host && r.BrokerAddr != master.Addr {
 				w.logf("elect %s in %s: %v", s, master.Name, errOf(clusteradmin.ElectMaster(w.ctx, w.admin(), master.Cluster, master.Name, r.BrokerID)))
 			}
 		}
@@ -86,10 +86,10 @@ func (w *world) grow(groups int) {
 // remove takes the steps of 'goddard cluster remove'.
 func (w *world) remove(s *server) {
 	s.mayExit.Store(true)
-	w.do("empty "+s.host, func() error {
+	w.do("empty "+s.Host, func() error {
 		return w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementEmpty, Server: s.addr()})
 	})
-	w.do("remove "+s.host, w.withPlacement(func(p *protocol.Placement) error {
+	w.do("remove "+s.Host, w.withPlacement(func(p *protocol.Placement) error {
 		switch {
 		case p.Server(s.addr()) == nil:
 			return nil

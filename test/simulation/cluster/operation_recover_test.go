@@ -27,19 +27,19 @@ func recoverCluster(w *world, rng *rand.Rand) {
 		s.kill()
 	}
 	missed.to = time.Now()
-	env := w.env(w.operator)
-	env.Disk = stale.disk
+	env := w.network.Env(w.operator)
+	env.Disk = stale.Disk
 	_, brokers, err := node.RecoverCluster(w.ctx, env, controllerDir, nil)
 	w.must(err)
 	w.logf("recovered on %s: %+v", stale, brokers)
-	if slices.ContainsFunc(brokers, func(b node.RecoveredBroker) bool { return b.InSync && hostOf(b.Addr) == stale.host }) {
+	if slices.ContainsFunc(brokers, func(b node.RecoveredBroker) bool { return b.InSync && hostOf(b.Addr) == stale.Host }) {
 		w.model.rollBack(missed, "missed by the server on which the cluster was recovered")
 	}
 	stale.start()
 	w.sleep(upTo(rng, faultTime))
 	for _, s := range w.servers() {
 		if s != stale {
-			w.must(s.disk.RemoveAll(controllerDir))
+			w.must(s.Disk.RemoveAll(controllerDir))
 			s.join = []string{stale.addr()}
 			s.start()
 		}

@@ -43,7 +43,7 @@ var _ = register(
 // produceWithOldRoute adds a producer that never asks for the route again, and so goes on sending to a master that is cut off.
 func (w *world) produceWithOldRoute(t *topic) {
 	w.client(func(ctx context.Context) {
-		conns := remoting.NewClient(nil, w.process.dial, remoting.DefaultConfig())
+		conns := remoting.NewClient(nil, w.process.Dial, remoting.DefaultConfig())
 		defer func() { _ = conns.Close() }()
 		masters, _ := w.admin().Masters(ctx, everywhere)
 		for i := 0; len(masters) > 0 && sleep.For(ctx, pace) && !w.finishing.Load(); i++ {
@@ -104,8 +104,8 @@ func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
 func (w *world) recreateWithout(t *topic, s *server) {
 	w.awaitHealth()
 	w.logf("only applications reach %s", s)
-	heal := w.network.cut(func(from, to string) bool {
-		return (from == s.host || to == s.host) && from != applicationHost && to != applicationHost
+	heal := w.network.Cut(func(from, to string) bool {
+		return (from == s.Host || to == s.Host) && from != applicationHost && to != applicationHost
 	})
 	time.AfterFunc(4*faultTime, heal) // commands may need the server
 	w.sleep(faultTime)

@@ -252,7 +252,7 @@ func (w *world) beginPlacement() {
 // giveMirrorUsualTier gives the source another tiered store instead of the mirror, because later servers and restores use the usual URL.
 func giveMirrorUsualTier(s *server, c *node.Config) {
 	configureMirror(s, c)
-	if c.Broker.Tier.URL = tierURL; s.host == "127.77.0.1" {
+	if c.Broker.Tier.URL = tierURL; s.Host == "127.77.0.1" {
 		c.Broker.Tier.URL += "-of-source"
 	}
 }

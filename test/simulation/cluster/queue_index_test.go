@@ -12,7 +12,7 @@ import (
 
 // Each start of a server chooses a queue index, mostly the packed one. So replicas differ, and some starts convert.
 var _ = register(feature{name: "packed", share: 0.35, configure: func(s *server, c *node.Config) {
-	if s.w.random(s.host+clock(time.Now())).IntN(4) > 0 {
+	if s.w.random(s.Host+clock(time.Now())).IntN(4) > 0 {
 		c.Broker.Store.QueueIndex = store.QueuePacked
 	}
 }})

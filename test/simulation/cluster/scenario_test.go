@@ -36,11 +36,11 @@ func TestReplicaLosesItsFirstLogFile(t *testing.T) {
 	scenario(t, "one-group,idle,normal,pop", func(w *world) {
 		w.damage(w.random("victim"), func(s *server) {
 			dir := filepath.Join(dataDir, "store", "commitlog")
-			for len(filesBelow(s.disk, dir)) < 3 {
+			for len(filesBelow(s.Disk, dir)) < 3 {
 				w.sleep(time.Second)
 			}
 			s.kill()
-			w.must(s.disk.Remove(filepath.Join(dir, "00000000000000000000")))
+			w.must(s.Disk.Remove(filepath.Join(dir, "00000000000000000000")))
 		})
 		w.awaitHealth()
 		w.must(w.auditTopic(w.model.topics["idle"]))
@@ -70,7 +70,7 @@ func TestMasterIsKilledAfterItsFirstDelayedMessage(t *testing.T) {
 // The first attempt removes the settings of the topic and of its retry topic, and then fails because the log still refuses records.
 func TestRepeatedDeletionRemovesRetries(t *testing.T) {
 	scenario(t, "single,recreate", func(w *world) {
-		recreated, disk := w.model.topics["recreated"], w.servers()[0].disk
+		recreated, disk := w.model.topics["recreated"], w.servers()[0].Disk
 		w.sleep(10 * time.Second)
 		disk.SetCapacity(disk.UsedBytes() + 8192)
 		w.sleep(time.Until(time.Now().Truncate(time.Second).Add(1970 * time.Millisecond))) // the broker measures the disk each second
@@ -115,7 +115,7 @@ func TestShrinkIsRefusedWhileOnlyASlaveRuns(t *testing.T) {
 // Each attempt of the master to apply the deletion changes the topic, and fails. Without a pause between them, virtual time stands still.
 func TestTopicIsRecreatedWhileADiskIsFull(t *testing.T) {
 	scenario(t, "one-replica,recreate", func(w *world) {
-		recreated, disk := w.model.topics["recreated"], w.servers()[2].disk
+		recreated, disk := w.model.topics["recreated"], w.servers()[2].Disk
 		w.sleep(3 * time.Second)
 		w.model.locked(func() { recreated.paused = true })
 		w.sleep(3 * time.Second)
@@ -132,10 +132,10 @@ func TestTopicIsRecreatedWhileADiskIsFull(t *testing.T) {
 func TestSettingIsChangedWhileTheDiskIsFull(t *testing.T) {
 	scenario(t, "single", func(w *world) {
 		s := w.servers()[0]
-		s.disk.SetCapacity(s.disk.UsedBytes())
+		s.Disk.SetCapacity(s.Disk.UsedBytes())
 		together(func() { w.setBrokers("defaultQueryMaxNum", "77") }, func() {
 			w.sleep(faultTime)
-			s.disk.SetCapacity(w.diskBytes)
+			s.Disk.SetCapacity(w.diskBytes)
 		})
 		s.stop()
 		s.start()

@@ -16,11 +16,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/disk/archive"
-	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -29,20 +28,16 @@ var dataDir = filepath.Join(os.TempDir(), "simulated")
 
 // server is a machine that runs node.Run. One goroutine at a time may start and stop it: see world.faulting.
 type server struct {
-	w       *world
-	host    string
-	join    []string // --join
-	source  []string // --mirror
-	disk    *faultfs.Disk
-	boot    *environ.Boot
-	powerOn func() // if set, connects the machine to the network again
+	*virtual.Machine
+	w      *world
+	join   []string // --join
+	source []string // --mirror
 	// mayExit is set while the process has a reason to end by itself. Otherwise that is a failure.
 	mayExit atomic.Bool
 
 	// Of the last process.
-	sockets *sockets
-	cancel  func()
-	exited  chan struct{}
+	cancel func()
+	exited chan struct{}
 }
 
 // addServer returns a further machine with an empty disk. Its process is not started.
@@ -50,7 +45,7 @@ func (w *world) addServer() *server {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.machines++
-	s := &server{w: w, host: fmt.Sprint("127.77.0.", w.machines), disk: faultfs.NewDisk(), boot: environ.NewBoot()}
+	s := &server{w: w, Machine: w.network.NewMachine(fmt.Sprint("127.77.0.", w.machines))}
 	w.members = append(w.members, s)
 	return s
 }
@@ -76,13 +71,8 @@ func (w *world) nameServers() (addrs []string) {
 	return addrs
 }
 
-func (s *server) String() string { return s.host }
-func (s *server) addr() string   { return s.host + ":9876" }
-
-// env returns the environment of a process.
-func (w *world) env(process *sockets) environ.Env {
-	return environ.Env{Network: process, Buckets: func(url string) archive.Bucket { return bucket{w.objects, url + "/", process} }}
-}
+func (s *server) String() string { return s.Host }
+func (s *server) addr() string   { return s.Host + ":9876" }
 
 // load returns the settings of a broker and a name server, with the layers that 'goddard server' uses.
 func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
@@ -101,7 +91,7 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	for key, value := range s.w.settings {
 		file.Add("file", key, value)
 	}
-	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.host}, {Key: "brokerIP1", Value: s.host}}, own...) {
+	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.Host}, {Key: "brokerIP1", Value: s.Host}}, own...) {
 		flags.Add("flag", kv.Key, kv.Value)
 	}
 	if _, err := config.Load(c.Targets(), c.Layout(dataDir), file, flags); err != nil {
@@ -111,7 +101,7 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	if err == nil {
 		_, err = config.Load(c.Targets(), append(kept, flags)...)
 	}
-	c.NameServer.Listen.Bind = s.host
+	c.NameServer.Listen.Bind = s.Host
 	for _, f := range s.w.features {
 		if f.configure != nil {
 			f.configure(s, &c)
@@ -123,18 +113,14 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 // start starts the process, and does not wait until it serves.
 func (s *server) start() {
 	w := s.w
-	if s.powerOn != nil {
-		s.powerOn()
-	}
+	env := s.Start()
 	ctx, cancel := context.WithCancel(context.Background())
-	process, exited := &sockets{network: w.network, host: s.host}, make(chan struct{})
-	s.sockets, s.cancel, s.exited = process, cancel, exited
-	env := w.env(s.sockets)
-	env.Disk, env.Boot = s.disk, s.boot
-	s.disk.SetCapacity(w.diskBytes)
+	process, exited := s.Process, make(chan struct{})
+	s.cancel, s.exited = cancel, exited
+	s.Disk.SetCapacity(w.diskBytes)
 	c, err := s.load(env, nil)
 	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
-	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.sockets)
+	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.Process)
 	if len(s.join) > 0 {
 		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Replicas: w.shape.replicas}
 		if s.source != nil {
@@ -150,7 +136,7 @@ func (s *server) start() {
 			err = node.Run(ctx, c)
 		}
 		switch {
-		case ctx.Err() != nil || process.dead():
+		case ctx.Err() != nil || process.Dead():
 		case s.mayExit.Load():
 			w.logf("%s has exited: %v", s, err)
 		default:
@@ -179,20 +165,19 @@ func (s *server) stop() {
 	case <-time.After(patience):
 		s.w.failf("%s does not stop", s)
 	}
-	s.end((*faultfs.Disk).AfterKill)
+	s.end()
 }
 
 // kill is SIGKILL.
 func (s *server) kill() {
 	s.w.logf("%s is killed", s)
-	s.end((*faultfs.Disk).AfterKill)
+	s.end()
 }
 
 // end takes network and disk from the process. Its goroutines end later, without any effect.
-func (s *server) end(after func(*faultfs.Disk) *faultfs.Disk) {
-	if s.sockets != nil {
-		s.sockets.kill()
-		s.disk = after(s.disk)
+func (s *server) end() {
+	if s.Process != nil {
+		s.Kill()
 		s.cancel()
 	}
 }

@@ -57,7 +57,7 @@ func (w *world) liteTraffic(parent topic, handle handler) {
 func serveGRPC(s *server, c *node.Config) {
 	timings := proxy.DefaultConfig().Timings
 	timings.MinInvisible = invisibleTime
-	c.Proxy = &node.ProxyConfig{Listen: s.host + ":8081", Timings: &timings}
+	c.Proxy = &node.ProxyConfig{Listen: s.Host + ":8081", Timings: &timings}
 }
 
 // startAtFirst gives a new group offsets. Over gRPC it would begin at the end of each queue.
@@ -75,8 +75,8 @@ type grpcClient struct {
 func (w *world) dialGRPC(rng *rand.Rand) grpcClient { return w.dialGRPCAt(pick(rng, w.servers())) }
 
 func (w *world) dialGRPCAt(s *server) grpcClient {
-	conn, err := grpc.NewClient("passthrough:///"+s.host+":8081",
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithContextDialer(w.process.dial))
+	conn, err := grpc.NewClient("passthrough:///"+s.Host+":8081",
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithContextDialer(w.process.Dial))
 	w.must(err)
 	return grpcClient{pb.NewMessagingServiceClient(conn), conn}
 }

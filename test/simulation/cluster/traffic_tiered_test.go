@@ -29,9 +29,9 @@ var _ = register(
 	feature{name: "failing-archive", share: 0.15, needs: []string{"tiered"}, fault: func(w *world, rng *rand.Rand) {
 		share := pick(rng, []float64{0.3, 1})
 		w.logf("%.0f %% of the requests to the archive fail", 100*share)
-		w.objects.setFailing(share)
+		w.network.Objects.SetFailing(share)
 		w.sleep(upTo(rng, 2*faultTime))
-		w.objects.setFailing(0)
+		w.network.Objects.SetFailing(0)
 		w.logf("the archive works")
 	}},
 	// Forced cleaning may remove unconsumed messages of topics that are not tiered, so there is no other traffic.
@@ -51,7 +51,7 @@ func (w *world) createTiered(name string) *topic {
 func smallDisk(w *world, _ *rand.Rand) {
 	w.diskBytes = 2 << 20
 	for _, s := range w.servers() {
-		s.disk.SetCapacity(w.diskBytes)
+		s.Disk.SetCapacity(w.diskBytes)
 	}
 	t := w.createTiered("bulk")
 	w.produce(t.name, pace/4, func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"runtime"
 	"slices"
 	"strings"
@@ -19,8 +20,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -29,6 +30,8 @@ const (
 	busyTime = 45 * time.Second
 	// patience is how long anything may take. It covers busyTime, and then the longest timeouts of servers and clients.
 	patience = 4 * time.Minute
+
+	latency = virtual.Latency
 
 	applicationHost = "127.77.1.1"
 	operatorHost    = "127.77.1.2"
@@ -49,14 +52,13 @@ type world struct {
 	history *history
 	model   *model
 
-	network   *network
-	objects   *objectStore
+	network   *virtual.Site
 	settings  map[string]string
 	diskBytes int64         // of each disk; negative: unlimited
 	headStart time.Duration // of the traffic, before operations and faults begin
 	restored  bool          // the cluster is from a backup, which determines its groups
 	applications
-	operator *sockets
+	operator *virtual.Process
 	session  atomic.Pointer[admin.Conn]
 
 	// Order of the locks: moving, faulting, mu.
@@ -71,7 +73,7 @@ type world struct {
 
 func newWorld(t *testing.T, p *plan, h *history) *world {
 	w := &world{
-		plan: p, t: t, history: h, network: newNetwork(), objects: &objectStore{objects: map[string][]byte{}}, diskBytes: -1,
+		plan: p, t: t, history: h, network: virtual.NewSite(), diskBytes: -1,
 		settings: map[string]string{ // small files, so that a minute of traffic fills many
 			"mappedFileSizeCommitLog": "65536", "maxMessageSize": "16384", "mappedFileSizeConsumeQueue": "2000", "mappedFileSizeTimerLog": "52000",
 			"maxHashSlotNum": "100", "maxIndexNum": "1000", "preallocateBytes": "4096", "tailCacheBytes": "65536",
@@ -80,7 +82,7 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 		},
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
-	w.model, w.operator = newModel(w.failf), &sockets{network: w.network, host: operatorHost}
+	w.model, w.operator = newModel(w.failf), w.network.Process(operatorHost)
 	for _, f := range p.features {
 		maps.Copy(w.settings, f.settings)
 	}
@@ -98,7 +100,7 @@ func (w *world) run() {
 	w.cancel()
 	w.stopClients()
 	for _, s := range slices.Concat(w.servers(), w.standby) {
-		s.end((*faultfs.Disk).AfterKill)
+		s.end()
 	}
 	if a := w.admin(); a != nil {
 		_ = a.Close()
@@ -153,7 +155,7 @@ func (w *world) startCluster() {
 
 // connectOperator gives the operator the addresses of the present servers.
 func (w *world) connectOperator() {
-	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
+	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.Dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
 		w.model.locked(func() { w.model.notices = append(w.model.notices, text) })
 		w.logf("notice: %s", text)
 	}})
@@ -277,6 +279,13 @@ func (w *world) heeding(text string, command func() error) func() error {
 
 // doEverywhere is do for a command that leaves out brokers that do not run, and says so.
 func (w *world) doEverywhere(what string, command func() error) { w.do(what, w.heeding("", command)) }
+
+func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr)
+	return host
+}
 
 // errOf drops the result of a call.
 func errOf[T any](_ T, err error) error { return err }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package cluster
+package virtual
 
 import (
 	"bytes"
@@ -18,33 +18,42 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
-// objectStore is an S3 service in memory.
-type objectStore struct {
+// ObjectStore is an S3 service in memory.
+type ObjectStore struct {
 	mu      sync.Mutex
 	objects map[string][]byte // by URL
 	failing float64           // share of the requests that fail. Half of the failed ones have their effect
 }
 
-func (o *objectStore) setFailing(share float64) {
+// NewObjectStore returns a service without objects.
+func NewObjectStore() *ObjectStore { return &ObjectStore{objects: map[string][]byte{}} }
+
+// Bucket returns the objects below a URL. Its requests fail without effect after user is killed.
+func (o *ObjectStore) Bucket(url string, user *Process) archive.Bucket {
+	return bucket{o, url + "/", user}
+}
+
+// SetFailing sets the share of the requests that fail, from 0 to 1.
+func (o *ObjectStore) SetFailing(share float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.failing = share
 }
 
-// bucket is an archive.Bucket in an objectStore, as one process uses it.
+// bucket is an archive.Bucket in an ObjectStore, as one process uses it.
 type bucket struct {
-	store  *objectStore
+	store  *ObjectStore
 	prefix string
-	user   *sockets
+	user   *Process
 }
 
 var errArchiveDown = errors.New("the simulated archive has failed")
 
 func (b bucket) request(ctx context.Context, effect func(objects map[string][]byte)) error {
-	if !sleep.For(ctx, 10*latency) {
+	if !sleep.For(ctx, 10*Latency) {
 		return ctx.Err()
 	}
-	killed := b.user.dead()
+	killed := b.user.Dead()
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	luck := rand.Float64()

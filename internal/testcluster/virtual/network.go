@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package cluster
+package virtual
 
 import (
 	"bytes"
@@ -19,30 +19,31 @@ import (
 )
 
 const (
-	latency = time.Millisecond
+	Latency = time.Millisecond
 	// lostAfter is the time after which a connection breaks whose data cannot be delivered, as with TCP_USER_TIMEOUT.
 	lostAfter = 10 * time.Second
 )
 
-// network is TCP in memory. Writes never block.
-type network struct {
+// Network is TCP in memory. Writes never block.
+type Network struct {
 	mu        sync.Mutex // guards the network with its interfaces, listeners and connections
 	listeners map[string]*listener
 	conns     map[*conn]bool
-	cuts      map[*cut]bool
+	cuts      map[*Route]bool
 	dialed    int
-	sentBytes atomic.Int64
+	SentBytes atomic.Int64
 }
 
-// cut reports whether packets from one host to another are dropped.
-type cut func(from, to string) bool
+// Route reports whether a fault applies to the packets from one host to another.
+type Route func(from, to string) bool
 
-func newNetwork() *network {
-	return &network{listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[*cut]bool{}}
+// NewNetwork returns a network without faults.
+func NewNetwork() *Network {
+	return &Network{listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[*Route]bool{}}
 }
 
-// cut drops packets until heal is called.
-func (n *network) cut(drops cut) (heal func()) {
+// Cut drops packets until heal is called.
+func (n *Network) Cut(drops Route) (heal func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cuts[&drops] = true
@@ -56,7 +57,7 @@ func (n *network) cut(drops cut) (heal func()) {
 	}
 }
 
-func (n *network) dropsLocked(from, to string) bool {
+func (n *Network) dropsLocked(from, to string) bool {
 	for drops := range n.cuts {
 		if from != to && (*drops)(from, to) {
 			return true
@@ -74,7 +75,7 @@ func notify(wake chan struct{}) {
 }
 
 // waitLocked releases the lock until wake is notified, or until a time that is not zero.
-func (n *network) waitLocked(wake chan struct{}, until time.Time) {
+func (n *Network) waitLocked(wake chan struct{}, until time.Time) {
 	n.mu.Unlock()
 	defer n.mu.Lock()
 	if until.IsZero() {
@@ -91,15 +92,21 @@ func (n *network) waitLocked(wake chan struct{}, until time.Time) {
 
 func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
 
-// sockets is the network as one process uses it. It implements environ.Network.
-type sockets struct {
-	*network
+// Process is the network as one process uses it. It implements environ.Network.
+type Process struct {
+	*Network
 	host   string
 	killed bool
 }
 
-// kill closes the sockets of the process, and refuses new ones.
-func (s *sockets) kill() {
+// Process returns the sockets of a new process on the host with an IP address.
+func (n *Network) Process(host string) *Process { return &Process{Network: n, host: host} }
+
+// Host returns the IP address of the process.
+func (s *Process) Host() string { return s.host }
+
+// Kill closes the sockets of the process, and refuses new ones.
+func (s *Process) Kill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.killed = true
@@ -115,13 +122,13 @@ func (s *sockets) kill() {
 	}
 }
 
-func (s *sockets) dead() bool {
+func (s *Process) Dead() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.killed
 }
 
-func (s *sockets) Listen(_ context.Context, _, addr string) (net.Listener, error) {
+func (s *Process) Listen(_ context.Context, _, addr string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(addr)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,12 +139,12 @@ func (s *sockets) Listen(_ context.Context, _, addr string) (net.Listener, error
 	return s.listeners[addr], nil
 }
 
-func (s *sockets) dial(ctx context.Context, addr string) (net.Conn, error) {
+func (s *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return s.DialContext(ctx, "tcp", addr)
 }
 
-func (s *sockets) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
-	for pause := latency; sleep.For(ctx, pause); pause = time.Second {
+func (s *Process) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
+	for pause := Latency; sleep.For(ctx, pause); pause = time.Second {
 		if c, err := s.connect(addr); c != nil || err != nil {
 			return c, err
 		}
@@ -146,7 +153,7 @@ func (s *sockets) DialContext(ctx context.Context, _, addr string) (net.Conn, er
 }
 
 // connect returns neither a connection nor an error if the handshake is dropped.
-func (s *sockets) connect(addr string) (net.Conn, error) {
+func (s *Process) connect(addr string) (net.Conn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if to := hostOf(addr); !s.killed && (s.dropsLocked(s.host, to) || s.dropsLocked(to, s.host)) {
@@ -171,7 +178,7 @@ func hostOf(addr string) string {
 }
 
 type listener struct {
-	owner    *sockets
+	owner    *Process
 	addr     *net.TCPAddr
 	wake     chan struct{}
 	backlog  []*conn
@@ -228,7 +235,7 @@ func (l *listener) closeLocked() {
 
 // conn is one end of a connection.
 type conn struct {
-	owner            *sockets
+	owner            *Process
 	addr             *net.TCPAddr
 	peer             *conn
 	wake             chan struct{}
@@ -290,14 +297,14 @@ func (c *conn) Write(b []byte) (int, error) {
 	case c.timedOut:
 		return 0, syscall.ETIMEDOUT
 	case len(b) > 0:
-		c.owner.sentBytes.Add(int64(len(b)))
+		c.owner.SentBytes.Add(int64(len(b)))
 		c.sendLocked(bytes.Clone(b))
 	}
 	return len(b), nil
 }
 
 func (c *conn) sendLocked(data []byte) {
-	c.peer.incoming = append(c.peer.incoming, packet{time.Now().Add(latency), data})
+	c.peer.incoming = append(c.peer.incoming, packet{time.Now().Add(Latency), data})
 	notify(c.peer.wake)
 }
 
