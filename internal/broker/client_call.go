@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -19,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -175,7 +175,7 @@ func (h *clientCallHandler) status(x *remoting.Exchange) (*remoting.Command, err
 type statusCollector struct {
 	reply remoting.ReplyTo
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	waiting   int
 	responses map[string][]byte // by client id
 }

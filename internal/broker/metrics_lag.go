@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,7 +26,7 @@ type lagMetrics struct {
 	messages, latency, inflight, queueing, ready *prometheus.Desc
 	matching                                     *prometheus.Desc
 
-	mu    sync.Mutex
+	mu    vsync.Mutex
 	times map[position]int64 // store times, ms, of messages at which groups stand
 }
 

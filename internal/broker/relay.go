@@ -11,10 +11,10 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -37,7 +37,7 @@ func (*relayedPeer) MembersChanged(string) error { return nil }
 
 // relays holds the relayed consumers by connection and client id. The zero value is empty.
 type relays struct {
-	mu    sync.Mutex
+	mu    vsync.Mutex
 	conns map[*remoting.Conn]map[string]*relayedPeer
 }
 

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // reopening describes how a broker is closed and opened again.
@@ -43,7 +43,7 @@ type Server struct {
 	reopened time.Time   // when that was done last
 	unopened faultlog.Fault
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	broker    *Broker
 	changed   chan struct{} // closed when broker changes, or when the server stops
 	next      *reopening    // why run was canceled; nil: it was not
@@ -260,7 +260,7 @@ func (s *Server) DropMetrics() { s.metrics.registry.Store(nil) }
 type heldListener struct {
 	net.Listener
 	ctx     context.Context
-	closing sync.Once
+	closing vsync.Once
 	closed  atomic.Bool
 }
 

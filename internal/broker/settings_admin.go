@@ -15,7 +15,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -23,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -40,7 +40,7 @@ type settingsHandler struct {
 	applyRole func() bool
 	sharing   *sharing
 
-	mu      sync.Mutex // held during an update; guards the rest
+	mu      vsync.Mutex // held during an update; guards the rest
 	unsaved config.Unsaved
 	version protocol.DataVersion
 }

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Live is a Config that can change at run time. It has two snapshots: the one that the process uses, and the one that
@@ -17,7 +18,7 @@ import (
 type Live[T any] struct {
 	running    atomic.Pointer[T]
 	configured atomic.Pointer[T]
-	mu         sync.Mutex // one writer at a time; readers do not take it
+	mu         vsync.Mutex // one writer at a time; readers do not take it
 }
 
 // NewLive returns a Live with a copy of v.

@@ -13,7 +13,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -88,7 +88,7 @@ type Controller struct {
 	lost      atomic.Bool            // it does not reach itself at the address that the cluster has for it
 
 	// mu guards the following fields. Only the goroutine of consensus changes state.
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	state  *State
 	live   *Liveness
 	leader uint64           // 0: none

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // links keeps a connection to each other server: controllers and brokers. It sends them requests without a response, and
@@ -25,7 +26,7 @@ type links struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	byAddr map[string]*link
 }
 

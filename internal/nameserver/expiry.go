@@ -10,13 +10,14 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // unregisterQueue contains unregistrations that Server.Run has not applied yet. Connections and handlers that add them do not
 // wait for the route table, and many unregistrations at the same time are applied together.
 type unregisterQueue struct {
 	wake    chan struct{} // has capacity 1; receives a value when pending is not empty
-	mu      sync.Mutex    // guards pending
+	mu      vsync.Mutex   // guards pending
 	pending []unregistration
 }
 
@@ -52,7 +53,7 @@ func (q *unregisterQueue) take() []unregistration {
 
 // connections contains the open connections through which brokers registered, by connection id.
 type connections struct {
-	mu   sync.Mutex
+	mu   vsync.Mutex
 	byID map[uint64]*remoting.Conn
 }
 

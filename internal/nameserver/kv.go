@@ -10,11 +10,11 @@ import (
 	"log/slog"
 	"maps"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -23,8 +23,8 @@ import (
 // kvConfig.json: {"configTable":{namespace:{key:value}}}. A file without configTable is damaged, since every server writes it.
 type kvConfig struct {
 	fs   vfs.FS
-	path string     // "": in memory only
-	mu   sync.Mutex // held by writers, also while they write the file; readers do not lock it
+	path string      // "": in memory only
+	mu   vsync.Mutex // held by writers, also while they write the file; readers do not lock it
 	now  atomic.Pointer[kvSnapshot]
 }
 

@@ -6,10 +6,10 @@ package nameserver
 import (
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -24,10 +24,10 @@ import (
 //   - a broker with queues of a topic is in brokers, and its brokerGroup.topics contains the topic
 //   - each broker address in brokers is in live
 type routeTable struct {
-	writing sync.Mutex // locked before mu
-	steps   int        // guarded by writing, see pauseLocked
+	writing vsync.Mutex // locked before mu
+	steps   int         // guarded by writing, see pauseLocked
 
-	mu       sync.RWMutex // guards everything below
+	mu       vsync.RWMutex // guards everything below
 	topics   map[string]*topic
 	brokers  map[string]*brokerGroup        // by broker name
 	clusters map[string]map[string]struct{} // broker names by cluster

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Deps contains the dependencies of a name server. All are optional.
@@ -58,7 +58,7 @@ type Server struct {
 	router *router.Router
 	client *remoting.Client // for notifications to brokers
 
-	mu        sync.Mutex // guards listeners
+	mu        vsync.Mutex // guards listeners
 	listeners []net.Listener
 }
 

@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -20,7 +20,7 @@ type settingsHandler struct {
 	fs      vfs.FS
 	config  *config.Live[Config]
 	log     *slog.Logger
-	mu      sync.Mutex // held during a change, including writing the file; guards unsaved
+	mu      vsync.Mutex // held during a change, including writing the file; guards unsaved
 	unsaved config.Unsaved
 }
 

@@ -8,12 +8,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // health stores, for each role of the process, why it does not serve yet.
 type health struct {
-	mu    sync.Mutex
+	mu    vsync.Mutex
 	roles []string
 	// check returns the reasons of a role, none if it serves. A role that is still starting returns what it is doing.
 	check map[string]func() []string

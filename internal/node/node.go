@@ -38,6 +38,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -128,7 +129,7 @@ type node struct {
 	drain                  time.Duration   // what is left of drainTime
 	running                sync.WaitGroup  // goroutines of the parts
 
-	mu     sync.Mutex    // guards faults
+	mu     vsync.Mutex   // guards faults
 	faults []error       // of the parts, in the order in which they ended
 	failed chan struct{} // closed with the first of them
 }

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // checkpointer writes queues to their files and makes checkpoints: states of the store from which recovery can start.
@@ -40,7 +40,7 @@ type checkpointer struct {
 	end       atomic.Int64 // the last checkpoint covers the records below
 	threshold atomic.Int64 // bytes of log above end after which a checkpoint is due
 
-	mu         sync.Mutex // held while queues are saved and while a checkpoint is made; guards what follows
+	mu         vsync.Mutex // held while queues are saved and while a checkpoint is made; guards what follows
 	file       *checkpointFile
 	last       time.Time           // of the last checkpoint
 	sumBefore  int64               // dispatched.sum at the last checkpoint

@@ -5,11 +5,11 @@ package store
 
 import (
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // damageLog counts the damage that readers detect, and logs each place at most once in a while.
@@ -18,7 +18,7 @@ type damageLog struct {
 	path   func(physical int64) string // of the log file that holds an offset
 	count  atomic.Int64
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	since   time.Time                // start of the current damageInterval
 	logged  map[damagePlace]struct{} // since then
 	skipped int                      // places since then that were not logged

@@ -4,15 +4,14 @@
 package store
 
 import (
-	"sync"
-
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // dispatched records how far the log has been dispatched to the queues, and which queues have units that are not saved.
 type dispatched struct {
-	mu sync.Mutex // held while a group is dispatched
+	mu vsync.Mutex // held while a group is dispatched
 
 	end        int64   // the queues hold all records below this physical offset, in memory at least
 	sum        int64   // of fieldChecksum of the records up to end

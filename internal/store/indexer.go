@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -35,13 +36,13 @@ type indexer struct {
 	syncWakeup wakeup
 	synced     atomic.Int64   // pos when syncEntries was last called
 	syncFault  faultlog.Fault // the index cannot be synced
-	syncing    sync.Mutex     // held during a sync and while files are removed for a rebuild; taken before adding
+	syncing    vsync.Mutex    // held during a sync and while files are removed for a rebuild; taken before adding
 
-	adding       sync.Mutex // held while records are added; guards what follows
+	adding       vsync.Mutex // held while records are added; guards what follows
 	scanner      *commitlog.Scanner
 	lastProgress time.Time // when progress was logged
 
-	durableMu  sync.Mutex // guards what follows
+	durableMu  vsync.Mutex // guards what follows
 	durableAt  keyindex.Position
 	durablePos int64 // records below are durable in the index
 	durableSet time.Time

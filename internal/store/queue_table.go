@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"unsafe"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // queue is one queue of one topic. A store can have millions, so each field counts (TestMemoryOfIdleQueues).
@@ -39,7 +39,7 @@ func (q *queue) topic() []byte {
 // queueTable holds the queues of all topics. Light message queues are kept apart, so that work on the other queues does not depend on
 // their number.
 type queueTable struct {
-	mu       sync.RWMutex
+	mu       vsync.RWMutex
 	light    map[string]*queue           // see isLight
 	byTopic  map[string]map[int32]*queue // all other queues
 	batched  map[string]bool             // topics that have batch queues

@@ -4,8 +4,9 @@
 package store
 
 import (
-	"sync"
 	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // refusal holds the reasons to refuse messages although the log could accept them.
@@ -13,7 +14,7 @@ type refusal struct {
 	current atomic.Pointer[error] // the reason to return to senders; nil: messages are accepted
 	copies  atomic.Bool           // see AcceptCopies
 
-	mu            sync.Mutex
+	mu            vsync.Mutex
 	diskFull      error
 	unsavedQueues error // consume queues cannot be saved, and take too much memory
 }

@@ -12,13 +12,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -27,7 +27,7 @@ import (
 
 // queueRepair is what a queue remembers of checks and repairs of its units.
 type queueRepair struct {
-	mu     sync.Mutex // held during a repair
+	mu     vsync.Mutex // held during a repair
 	failed []failedSearch
 }
 

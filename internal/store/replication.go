@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -148,7 +148,7 @@ func (s *Store) AppendReplicated(offset int64, data []byte) (size int, err error
 
 // copier appends the records of a master.
 type copier struct {
-	mu      sync.Mutex // held by AppendReplicated
+	mu      vsync.Mutex // held by AppendReplicated
 	entries []commitlog.Entry
 }
 

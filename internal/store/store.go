@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Store is the message store. Its methods may be called concurrently.
@@ -38,7 +39,7 @@ type Store struct {
 	damage  damageLog
 	damaged int64 // see Damage
 
-	restoring    sync.Mutex    // held by Restore, and while closed is set
+	restoring    vsync.Mutex   // held by Restore, and while closed is set
 	clientRepair chan struct{} // has an element while a request of a client waits for a repair
 
 	queues       queueTable

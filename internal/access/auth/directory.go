@@ -12,10 +12,10 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Users is the kind of the entries in the cluster's metadata that hold a User. The key is the name.
@@ -46,7 +46,7 @@ type Directory struct {
 	cfg        DirectoryConfig
 	unenforced atomic.Bool // see Notices
 
-	mu       sync.Mutex        // held while the guard gets the users, so that older ones do not replace newer ones
+	mu       vsync.Mutex       // held while the guard gets the users, so that older ones do not replace newer ones
 	changes  *metadata.Watcher // of the users; open as long as the store
 	withKeys map[string]bool   // names of the users with keys, while access control is off
 }

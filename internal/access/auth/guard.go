@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -51,7 +52,7 @@ type Guard struct {
 	refusals refusals
 	refused  atomic.Int64
 
-	mu      sync.Mutex // held while the rules are replaced; guards their sources
+	mu      vsync.Mutex // held while the rules are replaced; guards their sources
 	stored  map[string]User
 	inFiles map[string]User // the users of plain
 	plain   Plain

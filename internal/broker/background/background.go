@@ -9,6 +9,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Group controls the lifetime of everything that a broker runs in the background. Stop may be called before, while or after tasks run.
@@ -16,7 +18,7 @@ type Group struct {
 	ending, ctx context.Context
 	end, cancel context.CancelFunc
 
-	mu      sync.Mutex // orders Begin and Stop
+	mu      vsync.Mutex // orders Begin and Stop
 	running sync.WaitGroup
 }
 

@@ -11,12 +11,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -33,10 +33,10 @@ type catalog struct {
 	files compactfile.Files
 	used  atomic.Bool // there has been an entry. Until then, reads of other topics take no lock
 
-	saving       sync.Mutex
+	saving       vsync.Mutex
 	saved, swept int // values of changes
 
-	mu      sync.RWMutex
+	mu      vsync.RWMutex
 	queues  map[store.QueueName]*queue
 	damaged map[string]bool // by name of the segment. Segment.Damaged is used only in the file
 	changes int

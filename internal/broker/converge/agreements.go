@@ -11,11 +11,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
@@ -32,7 +32,7 @@ type Agreements struct {
 	file     *statefile.Table // the records of its journal are state records
 	messages Log              // nil: markers hide nothing
 
-	mu    sync.Mutex
+	mu    vsync.Mutex
 	byKey map[string]*agreement // the values are never modified
 }
 

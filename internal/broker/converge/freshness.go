@@ -17,12 +17,12 @@ import (
 	"maps"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -44,7 +44,7 @@ const (
 type freshness struct {
 	wake chan struct{} // ends the pause between two questions
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	position int64     // the log below was written while the metadata was current
 	asked    time.Time // when the last question was sent that got an answer
 }

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Deps holds the dependencies of a Master.
@@ -55,7 +55,7 @@ type Master struct {
 
 	rounds sleep.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	pending map[item]struct{} // to be compared
 	waiting []chan<- error    // for the end of the next round
 }

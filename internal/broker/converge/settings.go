@@ -14,13 +14,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,7 +54,7 @@ type Settings struct {
 	d SettingsDeps
 
 	// Mutex is held while the file of changes is read or written, also by requests.
-	sync.Mutex
+	vsync.Mutex
 	seen map[string]metadata.Setting // the shared values that the broker has dealt with; nil: not read yet
 }
 

@@ -11,12 +11,12 @@ package cutover
 
 import (
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -55,7 +55,7 @@ type reader struct {
 
 // informed is the set of the readers that have got their offset from this broker.
 type informed struct {
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	readers map[reader]bool
 }
 

@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -37,7 +37,7 @@ type progress struct {
 	step    func() int64  // changes per data version
 	changed chan struct{} // holds one element after a change
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	table   table
 	updates int64 // since the last data version
 	changes int64

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Config configures a Scheduler.
@@ -46,7 +47,7 @@ type Scheduler struct {
 	deliverer *redelivery.Deliverer       // set by Run
 	store     redelivery.Store            // set by Run
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	levels map[int]*level // levels that have a goroutine while Run runs
 	start  func(*level)   // nil unless Run runs
 }

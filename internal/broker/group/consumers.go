@@ -7,10 +7,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -57,7 +57,7 @@ type consumerGroup struct {
 	name string
 	view atomic.Pointer[Consumers] // nil before the first member and after the last
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	gone    bool // not in the table any more
 	members map[Peer]*member
 	subs    map[string]*protocol.SubscriptionData // by topic, see subscribeLocked

@@ -10,11 +10,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -66,12 +66,12 @@ type FiltersOptions struct {
 type Filters struct {
 	o       FiltersOptions
 	dirty   atomic.Bool // something is not in the file
-	writing sync.Mutex  // held while the file is written
+	writing vsync.Mutex // held while the file is written
 
-	changing sync.Mutex // held during a change, also while an expression is compiled
+	changing vsync.Mutex // held during a change, also while an expression is compiled
 	warned   warnings
 
-	mu      sync.RWMutex
+	mu      vsync.RWMutex
 	byName  map[filterName]*Filter
 	byTopic map[string][]*Filter // the same
 }
@@ -234,7 +234,7 @@ func (f *Filters) warn(text, group string, s *protocol.SubscriptionData, err err
 
 // warnings holds hashes of the warnings that were logged.
 type warnings struct {
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	seed   maphash.Seed
 	logged map[uint64]struct{}
 }

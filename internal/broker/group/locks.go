@@ -4,9 +4,9 @@
 package group
 
 import (
-	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -27,7 +27,7 @@ type Locks struct {
 	// nil: changes are not recorded.
 	Record func(c LockChange)
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	groups map[string]map[protocol.MessageQueue]lock
 	count  int // of all groups
 	swept  time.Time

@@ -5,10 +5,10 @@ package group
 
 import (
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -58,7 +58,7 @@ type Members struct {
 
 	changes memberChanges
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	conns     map[Peer]*connGroups
 	producing map[string]Peer // client id of a producer: its newest connection
 	size      int             // of all memberships, bytes

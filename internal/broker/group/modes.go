@@ -9,11 +9,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -28,8 +28,8 @@ type Modes struct {
 	Record    func(change []byte)
 	Committed func() error
 
-	mu     sync.Mutex // held while the file is written
-	byName modeTable  // replaced, never modified
+	mu     vsync.Mutex // held while the file is written
+	byName modeTable   // replaced, never modified
 }
 
 // modeTable maps topic and group to a mode.

@@ -5,8 +5,9 @@ package group
 
 import (
 	"context"
-	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 type notifyQueue struct {
 	wake chan struct{} // contains a token while there may be groups
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	groups map[string]struct{}
 }
 

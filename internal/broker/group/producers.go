@@ -6,8 +6,9 @@ package group
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Producer is a connected producer.
@@ -20,7 +21,7 @@ type Producer struct {
 type producerGroup struct {
 	name string
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	gone    bool
 	members map[Peer]*member
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
@@ -17,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -58,7 +58,7 @@ type Table struct {
 	names *nametable.Table[Config]
 	file  *statefile.JournaledFile
 
-	mu        sync.Mutex // serializes changes
+	mu        vsync.Mutex // serializes changes
 	version   protocol.DataVersion
 	forbidden *nametable.Table[map[string]int32] // forbidden operations by group and topic, as bits; the maps are never modified
 	full      faultlog.Fault                     // no more groups are created by use

@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -41,13 +41,13 @@ var DefaultLimits = Limits{Every: 10 * time.Second, Unconsumed: 30 * time.Second
 type Checker struct {
 	cfg Config
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	checkedAt time.Time
 	faults    map[key]*protocol.GroupFault
 	counts    map[string]int // by kind
 
-	checking sync.Mutex // held during a check; locked before mu. Guards the fields below
-	round    uint64     // number of the current check
+	checking vsync.Mutex // held during a check; locked before mu. Guards the fields below
+	round    uint64      // number of the current check
 	groups   map[string]*groupState
 }
 

@@ -4,10 +4,9 @@
 package lite
 
 import (
-	"sync"
-
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -16,7 +15,7 @@ import (
 type catalog struct {
 	reading sleep.Mutex // held while the catalog is filled, slots are freed, or sums are computed
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	parents map[string]*family // nil until the first use
 }
 

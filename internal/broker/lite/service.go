@@ -7,13 +7,13 @@ import (
 	"context"
 	"log/slog"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -62,7 +62,7 @@ type Service struct {
 	catalog *catalog
 
 	// mu guards the fields below and those of all clients. No other package is called with it held.
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	clients map[protocol.LiteSubscriber]*client
 	// subscribers holds the clients by the name of the queue. Those of wildcard groups are under the name of the parent topic.
 	subscribers   map[string][]*client

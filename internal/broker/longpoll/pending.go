@@ -8,11 +8,11 @@ import (
 	"errors"
 	"hash/maphash"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/fairshare"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Errors of Hold and ResumeNow.
@@ -60,7 +60,7 @@ type queueKey struct {
 }
 
 type shard struct {
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	queues map[queueKey]*Pull // first of a ring
 	conns  map[uint64]*Pull   // the same pulls by connection id
 	due    dueHeap

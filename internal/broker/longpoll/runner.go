@@ -3,14 +3,18 @@
 
 package longpoll
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
+)
 
 // runner resumes pulls in order, at most limit at the same time. The queue is a list linked through the pulls, so that add never
 // blocks and allocates nothing but goroutines.
 type runner struct {
 	limit int
 
-	mu          sync.Mutex
+	mu          vsync.Mutex
 	first, last *Pull
 	waiting     int // length of the list
 	running     int

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -60,7 +60,7 @@ type Follower struct {
 
 	promoted atomic.Bool // saves requests the question to the controller
 
-	mu          sync.Mutex
+	mu          vsync.Mutex
 	progress    progress
 	fault       error // why there is no session
 	objectFault error

@@ -6,8 +6,9 @@ package offset
 import (
 	"context"
 	"maps"
-	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // BroadcastGroup returns the name under which the progress of a broadcasting group is stored in the table. No group can
@@ -35,7 +36,7 @@ type BroadcastOptions struct {
 type Broadcast struct {
 	o BroadcastOptions
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	clients map[broadcasting]map[string]*broadcaster // by client id
 	count   int                                      // of clients
 }

@@ -6,8 +6,8 @@ package offset
 import (
 	"slices"
 	"sort"
-	"sync"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -15,7 +15,7 @@ import (
 type entry struct {
 	topic, group string
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	gone     bool    // removed from the table: look it up again
 	listed   uint8   // a bit for each feed that has the entry
 	revision uint32  // see Revision

@@ -5,14 +5,15 @@ package offset
 
 import (
 	"slices"
-	"sync"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // feed lists the entries that have changed, each once, for a task that must not scan the table. Its lock is the last one to be taken.
 type feed struct {
 	bit uint8 // in entry.listed
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	entries []*entry
 }
 

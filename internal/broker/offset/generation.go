@@ -6,8 +6,8 @@ package offset
 import (
 	"maps"
 	"slices"
-	"sync"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -23,9 +23,9 @@ const maxGenerations = 5_000
 // generations are the generations that began with a reset or with the deletion of a group. Those of topics are in their settings.
 type generations struct {
 	// committing is held from the check of a kept offset until it is set, and while a generation begins.
-	committing sync.Mutex
+	committing vsync.Mutex
 
-	mu      sync.Mutex       // no other lock is taken while it is held
+	mu      vsync.Mutex      // no other lock is taken while it is held
 	byKey   map[string]int64 // by TOPIC@GROUP; the topic is "" for the deletion of the group
 	changed map[string]int64 // for TakeChanges
 	unsaved map[string]int64 // for Flush

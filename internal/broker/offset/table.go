@@ -6,7 +6,6 @@ package offset
 import (
 	"log/slog"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -15,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -64,7 +64,7 @@ type Table struct {
 	// entries finds the entries of ordinary topics without a lock. Light queues are too many for that table, and are searched in byTopic.
 	entries *nametable.Table[entry]
 
-	mu               sync.RWMutex // guards the fields below, and adding and removing entries
+	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
 	unsavedMarks     map[string]struct{} // keys of deleted that have changed since the last Flush

@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -25,7 +26,7 @@ import (
 type popping struct {
 	checkAt atomic.Int64 // ms; when the expirer looks at their retry topics
 
-	mu    sync.Mutex
+	mu    vsync.Mutex
 	until map[string]int64 // by group, when its last wait ends, ms
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -20,7 +21,7 @@ type polls struct {
 	count atomic.Int64
 	held  chan struct{} // has an element after count has left 0
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	byTopic map[string]map[name]*waiting // by the topic of the subscription, and by its retry topics
 	closed  bool
 	running sync.WaitGroup

@@ -7,9 +7,10 @@ import (
 	"container/heap"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // queue is the state of a group in a queue. Each message before the cursor has a lease, or is done with: acknowledged, copied to the
@@ -29,7 +30,7 @@ type queue struct {
 	checkAt int64     // ms; table.ended has nothing to do here before
 
 	// Used by Service only.
-	reading   sync.Mutex                // held by the pop that reads from the store
+	reading   vsync.Mutex               // held by the pop that reads from the store
 	contended atomic.Pointer[time.Time] // since when other pops wait for it to read archived messages; nil: none does
 	seen      observed
 	users     atomic.Int32 // pops between taking.open and their end

@@ -8,11 +8,11 @@ import (
 	"maps"
 	"math"
 	"math/bits"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // readySet has a bit for each queue of a topic that may have a message for a group, so that a pop does not visit the drained queues. An arrival
@@ -72,7 +72,7 @@ func (r *readySet) around(start, n int32) iter.Seq[int32] {
 type readySets struct {
 	used atomic.Bool // so that arrivals take no lock at a broker without POP consumers
 
-	mu      sync.RWMutex
+	mu      vsync.RWMutex
 	byTopic map[string]map[string]*readySet // and by group
 }
 

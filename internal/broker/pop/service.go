@@ -6,7 +6,6 @@ package pop
 import (
 	"log/slog"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -17,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -108,7 +108,7 @@ type Service struct {
 	snapshot  snapshot
 	popping   popping
 
-	mu          sync.Mutex
+	mu          vsync.Mutex
 	table       *table
 	journal     journal
 	leading     bool  // the broker is the master

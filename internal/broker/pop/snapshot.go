@@ -13,9 +13,9 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // snapshot is the file with the state. It has no backup: an older state would lack the changes that the log does not repeat.
@@ -23,7 +23,7 @@ import (
 //
 //	"goddard pop 1\n" | changes that create all queues | CRC-32 of everything before, big-endian
 type snapshot struct {
-	mu   sync.Mutex // held while the file is written, outside Service.mu
+	mu   vsync.Mutex // held while the file is written, outside Service.mu
 	file *statefile.Table
 }
 

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -20,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
@@ -56,7 +56,7 @@ type Recorder struct {
 	wake    chan struct{}
 	failing faultlog.Fault
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	waiting []pop.Event
 }
 

@@ -4,10 +4,10 @@
 package redelivery
 
 import (
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -56,7 +56,7 @@ const (
 // request whose answer was lost. A second copy of each would double the messages with every attempt. The zero value is ready
 // for use.
 type Requests struct {
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	stored  map[RequestID]time.Time // copies, and until when they exist
 	storing map[RequestID][]Reply   // copies that are being stored, and the duplicates that wait for them
 	limit   int                     // shrinkLocked is called when stored has so many copies

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -58,7 +59,7 @@ type Registrar struct {
 	stopping  context.Context
 	stop      context.CancelFunc
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	servers  map[string]*nameServer // by address
 	revision uint64                 // incremented by each change that has to be registered
 	progress chan struct{}          // closed and replaced after each registration

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
@@ -26,7 +26,7 @@ type LostParts struct {
 	fs   vfs.FS
 	path string
 
-	mu    sync.Mutex // held while the file is written
+	mu    vsync.Mutex // held while the file is written
 	parts []LogPart
 }
 

@@ -12,10 +12,10 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Epoch is the part of a log that one master has written.
@@ -125,8 +125,8 @@ type EpochFile struct {
 	fs   vfs.FS
 	path string
 
-	mu     sync.Mutex // held while the file is written
-	epochs Epochs     // the list is replaced, never modified
+	mu     vsync.Mutex // held while the file is written
+	epochs Epochs      // the list is replaced, never modified
 }
 
 // OpenEpochs reads the file. If it does not exist, there are no epochs.

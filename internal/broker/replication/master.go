@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Source is the log that a master sends.
@@ -83,7 +84,7 @@ type Master struct {
 	refused faultlog.Fault // reports that cannot be true
 	log     Source         // set by Serve
 
-	mu        sync.Mutex                  // held while followers or silent changes
+	mu        vsync.Mutex                 // held while followers or silent changes
 	silent    []net.Conn                  // connections without a report, the oldest one first
 	followers atomic.Pointer[[]*follower] // the list is replaced, never modified
 }

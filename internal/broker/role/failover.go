@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -58,7 +58,7 @@ type failover struct {
 	fullSince    time.Time     // when its disk had no space as master; used by mayRemoveEarly only
 	registration int64         // number that the controller has given this start. Set before ready is closed
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	replica *replication.Replica // nil before ready
 	refusal string               // why the controllers have not admitted the broker; "" if they have not refused it
 	master  string               // address of the master of the newest decision

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -33,7 +34,7 @@ type logRepair struct {
 	opened atomic.Bool    // the broker can send requests
 	fault  faultlog.Fault // a broker that may have the records does not answer
 
-	mu      sync.Mutex     // guards the following fields
+	mu      vsync.Mutex    // guards the following fields
 	attempt *repairAttempt // the newest one; only one runs at a time
 	wrong   map[int64]bool // offsets within valid records, from damaged queue entries
 }

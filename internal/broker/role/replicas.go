@@ -5,10 +5,10 @@ package role
 
 import (
 	"context"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // replicas determines how long the messages of a master wait for its slaves.
@@ -16,7 +16,7 @@ type replicas struct {
 	store  *store.Store
 	master *replication.Master
 
-	mu      sync.Mutex // serializes SetRelease
+	mu      vsync.Mutex // serializes SetRelease
 	release store.Release
 }
 

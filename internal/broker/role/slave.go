@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replication"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -25,7 +25,7 @@ type slave struct {
 	follower *replication.Follower
 	lost     *replication.LostParts // nil in a group without a controller
 
-	mu           sync.Mutex
+	mu           vsync.Mutex
 	masterAddr   string // of the master's main port, "" while it is not known
 	masterHAAddr string // of its replication port
 	foundAddr    string // masterAddr when the follower has last looked for the master

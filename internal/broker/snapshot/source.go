@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -54,7 +54,7 @@ type Source struct {
 
 	storeID storeID
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	states map[string][]byte // of the snapshots whose state files were not read to the end, by id
 }
 

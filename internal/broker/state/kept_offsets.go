@@ -9,12 +9,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -22,7 +22,7 @@ import (
 // keptOffsets are the offsets that consumers have committed at this broker while it was not the master. They are sent to the master as soon
 // as there is one.
 type keptOffsets struct {
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	offsets map[keptOffset]int64
 	wake    chan struct{} // has an element after offsets were added
 }

@@ -17,13 +17,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // progress is what a broker knows about the delayed and timed messages that another master has delivered.
 type progress struct {
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	timers    *timer.Progress             // of the master; nil if this broker is the master
 	delivered func() redelivery.Delivered // by the last master: see findDelivered
 	// searchFrom is the physical offset from which on the log has the messages in delivered, until all of them were skipped. The next master

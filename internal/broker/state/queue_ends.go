@@ -13,11 +13,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -44,7 +44,7 @@ type queueEnds struct {
 	s     *State
 	pager versioned.Pager
 
-	mu   sync.Mutex
+	mu   vsync.Mutex
 	ends endsFile
 
 	// Used by State.runCopies only.

@@ -7,11 +7,11 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -67,7 +67,7 @@ func (s *State) WaitCommitted() error { return s.recorder.Wait() }
 
 // commits are the callers that wait until the slaves have the offsets.
 type commits struct {
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	waiting []func(error)
 	stopped bool          // no more records are written
 	wake    chan struct{} // has an element if somebody waits

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -24,7 +25,7 @@ type cache struct {
 	loads     sync.WaitGroup
 	downloads chan struct{} // has an element for each download
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	items   map[itemKey]*item
 	used    list.List // of the loaded items, the least recently used first
 	bytes   int64

@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // presence has the results of the last search for objects whose messages are about to leave the log. The master has verified each upload,
@@ -22,7 +22,7 @@ import (
 type presence struct {
 	fault faultlog.Fault
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	searching bool
 	passed    map[string]bool // by the name of the object
 	missing   error           // for the object at which the search has ended, or nil

@@ -11,7 +11,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -20,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -71,8 +71,8 @@ type Tier struct {
 	// records were written before.
 	committing sleep.Mutex
 
-	mu        sync.Mutex // held while the catalog is replaced
-	uploading string     // the topic whose messages are being uploaded; "" after it was deleted
+	mu        vsync.Mutex // held while the catalog is replaced
+	uploading string      // the topic whose messages are being uploaded; "" after it was deleted
 }
 
 // Open reads the catalog. It does not access the archive.

@@ -10,13 +10,13 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Entry is a message in the index.
@@ -60,15 +60,15 @@ type Index struct {
 	handles *segment.Handles
 	damaged chan error // holds one element after Entries has found damage: the index must be cleared
 
-	syncing    sync.Mutex // held by Sync and Close; locked before mu
+	syncing    vsync.Mutex // held by Sync and Close; locked before mu
 	wheelFile  vfs.File
 	checkFile  vfs.File
 	unsynced   bool  // the checkpoint of the last Sync may not be durable
 	syncFailed error // the timer log may have lost units; what is durable stays as it is until the next start
 
-	links sync.RWMutex // held while units are read without mu, and by pruneSlot, which changes one; locked before mu
+	links vsync.RWMutex // held while units are read without mu, and by pruneSlot, which changes one; locked before mu
 
-	mu     sync.Mutex // guards the rest
+	mu     vsync.Mutex // guards the rest
 	log    timerLog
 	wheel  wheel
 	check  timerfile.Checkpoint

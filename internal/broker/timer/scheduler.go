@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -76,10 +77,10 @@ type Scheduler struct {
 	turns   chan func(context.Context) // are run between two deliveries
 	changed chan struct{}              // holds one element after progress was made
 
-	mu         sync.Mutex // guards the rest
-	progressed sync.Cond  // after state or loading changed
-	state      State      // what is delivered and added
-	taken      key        // of the last message that was taken from the queue
+	mu         vsync.Mutex // guards the rest
+	progressed sync.Cond   // after state or loading changed
+	state      State       // what is delivered and added
+	taken      key         // of the last message that was taken from the queue
 	queue      queue
 	loadedTo   int64   // ms; the queue has the entries of all slots before
 	loading    bool    // the last slot before loadedTo is being loaded

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -67,7 +68,7 @@ type Table struct {
 
 	retention atomic.Pointer[retentionTimes] // as of the last call of retentionTimes
 
-	mu         sync.Mutex          // serializes changes, so that names, version and journal agree
+	mu         vsync.Mutex         // serializes changes, so that names, version and journal agree
 	removing   map[string]struct{} // see BeginRemoval
 	unfinished map[string]struct{} // see BeginRemoval
 	removed    sync.Cond

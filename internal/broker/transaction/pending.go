@@ -5,10 +5,10 @@ package transaction
 
 import (
 	"runtime"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -73,7 +73,7 @@ type unanswered struct{ count int }
 
 // pending holds the half messages of pending transactions.
 type pending struct {
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	halves  map[int64]*half // by queue offset
 	oldest  *half
 	newest  *half

@@ -10,13 +10,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -45,7 +45,7 @@ const maxSaved = 10_000
 
 // saved is what save has written last.
 type saved struct {
-	mu        sync.Mutex // held by save and Rewind
+	mu        vsync.Mutex // held by save and Rewind
 	changes   int64
 	logOffset int64
 	rewound   bool // the pending transactions in memory belong to a longer log, and are not saved

@@ -10,12 +10,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Member is another broker of the replica group.
@@ -53,7 +53,7 @@ type Gate struct {
 	asking  sleep.Mutex // held by Require, before mu
 	refusal refusal
 
-	mu    sync.Mutex     // held while the format rises, so that no older peer connects meanwhile
+	mu    vsync.Mutex    // held while the format rises, so that no older peer connects meanwhile
 	peers map[int]*peers // by the format that they may keep the directory from reaching
 	// followed is the address in the last call of Follow, and retired the address in the last call of RetireMaster.
 	followed, retired string

@@ -11,12 +11,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Options configures a Store.
@@ -42,7 +42,7 @@ type Store struct {
 	writing sleep.Mutex // held from the decision on an update until it is applied; before mu
 	file    file
 
-	mu       sync.RWMutex
+	mu       vsync.RWMutex
 	table    Table
 	source   string
 	cluster  Cluster // nil: none

@@ -9,11 +9,11 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -42,14 +42,14 @@ type Pack struct {
 	fileBytes, spareBytes int64
 	cache                 [cachedPages]atomic.Pointer[cachedPage] // searches read a page several times
 
-	writing        sync.Mutex // held during each change
-	synced         int64      // end of the synced records in the last file
-	named          bool       // the name of the last file is synced
-	total, current int64      // bytes of all records, and of those that are not outdated
+	writing        vsync.Mutex // held during each change
+	synced         int64       // end of the synced records in the last file
+	named          bool        // the name of the last file is synced
+	total, current int64       // bytes of all records, and of those that are not outdated
 
-	removing sync.RWMutex // read-locked from the look-up of a record until it is read
+	removing vsync.RWMutex // read-locked from the look-up of a record until it is read
 
-	mu      sync.Mutex         // changes hold writing, too, so that either lock suffices for reading. It also guards the pages of the streams
+	mu      vsync.Mutex        // changes hold writing, too, so that either lock suffices for reading. It also guards the pages of the streams
 	streams map[Name]*Stream   // those with pages
 	further map[string][]int32 // the ids above 0 that the streams of a topic have had. Most topics have none
 	files   []vfs.File

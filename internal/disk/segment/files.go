@@ -12,9 +12,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // ErrGone is returned if no file contains an offset: the file was removed, or was never created.
@@ -43,7 +43,7 @@ type Files struct {
 	newDirs int      // number of directories that get new files: the first ones
 	size    int64
 
-	mu     sync.RWMutex
+	mu     vsync.RWMutex
 	starts []int64       // offsets of the existing files, ascending
 	dirOf  map[int64]int // index of a file's directory, if there are several
 }

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // idleFiles is the number of unused open files in all caches. A server has one cache for each broker group, and they share the file descriptors
@@ -26,7 +26,7 @@ type Handles struct {
 	limit       int
 	sharedLimit int64 // of idleFiles
 
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	closed bool
 	open   map[handleKey]*handle
 	idle   handle // ring of unused handles; idle.next was used most recently

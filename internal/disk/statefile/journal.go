@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Suffixes of the journals of a state file.
@@ -47,7 +48,7 @@ type Journal struct {
 	damaged error
 
 	// mu is never held during I/O, because owners call Append with their table locked.
-	mu     sync.Mutex
+	mu     vsync.Mutex
 	cond   sync.Cond
 	f      vfs.File
 	size   int64  // of the complete, synced records in f

@@ -6,8 +6,9 @@ package statefile
 import (
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // How soon a small file is written after a change. The journal has the change meanwhile. So these values limit the size of the
@@ -29,7 +30,7 @@ type JournaledFile struct {
 	dirty chan struct{} // contains a token after a change
 	stop  chan struct{}
 	done  chan struct{}
-	once  sync.Once
+	once  vsync.Once
 	err   error // of Close
 }
 

@@ -11,10 +11,10 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // TableOptions describes the file of a Table.
@@ -48,7 +48,7 @@ type Table struct {
 	journalBytes int64       // 0: there is no journal
 	snapshotAt   int64       // the value of journalBytes at which the next snapshot is due
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	batch    []byte // the records since the last Flush, each behind its length
 	replaced bool   // the table has changes that are not in batch
 }

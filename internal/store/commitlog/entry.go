@@ -5,9 +5,9 @@ package commitlog
 
 import (
 	"errors"
-	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -156,10 +156,10 @@ type group struct {
 	begin, end int64 // physical offsets; the log returns to begin if the group cannot be written
 	requests   int32 // calls of Append
 
-	notifying sync.Mutex // held while waiters are notified; guards the entries' waiter fields once the group is no longer pending
-	notified  bool       // all waiters were; guarded by notifying
-	result    Appended   // passed to waiters; guarded by notifying
-	offsets   []int64    // scratch for batches
+	notifying vsync.Mutex // held while waiters are notified; guards the entries' waiter fields once the group is no longer pending
+	notified  bool        // all waiters were; guarded by notifying
+	result    Appended    // passed to waiters; guarded by notifying
+	offsets   []int64     // scratch for batches
 }
 
 func (g *group) reset() {

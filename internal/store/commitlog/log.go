@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Reasons why the log refuses records.
@@ -69,7 +70,7 @@ type Log struct {
 	releaser releaser
 	priority syncPriority
 
-	mu           sync.Mutex
+	mu           vsync.Mutex
 	pos          int64 // of the next record
 	chunk        *chunk
 	pending      *group
@@ -81,12 +82,12 @@ type Log struct {
 	unfenced     *Counter
 	fencedLMQs   map[string]map[string]bool // names by owner, see FenceLMQs
 
-	writing   sync.Mutex
+	writing   vsync.Mutex
 	zeroed    int64 // writeZeros writes nothing below; writing is held
 	evicted   int64 // evictCopies continues here; writing is held
 	kept      int64 // see Keep; writing is held
 	rest      int64 // a failed write may have left data behind the end of the log, up to here; writing is held
-	reserving sync.Mutex
+	reserving vsync.Mutex
 
 	first     atomic.Int64 // start of the log
 	waiting   atomic.Int32 // entries in the pending group
@@ -107,7 +108,7 @@ type Log struct {
 	deliveries    chan delivery         // to deliverLoop; closed by Close
 	ticking       atomic.Bool           // the ticker knows that there is something to commit
 	flushing      atomic.Bool           // the flusher knows that there is something to flush
-	syncing       sync.Mutex            // one fdatasync round at a time
+	syncing       vsync.Mutex           // one fdatasync round at a time
 	wakeWriter    chan struct{}         // to writeLoop
 	commitNow     chan struct{}         // to the ticker: commit at once
 	wakeTicker    chan struct{}         // to the ticker

@@ -6,9 +6,10 @@ package commitlog
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Release determines when messages are released: they become readable, and their senders are notified. The zero value is
@@ -43,9 +44,9 @@ type releaser struct {
 	bytes    atomic.Int64 // of the log in the list
 	requests atomic.Int32 // in the list
 
-	releasing sync.Mutex // held by the goroutine that delivers groups of the list; see Log.release
+	releasing vsync.Mutex // held by the goroutine that delivers groups of the list; see Log.release
 
-	mu        sync.Mutex
+	mu        vsync.Mutex
 	policy    Release
 	closed    bool
 	confirmed int64        // Confirm was called with this offset

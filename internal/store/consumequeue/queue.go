@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Queue is one consume queue. Units are numbered by their position in the files. In a simple queue the number of a unit is
@@ -22,7 +22,7 @@ type Queue struct {
 	files unitFiles
 	ext   *extFiles // nil: no ext units
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	first    int64  // number of the first unit, fillers included
 	base     int64  // queue offset of the first unit; only for batch queues, like next
 	next     int64  // queue offset of the next message

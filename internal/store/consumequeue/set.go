@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/pack"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Set contains what the queues of a store share: directory, open files and memory.
@@ -36,7 +36,7 @@ type Set struct {
 	extDir       string // "": there are no ext units
 	extFileSize  int64  // of the files
 	writeExt     bool
-	checkExtDir  sync.Once
+	checkExtDir  vsync.Once
 	extDirExists bool // result of checkExtDir
 }
 
@@ -165,7 +165,7 @@ func (s *Set) removeTopic(topic string, dirs []string) error {
 // bufferPool is a pool of buffers for unsaved units. Buffers have space for 2, 4, 8 and so on units. So a queue with few
 // messages needs little memory, and one that grows creates no garbage.
 type bufferPool struct {
-	mu   sync.Mutex
+	mu   vsync.Mutex
 	free [memoryClasses][][]byte
 }
 

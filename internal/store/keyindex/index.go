@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -32,7 +32,7 @@ type Config struct {
 type Index struct {
 	cfg Config
 
-	mu              sync.RWMutex
+	mu              vsync.RWMutex
 	files           []*file // ascending by name; the last one is the current one
 	newNames        bool    // files were created or removed since the last sync
 	needsCheckpoint bool    // see NeedsCheckpoint

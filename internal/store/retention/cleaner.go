@@ -6,13 +6,13 @@ package retention
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Removal reports that the messages [From, To) of a queue, queue offsets, can no longer be read.
@@ -74,7 +74,7 @@ type Cleaner struct {
 	manual atomic.Int32          // rounds left that remove expired files at any hour
 	kept   atomic.Pointer[error] // round.kept of the last round
 
-	clockMu sync.Mutex // guards clock
+	clockMu vsync.Mutex // guards clock
 	clock   ageClock
 
 	times       map[int64]int64              // store times, ms, of the first records of log files, by their offsets

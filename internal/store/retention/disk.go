@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // disks is how full the disks are that log and queues are on.
@@ -22,7 +22,7 @@ type disks struct {
 	queues atomic.Pointer[vfs.Usage]
 	fault  faultlog.Fault // a disk cannot be measured
 
-	mu       sync.Mutex
+	mu       vsync.Mutex
 	full     error // messages are refused because a disk is full
 	growth   growth
 	warned   int           // level of the last warning, see warnLocked

@@ -7,7 +7,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
+
+// A simulated disk takes time, also while its caller holds a lock.
+func init() { vsync.UseVirtualTime() }
 
 // Site is what the machines of a test share. Create it inside the bubble of synctest.
 type Site struct {

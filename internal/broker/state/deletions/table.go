@@ -11,10 +11,10 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -61,7 +61,7 @@ func Decode(content []byte) (c Change, err error) {
 type Table struct {
 	at versioned.File
 
-	mu         sync.Mutex
+	mu         vsync.Mutex
 	file       *statefile.JournaledFile // nil until the first deletion
 	version    protocol.DataVersion
 	pending    []Deletion

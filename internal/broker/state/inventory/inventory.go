@@ -13,10 +13,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // FileName is the name of the inventory in the directory of a store.
@@ -37,8 +37,8 @@ type Inventory struct {
 	vfs.FS
 	root string
 
-	mu      sync.Mutex // held while a file is replaced or its line is written
-	entries []*entry   // by line
+	mu      vsync.Mutex // held while a file is replaced or its line is written
+	entries []*entry    // by line
 }
 
 type entry struct {

@@ -9,10 +9,10 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -34,8 +34,8 @@ type Applier struct {
 	failed func(*Failure)
 	from   atomic.Int64 // the tables contain the records below
 
-	applying sync.Mutex // held while records are applied
-	mu       sync.Mutex // guards the rest
+	applying vsync.Mutex // held while records are applied
+	mu       vsync.Mutex // guards the rest
 	on       bool
 	held     bool
 	queue    []record

@@ -6,10 +6,10 @@ package statelog
 import (
 	"crypto/rand"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -28,7 +28,7 @@ type Recorder struct {
 	started chan struct{}
 	lost    atomic.Bool // a record could not be written
 
-	mu   sync.Mutex // held while a record is appended, so that last is the last one
+	mu   vsync.Mutex // held while a record is appended, so that last is the last one
 	last *outcome
 }
 
@@ -125,7 +125,7 @@ func (r *Recorder) Wait() error {
 type outcome struct {
 	recorder *Recorder
 
-	mu      sync.Mutex
+	mu      vsync.Mutex
 	done    bool
 	err     error
 	waiting []func(error)
