@@ -14,6 +14,7 @@ import (
 	"sort"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -71,6 +72,10 @@ type Disk struct {
 	trace     func(Op)
 	capacity  int64 // bytes; <0: unlimited
 	used      int64
+	foreign   int64 // bytes of other programs, beside the capacity
+
+	delay        func(Op) time.Duration
+	delayChanged chan struct{} // nil until an operation waits
 
 	openFiles int // number of open files
 	maxOpen   int // 0: unlimited
@@ -135,7 +140,15 @@ func (d *Disk) Trace(f func(Op)) {
 func (d *Disk) SetCapacity(bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.capacity = bytes
+	d.capacity, d.foreign = bytes, 0
+}
+
+// Fill gives the disk a size, and adds data of other programs until a percentage of it is used. SetCapacity removes that data.
+func (d *Disk) Fill(totalBytes int64, percent int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.foreign = max(totalBytes*int64(percent)/100-d.used, 0)
+	d.capacity = totalBytes - d.foreign
 }
 
 // UsedBytes returns the size of all files together, counted like SetCapacity does.
@@ -203,6 +216,7 @@ func (d *Disk) AfterPowerCut(seed uint64) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.off = true
+	d.wakeLocked()
 	rng := rand.New(rand.NewPCG(seed, 0x9E3779B97F4A7C15))
 	names := d.durable.clone()
 	for _, dir := range sortedKeys(d.pending) {
@@ -220,8 +234,9 @@ func (d *Disk) AfterKill() *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.off = true
+	d.wakeLocked()
 	next := diskOf(d.now, (*node).afterKill)
-	next.capacity = d.capacity
+	next.capacity, next.foreign = d.capacity, d.foreign
 	return next
 }
 
@@ -255,6 +270,7 @@ func diskOf(names *tree, content func(*node) *node) *Disk {
 func (d *Disk) Open(name string, flag int) (vfs.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpOpen, Path: name})
 	name = filepath.Clean(name)
 	n := d.now.files[name]
 	if err := d.checkOpenFiles(name); err != nil && !d.off {
@@ -307,6 +323,7 @@ func (d *Disk) change(op nameOp) {
 func (d *Disk) MkdirAll(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpMkdir, Path: dir})
 	dir = filepath.Clean(dir)
 	if d.now.dirs[dir] {
 		if d.off {
@@ -342,6 +359,7 @@ func (d *Disk) MkdirAll(dir string) error {
 func (d *Disk) Remove(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpRemove, Path: name})
 	name = filepath.Clean(name)
 	if d.now.files[name] == nil && !d.now.dirs[name] {
 		return notExist("remove", name)
@@ -394,6 +412,7 @@ func (d *Disk) RemoveAll(name string) error {
 func (d *Disk) Rename(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpRename, Path: from})
 	from, to = filepath.Clean(from), filepath.Clean(to)
 	if d.now.dirs[from] {
 		return d.renameDir(from, to)
@@ -434,6 +453,7 @@ func (d *Disk) renameDir(from, to string) error {
 func (d *Disk) Link(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpLink, Path: from})
 	from, to = filepath.Clean(from), filepath.Clean(to)
 	n := d.now.files[from]
 	switch {
@@ -457,6 +477,7 @@ func (d *Disk) Link(from, to string) error {
 func (d *Disk) SyncDir(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpSyncDir, Path: dir})
 	dir = filepath.Clean(dir)
 	if err := d.checkOpenFiles(dir); err != nil {
 		return err
@@ -486,6 +507,7 @@ func (d *Disk) syncNames(dir string) {
 func (d *Disk) SyncAll(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpSyncAll, Path: dir})
 	if err := d.checkOpenFiles(dir); err != nil {
 		return err
 	}
@@ -500,7 +522,7 @@ func (d *Disk) SyncAll(dir string) error {
 		d.syncNames(dir)
 	}
 	for _, n := range d.now.files {
-		n.sync()
+		n.sync(n.changes)
 	}
 	return nil
 }
@@ -517,7 +539,7 @@ func (d *Disk) Usage(string) (vfs.Usage, error) {
 		return vfs.Usage{Total: total, Free: total - total/10, Available: total - total/10}, nil
 	}
 	free := max(d.capacity-d.used, 0)
-	return vfs.Usage{Total: max(d.capacity, d.used), Free: free, Available: free}, nil
+	return vfs.Usage{Total: max(d.capacity, d.used) + d.foreign, Free: free, Available: free}, nil
 }
 
 // Lock locks a file.
@@ -570,6 +592,7 @@ func (d *Disk) Stat(name string) (fs.FileInfo, error) {
 func (d *Disk) ReadDir(dir string) ([]fs.DirEntry, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.waitLocked(Op{Kind: OpOpen, Path: dir})
 	dir = filepath.Clean(dir)
 	if d.off {
 		return nil, ErrPowerCut

@@ -105,6 +105,7 @@ type node struct {
 	now      image
 	durable  image
 	pending  []contentOp // since the last sync, in order
+	changes  int         // number of the last pending change
 	modified time.Time
 }
 
@@ -130,12 +131,13 @@ func (m *image) apply(op contentOp) {
 	}
 }
 
-// sync writes the content to the simulated disk.
-func (n *node) sync() {
-	for _, op := range n.pending {
+// sync writes the changes up to a number to the simulated disk.
+func (n *node) sync(upTo int) {
+	covered := max(len(n.pending)-(n.changes-upTo), 0)
+	for _, op := range n.pending[:covered] {
 		n.durable.apply(op)
 	}
-	n.pending = nil
+	n.pending = slices.Delete(n.pending, 0, covered)
 }
 
 // afterKill returns the file as the next process finds it. What was not synced is still in memory only.
@@ -204,6 +206,7 @@ func (f *diskFile) checkOpen() error {
 func (f *diskFile) ReadAt(p []byte, off int64) (int, error) {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
+	f.d.waitLocked(Op{OpRead, f.name, off, int64(len(p))})
 	if err := f.checkOpen(); err != nil {
 		return 0, err
 	}
@@ -224,6 +227,7 @@ func (f *diskFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *diskFile) WriteAt(p []byte, off int64) (int, error) {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
+	f.d.waitLocked(Op{OpWrite, f.name, off, int64(len(p))})
 	if err := f.checkOpen(); err != nil {
 		return 0, err
 	}
@@ -256,12 +260,14 @@ func (f *diskFile) change(op contentOp) {
 	f.node.now.apply(op)
 	f.d.used += f.node.now.bytes() - before
 	f.node.pending = append(f.node.pending, op)
+	f.node.changes++
 	f.node.modified = time.Now()
 }
 
 func (f *diskFile) resize(op Op, change contentOp) error {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
+	f.d.waitLocked(op)
 	if err := f.checkOpen(); err != nil {
 		return err
 	}
@@ -287,6 +293,7 @@ func (f *diskFile) Zero(off, n int64) error {
 func (f *diskFile) Allocate(off, n int64) error {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
+	f.d.waitLocked(Op{OpAllocate, f.name, off, n})
 	if err := f.checkOpen(); err != nil {
 		return err
 	}
@@ -316,6 +323,8 @@ func (f *diskFile) Evict(off, n int64) {}
 func (f *diskFile) Sync() error {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
+	covered := f.node.changes // what is written during the sync does not become durable
+	f.d.waitLocked(Op{OpSync, f.name, 0, 0})
 	if err := f.checkOpen(); err != nil {
 		return err
 	}
@@ -328,7 +337,7 @@ func (f *diskFile) Sync() error {
 	if cut {
 		return ErrPowerCut
 	}
-	f.node.sync()
+	f.node.sync(covered)
 	return nil
 }
 

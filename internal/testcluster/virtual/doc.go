@@ -8,5 +8,13 @@
 //	config.Env = machine.Start()               // of a node or a role
 //	dial := site.Process("127.77.1.1").Dial    // of a client
 //
+// Faults:
+//
+//   - process: Machine.Kill, LosePower and ExhaustDescriptors
+//   - disk: Delay, Fill, FailReads and FailWrites of Machine.Disk
+//   - clock: Set of Machine.Wall
+//   - network: Cut, Slow, SetName and SetLookupTime of the Site
+//   - archive: ObjectStore.SetFailing
+//
 // The package imports no role, so the tests of each package above environ can use it.
 package virtual

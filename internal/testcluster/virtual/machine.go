@@ -29,7 +29,7 @@ func (s *Site) Env(p *Process) environ.Env {
 
 // Machine is a host with a disk, which runs one process at a time. Its methods must not be called concurrently.
 type Machine struct {
-	Host    string        // IP address
+	Host    string        // IP address; it may be changed while no process runs
 	Disk    *faultfs.Disk // is replaced when a process ends
 	Boot    *environ.Boot
 	Wall    *environ.WallClock
@@ -78,6 +78,20 @@ func (m *Machine) LosePower(seed uint64) {
 
 // ReplaceDisk gives an empty disk to a machine whose process has ended.
 func (m *Machine) ReplaceDisk() { m.Disk, m.Boot = faultfs.NewDisk(), environ.NewBoot() }
+
+// ExhaustDescriptors lets the process open no further file or connection, until restore is called. It must have an open file.
+func (m *Machine) ExhaustDescriptors() (restore func()) {
+	disk, process := m.Disk, m.Process
+	disk.LimitOpenFiles(1)
+	process.SetExhausted(true)
+	return func() {
+		disk.LimitOpenFiles(0)
+		process.SetExhausted(false)
+	}
+}
+
+// From returns the route of the packets that a host sends.
+func From(host string) Route { return func(from, _ string) bool { return from == host } }
 
 // Around returns the route of all packets from and to a host.
 func Around(host string) Route {
