@@ -10,6 +10,8 @@ type ClusterState struct {
 	Leader  string        `json:"leader"`  // ServerState.Addr; "": this controller has no contact with one
 	Servers []ServerState `json:"servers"` // sorted by address
 	Groups  []GroupState  `json:"groups"`  // sorted by name
+
+	Impaired []Impairment `json:"impaired,omitempty"` // sorted by server
 }
 
 // ServerState is a server in a ClusterState.

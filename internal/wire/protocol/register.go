@@ -77,6 +77,7 @@ type BrokerHeartbeatRequest struct {
 	SinceResponse int64 `header:"sinceResponse,omitempty"`
 	Full          bool  `header:"full,omitempty"` // the broker cannot accept messages, mostly because its disk is full
 	Formats
+	HealthReport
 }
 
 // BrokerMemberGroupRequest is the header of GET_BROKER_MEMBER_GROUP (901), answered with a BrokerMemberGroupBody.

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package protocol
+
+// HealthReport is a part of BROKER_HEARTBEAT (904) to controllers: what a broker has measured on its machine. Package cluster/health
+// compares the reports. Times are in ms, and 0 if they are unknown. A floor is the lowest value of the last seconds. Goddard.
+type HealthReport struct {
+	Measured bool `header:"measured,omitempty"` // false: the broker is of a release that measures nothing
+
+	SyncMillis      int64 `header:"syncMillis,omitempty"` // to write and sync a group of messages
+	SyncFloorMillis int64 `header:"syncFloorMillis,omitempty"`
+	HungMillis      int64 `header:"hungMillis,omitempty"`  // age of a disk operation that should have returned
+	FailedReads     int64 `header:"failedReads,omitempty"` // in the last second
+	Unwritable      bool  `header:"unwritable,omitempty"`  // the store refuses messages
+	NoDescriptors   bool  `header:"noDescriptors,omitempty"`
+
+	// DiskPercent is how full the disk is. Above DiskLimitPercent, messages are removed early or refused.
+	DiskPercent      int64 `header:"diskPercent,omitempty"`
+	DiskLimitPercent int64 `header:"diskLimitPercent,omitempty"`
+
+	ClockOffsetMillis int64 `header:"clockOffsetMillis,omitempty"` // ahead of most other servers; 0 while the clocks agree
+
+	RoundTripMillis      int64 `header:"roundTripMillis,omitempty"` // of heartbeats, the median of all controllers
+	RoundTripFloorMillis int64 `header:"roundTripFloorMillis,omitempty"`
+
+	// Of a master: the time from writing a message until the fastest follower has it, and the same for the slowest follower.
+	LagMillis             int64 `header:"lagMillis,omitempty"`
+	LagFloorMillis        int64 `header:"lagFloorMillis,omitempty"`
+	SlowestFollower       int64 `header:"slowestFollower,omitempty"` // its broker id; 0: there are fewer than two followers
+	SlowestLagFloorMillis int64 `header:"slowestLagFloorMillis,omitempty"`
+
+	MinCopies int64 `header:"minCopies,omitempty"` // size of the in-sync set that the settings of the broker require
+}
+
+// HealthAdvice is a part of the response to BROKER_HEARTBEAT (904): what the verdict of health means for the group. Goddard.
+type HealthAdvice struct {
+	Judged bool `header:"judged,omitempty"` // false: the controller is not the leader, or of a release without verdicts
+	// Urgent is set with HandOver if the master should resign although its followers lack messages that are not acknowledged.
+	Urgent bool `header:"urgent,omitempty"`
+	// Avoid has the ids of the brokers that would slow the in-sync set, separated by commas.
+	Avoid string `header:"avoid,omitempty"`
+	// RoomElsewhere is set if a follower with free disk space would take over if the disk of the master became too full.
+	RoomElsewhere bool `header:"roomElsewhere,omitempty"`
+}
+
+// Impairment is a server in a ClusterState that works, but much worse than the others.
+type Impairment struct {
+	Server    string   `json:"server"`    // ServerState.Addr, or the address of a broker whose process has no controller
+	Brokers   []string `json:"brokers"`   // addresses of its brokers
+	Cause     string   `json:"cause"`     // see health.Cause
+	Value     int64    `json:"value"`     // as measured last, in the unit of the cause
+	Probation bool     `json:"probation"` // the cause is no longer measured
+}
