@@ -25,7 +25,7 @@ func TestScriptsOfEarlierReleases(t *testing.T) {
 	if got := run(t, c, "", "group", "check", "-o", "json"); !strings.Contains(got.out, `"groups":0`) || !strings.Contains(got.out, `"groupNames":[]`) {
 		t.Errorf("group check: %+v", got)
 	}
-	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":4,"storedDataFormat":2,"lowestDataFormat":4`) {
+	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":5,"storedDataFormat":2,"lowestDataFormat":5`) {
 		t.Errorf("cluster describe: %s", got)
 	}
 }

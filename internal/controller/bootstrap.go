@@ -188,6 +188,9 @@ func (c *Controller) create(others []protocol.ControllerJoinResponse) error {
 		s.fitToStores(&c.cfg, servers)
 	}
 	s.addHolders(servers)
+	if c.beginsEmpty(others) {
+		s.finishUpgrade(dataformat.Current)
+	}
 	if c.cfg.Mirror { // the promotion chooses the first masters
 		s.Mirror, s.GroupCount, s.Groups, s.Placement = new(Mirror), 1, nil, nil
 	}
@@ -240,7 +243,7 @@ func (c *Controller) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 		defer c.mu.Unlock()
 		listed := slices.Contains(slices.Collect(maps.Values(c.listed)), q.NodeID)
 		return &remoting.Command{Header: header.Of(&protocol.ControllerJoinResponse{
-			NodeID: int64(c.storage.nodeID), HasData: c.cfg.HasData, Listed: listed, Replicas: int32(c.cfg.Replicas), Groups: strings.Join(c.cfg.Stored, ";"),
+			NodeID: int64(c.storage.nodeID), HasData: c.cfg.HasData, Listed: listed, Format: dataformat.Current, Replicas: int32(c.cfg.Replicas), Groups: strings.Join(c.cfg.Stored, ";"),
 		})}, nil
 	}
 	return c.atLeader(func(_ *remoting.Exchange, done func(*remoting.Command, error)) {

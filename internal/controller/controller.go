@@ -271,6 +271,9 @@ func (c *Controller) restore(b []byte) error {
 	if err := json.Unmarshal(b, s); err != nil {
 		return err
 	}
+	if err := checkUnderstood(s.Format); err != nil {
+		return err
+	}
 	c.mu.Lock()
 	c.state = s
 	c.mu.Unlock()
@@ -292,7 +295,7 @@ func (c *Controller) check(kind content, b []byte) error {
 		if s.ID != c.storage.cluster {
 			return errors.New("it is the state of another cluster")
 		}
-		return s.check()
+		return cmp.Or(checkUnderstood(s.Format), s.check())
 	case contentEvent:
 		e, err := decodeEntry(b)
 		if err == nil && len(b) > maxEvent && e.Event.Metadata == nil {
@@ -446,6 +449,9 @@ type entry struct {
 func decodeEntry(b []byte) (e entry, err error) {
 	if err := json.Unmarshal(b, &e); err != nil {
 		return e, fmt.Errorf("decode raft entry: %w", err)
+	}
+	if e.Event.Upgrade != nil {
+		return e, checkUnderstood(e.Event.Upgrade.Format)
 	}
 	if e.Event == (Event{}) {
 		return e, fmt.Errorf("raft entry %.100q is of a kind that this version does not know: install the version of the other controllers", b)

@@ -15,6 +15,7 @@ type Event struct {
 
 	Metadata *ChangeMetadata `json:"metadata,omitempty"`
 	Mirror   *MirroredGroup  `json:"mirror,omitempty"`
+	Upgrade  *FinishUpgrade  `json:"upgrade,omitempty"`
 }
 
 // Result is the outcome of an event. Group and Replica are the changed or, with an error, the unchanged ones, if they exist.
@@ -33,6 +34,8 @@ func (s *State) Apply(e Event) (r Result) {
 		r.Err = s.changeMetadata(e.Metadata)
 	case e.Mirror != nil:
 		r.Err = s.mirror(e.Mirror)
+	case e.Upgrade != nil:
+		s.finishUpgrade(e.Upgrade.Format)
 	case e.ApplyID != nil:
 		r.Err = s.applyID(e.ApplyID)
 	case e.Alter != nil:

@@ -25,6 +25,9 @@ func (l *Liveness) formatsOf(g *Group, r *Replica) protocol.Formats {
 func (c *Controller) checkFormat(group string, reported int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err := dataformat.CheckMember(dataformat.Reported(reported), c.state.Format); err != nil && reported != 0 { // the master refuses the others
+		return protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
+	}
 	g := c.state.Group(group)
 	if g == nil {
 		return nil

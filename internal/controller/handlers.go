@@ -41,6 +41,8 @@ func (c *Controller) Routes() []router.Route {
 		{Code: protocol.ControllerChangeMetadata, Name: "CONTROLLER_CHANGE_METADATA", Access: router.Internal.On(router.Cluster), Handle: c.changeMetadataRequest},
 		{Code: protocol.ControllerJoin, Name: "CONTROLLER_JOIN", Access: router.Internal.On(router.Cluster), Handle: c.joinRequest},
 		{Code: protocol.ControllerRemoveServer, Name: "CONTROLLER_REMOVE_SERVER", Access: router.Internal.On(router.Cluster), Handle: c.atLeader(c.removeServer)},
+		{Code: protocol.ControllerGetUpgrade, Name: "CONTROLLER_GET_UPGRADE", Access: router.Internal.On(router.Cluster), Handle: c.atLeader(c.getUpgrade)},
+		{Code: protocol.ControllerFinishUpgrade, Name: "CONTROLLER_FINISH_UPGRADE", Access: router.Internal.On(router.Cluster), Handle: c.atLeader(c.finishUpgrade)},
 		{Code: protocol.ControllerGetPlacement, Name: "CONTROLLER_GET_PLACEMENT", Access: router.Get.On(router.Cluster), Handle: c.answeredByLeader(c.getPlacement)},
 		{Code: protocol.ControllerChangePlacement, Name: "CONTROLLER_CHANGE_PLACEMENT", Access: router.Internal.On(router.Cluster), Handle: c.atLeader(c.changePlacement)},
 	}

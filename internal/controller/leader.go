@@ -39,6 +39,7 @@ type leading struct {
 	leaderSeen time.Time            // when there was a leader
 	formats    map[uint64]int       // that the other controllers understand, see allUnderstand
 	beginning  bool                 // the event that begins the metadata is not applied yet
+	finishing  int                  // events that finish the upgrade and are not applied yet
 	leaderless bool                 // it was logged that there is none
 }
 

@@ -35,6 +35,11 @@ type State struct {
 	// RefuseOlder is set with Metadata. Older versions would drop Metadata from a snapshot, and later have another state than the others.
 	// They take this key for groupCount, cannot decode a text there, and stop.
 	RefuseOlder string `json:"GroupCount,omitempty"`
+
+	// Format is the data format of the last finished upgrade, or of a cluster that began empty; 0: none above dataformat.LastAutomatic.
+	Format int `json:"dataFormat,omitempty"`
+	// RefuseFormat4 is set with Format, and stops the versions that do not know Format: they take this key for defaultGroup.
+	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
 // Group is a broker group: all brokers with the same name.

@@ -46,8 +46,8 @@ func (c *Controller) heardFormat(id uint64, reported int) {
 
 // checkJoiningFormat returns an error if a server that reports a format could not read the raft log.
 func (c *Controller) checkJoiningFormat(q *protocol.ControllerJoinRequest) error {
-	if c.state.Metadata == nil && !c.beginning || dataformat.Reported(q.Format) >= dataformat.Metadata {
+	if dataformat.Reported(q.Format) >= c.requiredFormat() {
 		return nil
 	}
-	return protocol.Errorf(protocol.ControllerInvalidRequest, "the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have", dataformat.Metadata, q.Addr)
+	return protocol.Errorf(protocol.ControllerInvalidRequest, "the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have", c.requiredFormat(), q.Addr)
 }

@@ -35,7 +35,7 @@ func (goddardSource) Kind() string { return protocol.MirrorOfGoddard }
 
 func (s goddardSource) Range(ctx context.Context) (Range, error) {
 	var h protocol.ReadForMirrorResponse
-	resp, err := readPart(ctx, s.link.Call, protocol.ReadForMirrorHeader{Part: protocol.MirrorRange})
+	resp, err := readPart(ctx, s.link.Call, protocol.ReadForMirrorHeader{Part: protocol.MirrorRange, Format: dataformat.Current})
 	if err == nil {
 		err = header.Decode(resp.Fields, &h)
 	}

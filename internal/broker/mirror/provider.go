@@ -22,7 +22,7 @@ import (
 // partBytes limits the log or the part of an object in one response.
 const partBytes = 4 << 20
 
-// Provider serves READ_FOR_MIRROR (901603) at the source. It keeps nothing about mirrors, so they can delay neither sends nor retention.
+// Provider serves READ_FOR_MIRROR (901603) at the source. It keeps no progress of mirrors, so they can delay neither sends nor retention.
 type Provider struct {
 	Store    *store.Store
 	Format   *dataformat.Gate
@@ -52,6 +52,7 @@ func (p *Provider) Serve(ctx context.Context, x *remoting.Exchange) (*remoting.C
 	}
 	switch req.Size = min(req.Size, partBytes); req.Part {
 	case protocol.MirrorRange:
+		p.Format.Mirrored(p.Gate.Caller(x).Addr.String(), req.Format)
 		h := &protocol.ReadForMirrorResponse{Confirmed: p.Store.Readable(), StoredFormat: int32(p.Format.Stored())}
 		h.Begin, h.Written = p.Store.LogRange()
 		return &remoting.Command{Header: header.Of(h)}, nil

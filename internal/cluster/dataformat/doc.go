@@ -6,6 +6,7 @@
 //
 //   - format: a number that increases with each new kind of record. A binary understands all formats up to Current
 //   - stored format: the format of a directory. It rises just before the first record of a new kind is written or copied, and never falls
+//   - finished format: the limit of the stored format, so that the previous version can run again. Package broker/upgrade raises it
 //   - member: another broker of the replica group. A member that reports no format understands Base
 //   - peer: a member with a replication connection to this broker
 //

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +40,9 @@ type Options struct {
 // ErrNotAll is returned by Require while a member may not understand a format.
 var ErrNotAll = errors.New("not all brokers of the group are known to understand it")
 
+// ErrNotFinished is returned by Require while the previous version must be able to run again.
+var ErrNotFinished = errors.New("the upgrade is not finished: run 'goddard cluster upgrade finish'")
+
 // askPause is how long Require repeats a refusal without asking the members again.
 const askPause = time.Second
 
@@ -49,6 +50,8 @@ const askPause = time.Second
 type Gate struct {
 	o      Options
 	stored atomic.Int64
+	// directory and finished change under mu. See Directory and Finished.
+	directory, finished atomic.Int64
 
 	asking  sleep.Mutex // held by Require, before mu
 	refusal refusal
@@ -57,6 +60,7 @@ type Gate struct {
 	peers map[int]*peers // by the format that they may keep the directory from reaching
 	// followed is the address in the last call of Follow, and retired the address in the last call of RetireMaster.
 	followed, retired string
+	mirrors           map[string]olderMirror // by host
 }
 
 // refusal is the last error of Require.
@@ -72,11 +76,12 @@ func Open(o Options) (*Gate, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	version, err := Read(o.FS, o.Root)
+	directory, version, err := read(o.FS, o.Root)
 	if err != nil {
 		return nil, err
 	}
-	g := &Gate{o: o, peers: map[int]*peers{}}
+	g := &Gate{o: o, peers: map[int]*peers{}, mirrors: map[string]olderMirror{}}
+	g.directory.Store(int64(directory))
 	g.stored.Store(int64(version))
 	for higher := version + 1; higher <= Current; higher++ {
 		g.peers[higher] = openPeers(&g.o, higher)
@@ -84,18 +89,64 @@ func Open(o Options) (*Gate, error) {
 	return g, nil
 }
 
-// Stored returns the format of the directory.
+// Stored returns the format of the records in the directory, which all members must understand.
 func (g *Gate) Stored() int { return int(g.stored.Load()) }
+
+// Directory returns the format that a binary must understand to open the directory. It is at least Stored.
+func (g *Gate) Directory() int { return int(g.directory.Load()) }
+
+// MarkLocal is called before files of a format are written that no other broker reads. Older binaries refuse the directory from then on,
+// but older members remain in the group.
+func (g *Gate) MarkLocal(version int) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if version <= g.Directory() {
+		return nil
+	}
+	if err := g.checkFinished(version); err != nil {
+		return err
+	}
+	return g.writeLocked(version, g.Stored())
+}
+
+func (g *Gate) writeLocked(directory, records int) error {
+	if err := write(g.o.FS, g.o.Root, directory, records); err != nil {
+		return err
+	}
+	g.directory.Store(int64(directory))
+	g.stored.Store(int64(records))
+	return nil
+}
+
+// Finished returns the highest format to which Require may raise the directory.
+func (g *Gate) Finished() int { return max(int(g.finished.Load()), g.Directory(), LastAutomatic) }
+
+// Finish lets Require raise the directory to a format, until the process ends.
+func (g *Gate) Finish(version int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.finished.Store(int64(max(min(version, Current), g.Finished())))
+}
+
+func (g *Gate) checkFinished(version int) error {
+	if version > g.Finished() {
+		return fmt.Errorf("data format %d is needed, but %w", version, ErrNotFinished)
+	}
+	return nil
+}
 
 // Allows reports whether records of a format may be written. It does not block. If it returns false, call Require.
 func (g *Gate) Allows(version int) bool { return g.Stored() >= version }
 
 // Require is called by a master before it writes records of a format. It returns nil when all members understand the format and the
 // directory is marked with it, and from then on without blocking. Until then it asks the members, at most once a second, and the error
-// names those to upgrade.
+// names those to upgrade. Above Finished, the error wraps ErrNotFinished and Require does not block.
 func (g *Gate) Require(version int) error {
 	if g.Allows(version) {
 		return nil
+	}
+	if err := g.checkFinished(version); err != nil {
+		return err
 	}
 	g.asking.Lock()
 	defer g.asking.Unlock()
@@ -105,34 +156,24 @@ func (g *Gate) Require(version int) error {
 	if r := &g.refusal; r.version == version && g.o.Now().Sub(r.at) < askPause {
 		return r.err
 	}
-	err := g.raiseIfUnderstood(version)
+	err := g.FinishAndRaise(version)
 	g.refusal = refusal{version, g.o.Now(), err}
 	return err
 }
 
-func (g *Gate) raiseIfUnderstood(version int) error {
+// FinishAndRaise is like Require for a master that finishes the upgrade. After an error, nothing has changed.
+func (g *Gate) FinishAndRaise(version int) error {
+	if g.Allows(version) {
+		return nil
+	}
 	members, err := g.o.Members()
 	if err != nil {
 		return fmt.Errorf("data format %d is needed, but %w: %w", version, ErrNotAll, err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var steps []string
-	for _, m := range members {
-		switch {
-		case m.Addr == g.retired:
-		case m.Format == 0:
-			steps = append(steps, fmt.Sprintf("start %s or remove it from the group (its format is unknown)", m.Addr))
-		case m.Format < version:
-			steps = append(steps, fmt.Sprintf("upgrade %s (format %d)", m.Addr, m.Format))
-		}
-	}
-	if p := g.peers[version]; p != nil && len(steps) == 0 { // otherwise the same brokers would be named twice
-		steps = p.older()
-	}
-	if len(steps) > 0 {
-		slices.Sort(steps)
-		return fmt.Errorf("data format %d is needed, but %w: %s", version, ErrNotAll, strings.Join(slices.Compact(steps), "; "))
+	if found := g.obstaclesLocked(members, version); len(found) > 0 {
+		return fmt.Errorf("data format %d is needed, but %w: %s", version, ErrNotAll, found)
 	}
 	return g.raiseLocked(version)
 }
@@ -156,10 +197,9 @@ func (g *Gate) raiseLocked(version int) error {
 		return fmt.Errorf("the group uses data format %d, and this binary understands formats up to %d: upgrade this server", version, Current)
 	}
 	g.savePeersLocked(version) // a single broker writes state records from now on
-	if err := write(g.o.FS, g.o.Root, version); err != nil {
+	if err := g.writeLocked(max(version, g.Directory()), version); err != nil {
 		return err
 	}
-	g.stored.Store(int64(version))
 	g.o.Logger.Info("the format of the data directory has risen; older brokers cannot join this group any more", "format", version)
 	return nil
 }

@@ -57,7 +57,8 @@ func openPeers(o *Options, format int) *peers {
 	}
 	_, err := statefile.Peek(o.FS, p.path(), func(b []byte) error { p.saved = b; return nil })
 	hosts := strings.Fields(string(p.saved))
-	if err != nil && (o.HadPeers || !errors.Is(err, fs.ErrNotExist)) {
+	// Above LastAutomatic, unknown peers have had the time until the upgrade is finished.
+	if err != nil && format <= LastAutomatic && (o.HadPeers || !errors.Is(err, fs.ErrNotExist)) {
 		hosts = []string{anyHost}
 	}
 	p.lastSeen = map[string]time.Time{}

@@ -27,17 +27,21 @@ const (
 	Metadata = 3
 	// Tier adds the catalog of tiered topics, and its state records of the kind "tier".
 	Tier = 3
-	// V4 adds all other kinds of state records and raft entries. docs/operate/upgrade.md lists them.
+	// V4 adds the state records in v4Kinds, journals of state files, and the packed queue index.
 	V4 = 4
+	// V5 adds all other kinds of state records and raft entries, see Waiting.
+	V5 = 5
+	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
+	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
-	Current = V4
+	Current = V5
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V4, so a new kind cannot be copied into an unmarked directory by mistake.
+// V5, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
@@ -47,9 +51,13 @@ func OfState(content []byte) int {
 		return Pop
 	case string(kind) == "tier":
 		return Tier
+	case slices.Contains(v4Kinds, string(kind)):
+		return V4
 	}
-	return V4
+	return V5
 }
+
+var v4Kinds = []string{"move", "journals", "cutover", "compacted"}
 
 // baseKinds are the kinds of state records that every release understands or may skip.
 var baseKinds = []string{"topic", "group", "mode", "offsets", "lock", "delay", "timer", "mark", "reload"}
@@ -62,30 +70,45 @@ func versionPath(root string) string { return filepath.Join(root, "formatVersion
 // Read returns the format of the store in the directory root, which need not exist. It changes nothing. The error wraps ErrNewer if this
 // binary must not use the directory.
 func Read(fsys vfs.FS, root string) (int, error) {
-	version := Base
-	_, err := statefile.Peek(fsys, versionPath(root), func(b []byte) (err error) {
+	version, _, err := read(fsys, root)
+	return version, err
+}
+
+// recordsPrefix begins the second line of the file if the records have a lower format than the directory, see Gate.MarkLocal.
+const recordsPrefix = "records "
+
+// read is like Read, and also returns the format of the records.
+func read(fsys vfs.FS, root string) (version, records int, err error) {
+	_, err = statefile.Peek(fsys, versionPath(root), func(b []byte) (err error) {
 		// Later formats may add lines.
-		first, _, _ := bytes.Cut(b, []byte{'\n'})
+		first, rest, _ := bytes.Cut(b, []byte{'\n'})
 		if version, err = strconv.Atoi(string(bytes.TrimSpace(first))); err != nil || version < 1 {
 			return fmt.Errorf("it contains %.40q instead of a number: copy it from another broker of the group, or write %d into it if no newer Goddard has used the directory", first, Current)
+		}
+		if _, err := fmt.Sscanf(string(rest), recordsPrefix+"%d", &records); err != nil {
+			records = version
 		}
 		return nil
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return Base, nil
+		return Base, Base, nil
 	case err != nil:
-		return 0, fmt.Errorf("read the format of the data directory: %w", err)
+		return 0, 0, fmt.Errorf("read the format of the data directory: %w", err)
 	case version > Current:
-		return 0, fmt.Errorf("the data directory %s has format %d, and this binary understands formats up to %d: %w. Use that version or a later one",
+		return 0, 0, fmt.Errorf("the data directory %s has format %d, and this binary understands formats up to %d: %w. Use that version or a later one",
 			root, version, Current, ErrNewer)
 	}
-	return Reported(version), nil
+	return Reported(version), Reported(min(records, version)), nil
 }
 
 // write stores the format of a directory and returns when it is on disk.
-func write(fsys vfs.FS, root string, version int) error {
-	if err := statefile.Write(fsys, versionPath(root), fmt.Appendf(nil, "%d\n", version)); err != nil {
+func write(fsys vfs.FS, root string, version, records int) error {
+	content := fmt.Appendf(nil, "%d\n", version)
+	if records < version {
+		content = fmt.Appendf(content, "%s%d\n", recordsPrefix, records)
+	}
+	if err := statefile.Write(fsys, versionPath(root), content); err != nil {
 		return fmt.Errorf("raise the format of the data directory to %d: %w", version, err)
 	}
 	return nil
@@ -96,5 +119,5 @@ func Mark(fsys vfs.FS, root string, version int) error {
 	if version <= Base {
 		return nil
 	}
-	return write(fsys, root, version)
+	return write(fsys, root, version, version)
 }

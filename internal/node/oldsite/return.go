@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -127,7 +128,7 @@ func (s *Server) compare(ctx context.Context, st Store, master string, below int
 		return admin.SuccessOf(s.Source.Client.Call(ctx, master, &remoting.Command{Code: protocol.ReadForMirror, Header: header.Of(&h)}))
 	}
 	var theirs protocol.ReadForMirrorResponse
-	resp, err := read(protocol.ReadForMirrorHeader{Part: protocol.MirrorRange})
+	resp, err := read(protocol.ReadForMirrorHeader{Part: protocol.MirrorRange, Format: dataformat.Current})
 	if err != nil {
 		return err
 	}

@@ -248,6 +248,8 @@ type ControllerJoinRequest struct {
 // ControllerJoinResponse is the header of the response to CONTROLLER_JOIN (900102).
 type ControllerJoinResponse struct {
 	Replicas int32 `header:"replicas,omitempty"` // see ControllerJoinRequest; of a server that belongs to no cluster
+	// Format is the highest data format that a server understands which answers and belongs to no cluster.
+	Format int `header:"dataFormat,omitempty"`
 
 	NodeID  int64 `header:"nodeId"`            // of the server that answers
 	HasData bool  `header:"hasData,omitempty"` // of the server that answers

@@ -135,6 +135,8 @@ type ReadForMirrorHeader struct {
 	Name   string `header:"name"` // of an object
 	Offset int64  `header:"offset"`
 	Size   int64  `header:"size"` // the response may have fewer bytes
+	// Format is the highest data format that the mirror understands. It is sent with MirrorRange.
+	Format int `header:"dataFormat,omitempty"`
 }
 
 // ReadForMirrorResponse describes the log of the source, by physical offsets.

@@ -21,7 +21,7 @@ var (
 		protocol.GetAllConsumerOffset, protocol.GetAllDelayOffset, protocol.GetAllMessageRequestMode, protocol.GetState, protocol.GetDamagedLog,
 		protocol.GetLog, protocol.ReadCompacted, protocol.GetGroupDemand, protocol.ExchangeBrokerHAInfo, protocol.NotifyBrokerRoleChanged,
 		protocol.ControllerAlterSyncStateSet, protocol.ControllerRegisterBroker, protocol.ControllerGetNextBrokerID, protocol.ControllerApplyBrokerID,
-		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage,
+		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage, protocol.ControllerGetUpgrade,
 	}
 	// withoutSecrets need the role admin, but change nothing and return no secret.
 	withoutSecrets = []int32{protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package dataformat
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Obstacles are the servers that may not understand a format.
+type Obstacles []protocol.UpgradeObstacle
+
+// String returns what an operator has to do, without repetitions.
+func (o Obstacles) String() string {
+	steps := make([]string, len(o))
+	for i := range o {
+		steps[i] = o[i].Step
+	}
+	slices.Sort(steps)
+	return strings.Join(slices.Compact(steps), "; ")
+}
+
+// HasOlder reports whether a server is known to have an older version.
+func (o Obstacles) HasOlder() bool {
+	return slices.ContainsFunc(o, func(o protocol.UpgradeObstacle) bool { return o.Older })
+}
+
+// AddOlder adds a server that has an older version.
+func (o *Obstacles) AddOlder(step string) {
+	*o = append(*o, protocol.UpgradeObstacle{Step: step, Older: true})
+}
+
+// AddUnknown adds a server whose version is unknown.
+func (o *Obstacles) AddUnknown(step string) { *o = append(*o, protocol.UpgradeObstacle{Step: step}) }
+
+// AddMember adds a broker, unless it is known to understand a format.
+func (o *Obstacles) AddMember(m Member, version int) {
+	switch {
+	case m.Format == 0:
+		o.AddUnknown(fmt.Sprintf("start %s or remove it from the group (its format is unknown)", m.Addr))
+	case m.Format < version:
+		o.AddOlder(fmt.Sprintf("upgrade %s (format %d)", m.Addr, m.Format))
+	}
+}
+
+// Obstacles returns the members, peers and mirrors that keep the directory from reaching a format. It asks the members, and so may block.
+func (g *Gate) Obstacles(version int) (Obstacles, error) {
+	members, err := g.o.Members()
+	if err != nil {
+		return nil, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.obstaclesLocked(members, version), nil
+}
+
+func (g *Gate) obstaclesLocked(members []Member, version int) (found Obstacles) {
+	for _, m := range members {
+		if m.Addr != g.retired {
+			found.AddMember(m, version)
+		}
+	}
+	if p := g.peers[version]; p != nil && len(found) == 0 { // otherwise the same brokers would be named twice
+		for _, step := range p.older() {
+			found.AddOlder(step)
+		}
+	}
+	for host, m := range g.mirrors {
+		if m.format < version && g.o.Now().Sub(m.seen) < forgetAfter {
+			found.AddOlder(fmt.Sprintf("upgrade the mirror on %s, or stop it for %.0f minutes", host, forgetAfter.Minutes()))
+		}
+	}
+	return found
+}
+
+// olderMirror is a server of another cluster that copies the log, and would stop doing so if the format rose above its own.
+type olderMirror struct {
+	format int
+	seen   time.Time
+}
+
+// Mirrored is called by a master whenever the mirror at addr asks for its log. reported is the highest format that the mirror understands; the
+// first release with mirrors reports none.
+func (g *Gate) Mirrored(addr string, reported int) {
+	if g.Allows(Current) {
+		return
+	}
+	host, now := hostOf(addr), g.o.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.mirrors, func(other string, m olderMirror) bool { return other == host || now.Sub(m.seen) >= forgetAfter })
+	if reported < Current && len(g.mirrors) < maxHosts {
+		g.mirrors[host] = olderMirror{max(reported, V4), now}
+	}
+}

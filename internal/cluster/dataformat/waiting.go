@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package dataformat
+
+// features lists what each format above LastAutomatic adds, in the words of docs/operate/upgrade.md.
+var features = []struct {
+	format int
+	name   string
+}{
+	{V5, "new kinds of records and raft entries"},
+}
+
+// Waiting returns the features that need a higher format than finished.
+func Waiting(finished int) (names []string) {
+	for _, f := range features {
+		if f.format > finished {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
