@@ -57,6 +57,7 @@ type backupLine struct {
 	ID      string   `json:"id"`
 	Began   moment   `json:"began,omitzero"`
 	Cluster string   `json:"cluster,omitempty"`
+	Origin  int      `json:"origin,omitempty"` // only in lists, see backup.Lineages
 	Groups  []string `json:"groups,omitempty"`
 	Bytes   int64    `json:"bytes"`
 	Secrets string   `json:"secretKeys,omitempty"` // none, encrypted or left out

@@ -5,6 +5,7 @@ package cli
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,9 +17,10 @@ import (
 func newBackupList() *cobra.Command {
 	var output outputFormat
 	cmd := &cobra.Command{
-		Use:     "list URL",
-		Short:   "List the backups in an archive",
-		Long:    "List the complete backups in an archive, the oldest first. SIZE includes what a backup shares with others.\n\n" + archiveHelp,
+		Use:   "list URL",
+		Short: "List the backups in an archive",
+		Long: "List the complete backups in an archive, the oldest first. SIZE includes what a backup shares with others.\n" +
+			"ORIGIN numbers the clusters that have the same name: a server that starts empty or restored is another cluster.\n\n" + archiveHelp,
 		Example: "  goddard backup list file:///mnt/backup/goddard",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, err := openArchive(args[0])
@@ -33,18 +35,23 @@ func newBackupList() *cobra.Command {
 				reportNone(cmd, output.value, "backups")
 			}
 			var faults []error
-			rows := table{head: []string{"ID", "BEGAN", "CLUSTER", "GROUPS", "SIZE", "SECRET KEYS"}}
-			for _, l := range list {
+			rows := table{head: []string{"ID", "BEGAN", "CLUSTER", "GROUPS", "SIZE", "SECRET KEYS", "ORIGIN"}}
+			origins := backup.Lineages(list)
+			for i, l := range list {
 				if l.Err != nil {
 					faults = append(faults, l.Err)
 					continue
 				}
 				line := backupLineOf(l.Manifest)
+				origin := "-"
+				if line.Origin = origins[i]; line.Origin > 0 {
+					origin = strconv.Itoa(line.Origin)
+				}
 				if output.value != "json" && len(line.Lost) > 0 {
 					cmd.PrintErrf("goddard: backup %s lacks messages that were damaged in the cluster: -o json names them\n", line.ID)
 				}
 				if output.value != "json" {
-					rows.add(line.ID, line.Began.String(), line.Cluster, strings.Join(line.Groups, ","), textvalue.FormatBytes(line.Bytes), line.Secrets)
+					rows.add(line.ID, line.Began.String(), line.Cluster, strings.Join(line.Groups, ","), textvalue.FormatBytes(line.Bytes), line.Secrets, origin)
 				} else if err := printJSON(cmd.OutOrStdout(), line); err != nil {
 					return err
 				}

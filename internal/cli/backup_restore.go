@@ -51,7 +51,7 @@ func newBackupRestore() *cobra.Command {
 			if o.Key, err = keyFile.read(cmd); err != nil {
 				return err
 			}
-			if o.Manifest, err = backup.Find(cmd.Context(), o.Archive, id); err != nil {
+			if o.Manifest, err = backup.FindForRestore(cmd.Context(), o.Archive, id); err != nil {
 				return err
 			}
 			bar := startProgress(cmd, "restoring")
@@ -72,7 +72,7 @@ func newBackupRestore() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Data, "data", "", "data `directory` of the server, empty or new")
-	flags.StringVar(&id, "id", "", "backup to restore, see 'goddard backup list'; default: the newest one")
+	flags.StringVar(&id, "id", "", "backup to restore, see 'goddard backup list'; default: the newest one, unless several clusters have its name")
 	flags.StringVarP(&o.Group, "broker", "b", "", "only this broker group")
 	flags.StringVar(&tier, "tiered-store", "", "`URL` to which the old messages of tiered topics are copied; it becomes tieredStoreURL")
 	keyFile.addTo(cmd, "decrypts the secret keys of users; without it they are left out")
