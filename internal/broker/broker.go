@@ -296,7 +296,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.view = &groupview.View{
 		Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store, Pop: b.pop, Lite: b.lite,
-		Backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
+		Backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters}, Locks: b.locks, SkipRemoved: b.tier.Compactor.SkipRemoved,
 	}
 	tables := &groupcheck.Tables{
 		Broker: b.cfg.Load().Identity.Name, Master: b.role.IsMaster, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Offsets: b.offsets, Store: b.store,

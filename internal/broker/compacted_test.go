@@ -272,3 +272,25 @@ func TestImportOfJavaCompactionLog(t *testing.T) {
 		t.Errorf("the retry has the body %q, and %d messages are found by key", retry.Body, len(found))
 	}
 }
+
+func TestRemovedTombstonesAreNoLag(t *testing.T) {
+	t.Parallel()
+	r := start(t, expiringAtOnce)
+	r.setAttributes("T", compaction).is(protocol.Success, "")
+	r.sendValues("T", "a1 b1 b")
+	group := r.group()
+	r.success(protocol.UpdateConsumerOffset, ext{"topic": "T", "consumerGroup": group, "queueId": 0, "commitOffset": 1})
+	hasLag := func(want int64) {
+		t.Helper()
+		q := r.view.Queue(group, "T", 0)
+		if wire := q.Wire(); q.Unread() != want || wire.Lag() != want {
+			t.Errorf("%+v, want a lag of %d", q, want)
+		}
+	}
+	hasLag(2)
+	r.expireAll()
+	r.hasValues("T", "a1@0")
+	hasLag(0)
+	r.sendValues("T", "c1")
+	hasLag(1)
+}

@@ -10,6 +10,7 @@ package broker
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
@@ -110,8 +111,9 @@ func (h *membersHandler) groupsOfTopic(x *remoting.Exchange) (*remoting.Command,
 	if groups == nil {
 		groups = []string{}
 	}
+	inOrder := slices.ContainsFunc(groups, func(group string) bool { return h.view.ReadsInOrder(group, req.Topic) })
 	groups, remark := protocol.FitNames(groups)
-	answer := jsonAnswer(protocol.GroupList{GroupList: groups})
+	answer := jsonAnswer(protocol.GroupList{GroupList: groups, ReadInOrder: inOrder})
 	answer.Remark = remark
 	return answer, nil
 }

@@ -44,6 +44,18 @@ func (c *Compactor) find(ctx context.Context, name store.QueueName, offset int64
 	return nil, nil
 }
 
+// SkipRemoved returns the end of the compacted part of a queue if that part has no message at an offset or behind it, as when tombstones
+// were removed there. Otherwise it returns the offset. It does not read the disk.
+func (c *Compactor) SkipRemoved(topic string, queueID int32, offset int64) int64 {
+	name := store.QueueName{Topic: topic, QueueID: queueID}
+	q := c.get(name)
+	if q == nil || q.segmentAt(offset) < len(q.Segments) {
+		return offset
+	}
+	low, _ := c.local(name) // from here on, consumers still read the log
+	return max(offset, min(q.Next, low))
+}
+
 // segmentAt returns the index of the first segment that has a message at an offset or behind it.
 func (q *queue) segmentAt(offset int64) int {
 	return sort.Search(len(q.Segments), func(i int) bool { return q.Segments[i].Last >= offset })

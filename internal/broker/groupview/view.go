@@ -9,6 +9,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -40,6 +41,9 @@ type View struct {
 	Pop     *pop.Service
 	Lite    *lite.Service
 	Backlog backlog.Estimator
+	Locks   *group.Locks
+	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
+	SkipRemoved func(topic string, queueID int32, offset int64) int64
 }
 
 // IsLite reports whether a group consumes the lite topics of a topic.
@@ -52,6 +56,12 @@ func (v *View) IsLite(group, topic string) bool {
 func (v *View) Pops(group, topic string) bool {
 	c := v.Members.Consumers(group)
 	return c != nil && c.Type == protocol.ConsumePop || v.IsLite(group, topic) || v.Pop.Pops(group, topic)
+}
+
+// ReadsInOrder reports whether a group is declared as orderly, or has members that lock queues or pop a topic in order.
+func (v *View) ReadsInOrder(group, topic string) bool {
+	g := v.Groups.Get(group)
+	return g != nil && g.ConsumeMessageOrderly || v.Locks.Ordered(group, nil, time.Now()) || v.Pop.Ordered(group, topic)
 }
 
 // Subscribes returns false if the group has members and none reads the topic. Old progress in the topic is not shown then.
@@ -150,7 +160,9 @@ func (v *View) Queue(group, topic string, id int32) Queue {
 	first, end := v.Store.QueueRange(topic, id)
 	q := Queue{Topic: topic, ID: id, First: max(first, 0), End: max(end, 0), Popped: pops}
 	q.Committed = min(max(committed, 0), q.End)
-	q.Next = max(q.Committed, q.First)
+	if q.Next = max(q.Committed, q.First); q.Next < q.End {
+		q.Next = min(v.SkipRemoved(topic, id, q.Next), q.End)
+	}
 	if pops {
 		pulled = popped.Cursor
 	}

@@ -45,12 +45,17 @@ func (s *Service) Status(group, topic string, queueID int32, offset int64) (stri
 }
 
 // Unordered reports whether the last pop of a group from some queue of a topic did not ask for order.
-func (s *Service) Unordered(group, topic string) bool {
+func (s *Service) Unordered(group, topic string) bool { return s.popped(group, topic, false) }
+
+// Ordered reports whether the last pop of a group from some queue of a topic asked for order.
+func (s *Service) Ordered(group, topic string) bool { return s.popped(group, topic, true) }
+
+func (s *Service) popped(group, topic string, ordered bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sub := s.table.subscriptions[name{group, topic}]; sub != nil {
 		for _, q := range sub.queues {
-			if q.seen.popped && !q.seen.ordered {
+			if q.seen.popped && q.seen.ordered == ordered {
 				return true
 			}
 		}

@@ -65,4 +65,6 @@ type TopicList struct {
 // GroupList is a body with the names of consumer groups.
 type GroupList struct {
 	GroupList []string `json:"groupList"`
+	// ReadInOrder is set if one of the groups receives the messages of the topic in order. Only Goddard sets it.
+	ReadInOrder bool `json:"readInOrder,omitempty"`
 }
