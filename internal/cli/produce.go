@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -46,6 +47,8 @@ type produceFlags struct {
 	timeout      time.Duration
 	quiet        bool
 	output       outputFormat
+
+	places *messageadmin.KeyPlaces // set if the keys choose the queues of a compacted topic
 }
 
 func newProduce() *cobra.Command {
@@ -75,7 +78,7 @@ func newProduce() *cobra.Command {
 	flags.StringArrayVarP(&f.properties, "property", "p", nil, "property as NAME=VALUE; can be repeated")
 	flags.StringVar(&f.shardingKey, "sharding-key", "", "messages with the same sharding key go to the same queue")
 	flags.StringVar(&f.keySeparator, "key-separator", "", "the text before the first occurrence of this separator is the key of the message, the rest is its body")
-	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic; implies --shard-by-key unless a flag chooses the queue")
+	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic, in each queue that has it, unless a flag chooses the queue")
 	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key, as compacted topics need")
 	flags.StringVar(&f.queue, "queue", "", "queue to send to, BROKER:NUMBER (default: all queues in turn)")
 	flags.IntVar(&f.count, "count", 1, "how often to send all messages")
@@ -104,8 +107,15 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 		return err
 	}
 	defer done()
-	if err := f.checkCompaction(cmd, topic); err != nil {
-		return err
+	if f.tombstone || f.keySeparator != "" || len(f.keys) > 0 {
+		a, err := f.admin(f.timeout)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = a.Close() }()
+		if err := f.checkCompaction(cmd, a, topic); err != nil {
+			return err
+		}
 	}
 	options := []client.ProducerOption{f.option(), client.SendTimeout(f.timeout)}
 	if f.group != "" {
@@ -120,29 +130,18 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 }
 
 // checkCompaction refuses tombstones for a topic that is not compacted, and warns if the values of a key would go to different queues.
-func (f *produceFlags) checkCompaction(cmd *cobra.Command, topic string) error {
-	spread := !f.shardByKey && f.queue == "" && f.shardingKey == ""
-	if f.tombstone {
-		f.shardByKey = f.shardByKey || spread
-	} else if !spread || f.quiet || f.keySeparator == "" && len(f.keys) == 0 {
-		return nil
-	}
-	a, err := f.admin(f.timeout)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = a.Close() }()
+// It sets places.
+func (f *produceFlags) checkCompaction(cmd *cobra.Command, a *admin.Conn, topic string) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
-	configs, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{}, topic) // the send reports what is wrong
-	for _, c := range configs {
-		switch compacted := protocol.IsCompacted(c.Attributes); {
-		case f.tombstone && !compacted:
-			return fmt.Errorf("--tombstone: topic %s is not compacted", topic)
-		case !f.tombstone && compacted && (c.WriteQueueNums > 1 || len(configs) > 1):
-			cmd.PrintErrf("goddard: topic %s is compacted, and a value replaces only those in its queue: add --shard-by-key\n", topic)
-			return nil
-		}
+	switch places, err := messageadmin.NewKeyPlaces(ctx, a, topic); {
+	case places == nil && f.tombstone:
+		return fmt.Errorf("--tombstone: %w", cmp.Or(err, fmt.Errorf("topic %s is not compacted", topic)))
+	case places == nil, f.queue != "", f.shardingKey != "": // after an error, the send reports what is wrong
+	case f.tombstone, f.shardByKey:
+		f.places, f.shardByKey = places, true
+	case len(places.Writable()) > 1 && !f.quiet:
+		cmd.PrintErrf("goddard: topic %s is compacted, and a value replaces only those in its queue: add --shard-by-key\n", topic)
 	}
 	return nil
 }
@@ -291,6 +290,21 @@ func (f *produceFlags) sendOne(ctx context.Context, out io.Writer, p *client.Pro
 	if !due.IsZero() {
 		m.Delivery = client.At(due)
 	}
+	holders, err := f.places.Queues(ctx, m.ShardingKey, f.tombstone)
+	if err != nil {
+		return err
+	}
+	if len(holders) == 0 {
+		return f.sendTo(ctx, out, p, m, queue, due)
+	}
+	for _, q := range holders {
+		err = errors.Join(err, f.sendTo(ctx, out, p, m, &client.Queue{Topic: q.Topic, Broker: q.BrokerName, ID: int(q.QueueID)}, due))
+	}
+	return err
+}
+
+// sendTo sends a message to a queue, or for nil to the queue that the producer chooses, and prints its position.
+func (f *produceFlags) sendTo(ctx context.Context, out io.Writer, p *client.Producer, m client.Message, queue *client.Queue, due time.Time) error {
 	var r client.SendResult
 	var err error
 	if queue != nil {

@@ -4,12 +4,14 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/store/retention"
 )
 
 func TestCompactedTopic(t *testing.T) {
@@ -38,5 +40,18 @@ func TestCompactedTopic(t *testing.T) {
 	var page struct{ Messages int }
 	if r.must("GET", "/topics/prices", nil, &page); page.Messages != 1 || !strings.Contains(r.page("/topics/prices"), "Compacted: 1 ") {
 		t.Errorf("the page shows %d messages, or no compaction", page.Messages)
+	}
+}
+
+func TestSendsFindTheQueueOfACompactedKey(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, options{brokers: 1})
+	r.must("POST", "/topics", map[string]any{"name": "prices", "queues": 4, "compacted": true}, nil)
+	for i, fields := range []map[string]any{{"body": "1", "shardingKey": "b"}, {"body": "2"}, {"tombstone": true}} {
+		var sent struct{ Place string }
+		fields["keys"] = "a"
+		if r.must("POST", "/topics/prices/messages", fields, &sent); !strings.HasSuffix(sent.Place, fmt.Sprint(":2@", i)) {
+			t.Errorf("%v is at %s", fields, sent.Place)
+		}
 	}
 }

@@ -60,23 +60,24 @@ const (
 
 // Console serves the web console. It is an http.Handler for all paths that the process does not use otherwise.
 type Console struct {
-	cfg       Config
-	log       *slog.Logger
-	admin     *admin.Conn
-	users     *users
-	sessions  *sessions
-	guard     *guard
-	audit     *audit.Log
-	history   *history
-	known     *knownBrokers
-	watcher   *watcher
-	jobs      *jobs
-	producer  *client.Producer
-	receivers *receivers
-	tails     *tails
-	searches  chan struct{} // searches of all topics, see maxSearches
-	handler   http.Handler
-	password  string // of the first start
+	cfg         Config
+	log         *slog.Logger
+	admin       *admin.Conn
+	users       *users
+	sessions    *sessions
+	guard       *guard
+	audit       *audit.Log
+	history     *history
+	known       *knownBrokers
+	watcher     *watcher
+	jobs        *jobs
+	producer    *client.Producer
+	plainTopics plainTopics
+	receivers   *receivers
+	tails       *tails
+	searches    chan struct{} // searches of all topics, see maxSearches
+	handler     http.Handler
+	password    string // of the first start
 }
 
 // New opens the files of a console. It connects to no server yet.

@@ -61,7 +61,7 @@ func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, err
 	case in.Delay > 0:
 		m.Delivery = client.After(time.Duration(in.Delay) * time.Second)
 	}
-	r, err := c.producer.Send(ctx, m)
+	r, err := sendByKey(ctx, c, m)
 	if err != nil && !errors.Is(err, client.ErrNotDurable) {
 		if errors.Is(err, client.ErrNotWritable) {
 			return nil, invalid("topic %s accepts no messages: its access is read only, or its brokers refuse messages", in.Topic)

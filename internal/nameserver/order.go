@@ -6,6 +6,7 @@ package nameserver
 import (
 	"maps"
 
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -14,10 +15,11 @@ import (
 // with all queues: clients use that instead of their own list. Messages for the group fail until it has a master, and the others stay where
 // they are. While all groups have a master, the route is that of RocketMQ.
 
-// isOrdered reports whether the settings of a topic say that the order of its messages matters. Retry topics of ordered consumers have the
-// flag, too, but no keys.
+// isOrdered reports whether the route of a topic keeps the queues of a group without a master. A topic with a deduplication window does not
+// need that: its producers keep to one group for each key (route.Homes).
 func isOrdered(c *protocol.TopicConfig) bool {
-	return (c.Order || c.Attributes["message.type"] == "FIFO") && !protocol.IsRetryTopic(c.TopicName) && !protocol.IsDeadLetterTopic(c.TopicName)
+	why := attr.DependsOnKeyPlaces(c, attr.KeyUse{})
+	return why != attr.KeysMayMove && why != attr.KeysDedup
 }
 
 // setOrderLocked stores how many writable queues a group has registered of a topic, if that is ordered. The group has queues of the topic.

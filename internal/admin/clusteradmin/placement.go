@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -78,9 +79,11 @@ func placementIn(resp *remoting.Command, err error) (*protocol.Placement, error)
 	return admin.Read[protocol.Placement](resp, "the placement")
 }
 
+const keysWouldMove = ": its keys would go to other queues"
+
 // Reasons why a topic does not get queues in new groups.
 const (
-	LeftOrdered = "ordered: its keys would go to other queues"
+	LeftOrdered = string(attr.KeysOrdered) + keysWouldMove // likewise for each attr.KeyDependence
 	LeftDedup   = "deduplicated: a repeated message could reach another group"
 	LeftPartial = "not on all groups"
 	LeftByUser  = "kept by request"
@@ -123,7 +126,12 @@ func PlanExpansion(ctx context.Context, a *admin.Conn, p *protocol.Placement, ke
 			if holders[name]++; templates[name] == nil || cfg.WriteQueueNums > templates[name].WriteQueueNums {
 				templates[name] = cfg
 			}
-			if why := whyLeft(cfg, order); why != "" {
+			if e.Left[name] != "" {
+				continue
+			}
+			if why, err := whyLeft(ctx, a, cfg, order); err != nil {
+				return nil, err
+			} else if why != "" {
 				e.Left[name] = why
 			}
 		}
@@ -198,14 +206,33 @@ func ownTopicsAt(ctx context.Context, a *admin.Conn, brokers []admin.Broker, req
 }
 
 // whyLeft returns why a topic must keep its queues, or "". order has the entries of ORDER_TOPIC_CONFIG.
-func whyLeft(cfg *protocol.TopicConfig, order map[string]string) string {
-	switch {
-	case topicadmin.IsOrdered(cfg, order):
-		return LeftOrdered
-	case protocol.DedupOf(cfg.Attributes).On():
-		return LeftDedup
+func whyLeft(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, order map[string]string) (string, error) {
+	switch why, err := topicadmin.KeyDependence(ctx, a, admin.Target{}, cfg, order); {
+	case why != attr.KeysOrdered && protocol.DedupOf(cfg.Attributes).On():
+		return LeftDedup, nil
+	case why != attr.KeysMayMove:
+		return string(why) + keysWouldMove, nil
+	default:
+		return "", err
 	}
-	return ""
+}
+
+// KeyedTopicsAt returns the topics of a broker that must keep their queues, sorted.
+func KeyedTopicsAt(ctx context.Context, a *admin.Conn, b admin.Broker) (keyed []string, err error) {
+	tables, err := ownTopicsAt(ctx, a, []admin.Broker{b}, 1)
+	if err != nil {
+		return nil, err
+	}
+	order, err := topicadmin.OrderEntries(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range admin.SortedKeys(tables[0]) {
+		if why, _ := whyLeft(ctx, a, tables[0][name], order); why != "" { // other brokers of the topic need not respond
+			keyed = append(keyed, name)
+		}
+	}
+	return keyed, nil
 }
 
 // changeToHave returns the change that gives a broker a topic like template. has is the topic there, or nil. An interrupted Expand leaves it
@@ -234,7 +261,7 @@ func ExpandTopics(ctx context.Context, a *admin.Conn, e *Expansion) error {
 	return err
 }
 
-// TopicsOnlyAt returns the topics that no other placed group has, and the ordered or deduplicated ones that others have, too.
+// TopicsOnlyAt returns the topics that no other placed group has, and the result of KeyedTopicsAt.
 func TopicsOnlyAt(ctx context.Context, a *admin.Conn, p *protocol.Placement, group string) (only, keyed []string, err error) {
 	var masters []admin.Broker
 	for i := range p.Groups {
@@ -248,15 +275,12 @@ func TopicsOnlyAt(ctx context.Context, a *admin.Conn, p *protocol.Placement, gro
 	if err != nil {
 		return nil, nil, fmt.Errorf("find the topics of %s: %w", group, err)
 	}
-	order, err := topicadmin.OrderEntries(ctx, a)
-	if err != nil {
+	if keyed, err = KeyedTopicsAt(ctx, a, masters[0]); err != nil {
 		return nil, nil, err
 	}
 	for _, name := range admin.SortedKeys(tables[0]) {
 		if !slices.ContainsFunc(tables[1:], func(table map[string]*protocol.TopicConfig) bool { return table[name] != nil }) {
 			only = append(only, name)
-		} else if whyLeft(tables[0][name], order) != "" {
-			keyed = append(keyed, name)
 		}
 	}
 	return only, keyed, nil

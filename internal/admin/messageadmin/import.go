@@ -40,6 +40,7 @@ type Importer struct {
 	layout *route.Route // from the start, so that the queue of a key does not change during a failover
 	latest *route.Route // for addresses
 	moved  map[protocol.MessageQueue]protocol.MessageQueue
+	places *KeyPlaces // nil: the topic is not compacted
 	turn   int
 	limit  int // of a body, bytes; 0: not requested yet
 }
@@ -57,7 +58,14 @@ func NewImporter(ctx context.Context, a *admin.Conn, topic string) (*Importer, e
 	if len(rt.Write) == 0 {
 		return nil, fmt.Errorf("topic %s: %w", topic, ErrNotWritable)
 	}
-	return &Importer{a: a, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
+	places, err := placesIfPermitted(ctx, a, topic)
+	if err != nil {
+		return nil, err
+	}
+	if places != nil { // a file is sorted by queue, so an old tombstone must not follow a newer value into its queue
+		places.once = true
+	}
+	return &Importer{a: a, places: places, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
 }
 
 // Send stores a message for immediate delivery, also if a deduplication window has its id or keys. confirmed is false if the message is stored,
@@ -72,11 +80,30 @@ func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed
 	if properties[message.PropLiteTopic] != "" {
 		delete(properties, message.PropMultiDispatch) // names the lite queue below the old topic
 	}
-	q := im.queueOf(m, properties)
 	o, err := outgoingOf(m, properties)
 	if err != nil {
 		return false, err
 	}
+	queues, err := im.places.Queues(ctx, properties[message.PropKeys], len(m.Body) == 0)
+	if err != nil {
+		return false, err
+	}
+	if len(queues) == 0 {
+		queues = append(queues, im.queueOf(m, properties))
+	}
+	confirmed = true
+	for _, q := range queues {
+		durable, err := im.sendPatiently(ctx, q, o)
+		if err != nil {
+			return false, err
+		}
+		confirmed = confirmed && durable
+	}
+	return confirmed, nil
+}
+
+// sendPatiently repeats a send for importPatience while the broker group refuses it.
+func (im *Importer) sendPatiently(ctx context.Context, q protocol.MessageQueue, o *outgoing) (confirmed bool, err error) {
 	for deadline := time.Now().Add(importPatience); ; {
 		code, err := im.sendTo(context.WithoutCancel(ctx), q, o)
 		switch {
@@ -174,11 +201,14 @@ func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing
 // window, other messages go to the group at which a producer would repeat them.
 func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string) protocol.MessageQueue {
 	rt := im.layout
-	if key := properties[message.PropShardingKey]; key != "" {
-		return rt.Write[message.QueueOfKey(key, len(rt.Write))]
+	if q, keyed := producerQueue(rt.Write, func(name string) string { return properties[name] }, im.places != nil); keyed {
+		return q
 	}
 	if m.Queue >= 0 {
 		return im.successor(protocol.MessageQueue{Topic: rt.Topic, BrokerName: m.Broker, QueueID: m.Queue})
+	}
+	if im.places != nil {
+		return rt.Write[message.QueueOfKey(properties[message.PropKeys], len(rt.Write))]
 	}
 	return im.next(topicadmin.HomeQueues(rt, properties[message.PropUniqueKey], properties[message.PropKeys]))
 }

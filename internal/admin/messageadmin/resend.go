@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -74,7 +73,7 @@ func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Rese
 	if err := job.Check(ctx, a); err != nil {
 		return ResendSummary{Next: begins(job.Spans)}, err
 	}
-	r := &resending{a: a, job: job, routes: map[string]*route.Route{}}
+	r := &resending{a: a, job: job, routes: map[string]*route.Route{}, keys: map[string]topicKeys{}}
 	for i := range job.Spans {
 		if err := r.span(ctx, &job.Spans[i], report); err != nil {
 			r.summary.Next = append(r.summary.Next, begins(job.Spans[i+1:])...)
@@ -116,9 +115,8 @@ type resending struct {
 	job     *ResendJob
 	routes  map[string]*route.Route // by topic; nil where there is none
 	summary ResendSummary
-	last    time.Time // when the last one was sent
-	// keyQueue is the queue of a compacted topic that has the key of the next message, or zero.
-	keyQueue protocol.MessageQueue
+	last    time.Time            // when the last one was sent
+	keys    map[string]topicKeys // by topic
 }
 
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
@@ -225,15 +223,16 @@ func (r *resending) send(ctx context.Context, from admin.Broker, m *Stored) (p t
 	if err != nil {
 		return topicadmin.Place{}, 0, err
 	}
-	q, err := queueFor(rt, from, m)
-	if err != nil {
-		return topicadmin.Place{}, 0, err
+	queues, err := r.queuesFor(ctx, rt, from, m)
+	for _, q := range queues {
+		b, _ := rt.Broker(q.BrokerName)
+		if b.Master() == "" {
+			return topicadmin.Place{}, 0, fmt.Errorf("%s: %w", q.BrokerName, admin.ErrNoMaster)
+		}
+		if p, code, _, err = r.sendTo(ctx, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m); err != nil {
+			break
+		}
 	}
-	if slices.Contains(rt.Write, r.keyQueue) {
-		q = r.keyQueue
-	}
-	b, _ := rt.Broker(q.BrokerName)
-	p, code, _, err = r.sendTo(ctx, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
 	return p, code, err
 }
 
@@ -271,26 +270,6 @@ func (r *resending) route(ctx context.Context, topic string) (*route.Route, erro
 		return nil, fmt.Errorf("topic %s: %w", topic, admin.ErrNoTopic)
 	}
 	return rt, nil
-}
-
-// queueFor selects the queue of the original topic: the one for the lite topic or the sharding key; else any queue of the broker with the
-// dead letter; else any queue of another broker.
-func queueFor(rt *route.Route, from admin.Broker, m *Stored) (protocol.MessageQueue, error) {
-	if len(rt.Write) == 0 {
-		return protocol.MessageQueue{}, fmt.Errorf("topic %s: %w", rt.Topic, ErrNotWritable)
-	}
-	if name := m.Property(message.PropLiteTopic); name != "" {
-		return rt.Write[message.BucketOfKey(name, int32(len(rt.Write)))], nil
-	}
-	if key := m.Property(message.PropShardingKey); key != "" {
-		return rt.Write[message.QueueOfKey(key, len(rt.Write))], nil
-	}
-	q := rt.Write[int(m.QueueOffset%int64(len(rt.Write)))]
-	if slices.ContainsFunc(rt.Write, func(q protocol.MessageQueue) bool { return q.BrokerName == from.Name }) {
-		q.BrokerName = from.Name
-	}
-	q.QueueID = -1
-	return q, nil
 }
 
 // sendTo sends a copy to one queue, -1 for any.

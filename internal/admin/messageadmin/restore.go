@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,13 +25,12 @@ var (
 // Restorer sends messages to their topics that a broker has removed from its log.
 type Restorer struct {
 	resending
-	compacted map[string]bool // by topic
-	earlier   map[string]bool // ids of the messages of compacted topics that Restore has got. Their copies are no newer values
+	earlier map[string]bool // ids of the messages of compacted topics that Restore has got. Their copies are no newer values
 }
 
 // NewRestorer returns a Restorer. With dryRun, it sends nothing.
 func NewRestorer(a *admin.Conn, dryRun bool) *Restorer {
-	return &Restorer{resending{a: a, job: &ResendJob{ToTopic: true, DryRun: dryRun}, routes: map[string]*route.Route{}}, map[string]bool{}, map[string]bool{}}
+	return &Restorer{resending{a: a, job: &ResendJob{ToTopic: true, DryRun: dryRun}, routes: map[string]*route.Route{}, keys: map[string]topicKeys{}}, map[string]bool{}}
 }
 
 // Restore sends a message. It is called in the order of the log. The error is one that would also affect the next message.
@@ -64,20 +62,11 @@ func (r *Restorer) check(ctx context.Context, m *Stored) error {
 	return err
 }
 
-// checkKey returns ErrReplaced if the copy of a message would replace a newer value in a compacted topic. It sets keyQueue.
+// checkKey returns ErrReplaced if the copy of a message would replace a newer value in a compacted topic.
 func (r *Restorer) checkKey(ctx context.Context, m *Stored) error {
 	topic := string(m.Topic)
-	if _, known := r.compacted[topic]; !known {
-		configs, err := topicadmin.TopicConfigs(ctx, r.a, admin.Target{}, topic)
-		if err != nil {
-			return err
-		}
-		for _, c := range configs {
-			r.compacted[topic] = r.compacted[topic] || protocol.IsCompacted(c.Attributes)
-		}
-	}
-	if r.keyQueue = (protocol.MessageQueue{}); !r.compacted[topic] || len(m.Keys()) == 0 {
-		return nil
+	if keys, err := r.keysOf(ctx, topic); keys.places == nil || len(m.Keys()) == 0 {
+		return err
 	}
 	r.earlier[m.ID()] = true
 	for _, word := range m.Keys() { // the index has each word, and the newest messages with one word may have other keys
@@ -89,7 +78,6 @@ func (r *Restorer) checkKey(ctx context.Context, m *Stored) error {
 			if v.StoreTimestamp > m.StoreTimestamp && !r.earlier[v.ID()] {
 				return ErrReplaced
 			}
-			r.keyQueue = protocol.MessageQueue{Topic: topic, BrokerName: v.Broker, QueueID: v.QueueID}
 		}
 	}
 	return nil

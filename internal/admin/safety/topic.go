@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -50,7 +51,7 @@ func (c *Checker) Topic(ctx context.Context, topic string, before, changed Confi
 	maps.Copy(after, before)
 	maps.Copy(after, changed)
 	return slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed), c.retention(before, changed),
-		duplicates(topic, before, after), c.reordered(before, after), c.tier(before, changed), compacted(topic, before, after))
+		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), compacted(topic, before, after))
 }
 
 // TopicUpdate returns the warnings about topicadmin.UpdateTopic with the same arguments.
@@ -143,15 +144,21 @@ func (c *Checker) removedQueues(ctx context.Context, topic string, before, chang
 	return Warnings{{Unread, say("%s in %s of topic %s would be lost", unreadMessages(messages), counted(queues, say("1 queue"), say("%d queues", queues)), topic)}}
 }
 
-func (c *Checker) reordered(before, after Configs) Warnings {
+func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings {
 	if maps.Equal(writableQueues(before), writableQueues(after)) {
 		return nil
 	}
 	for _, cfg := range before {
-		if topicadmin.IsOrdered(cfg, c.order()) {
-			return Warnings{{Order, say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName).
-				and(say(". New messages can overtake those with the same key that are not consumed yet"))}}
+		var text Text
+		switch why, _ := topicadmin.KeyDependence(ctx, c.a, admin.Target{Cluster: c.target.Cluster}, cfg, c.order()); why { // the user may lack the right
+		case attr.KeysOrdered:
+			text = say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+		case attr.KeysReadInOrder:
+			text = say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+		default: // the functions compacted and duplicates name the other effects
+			continue
 		}
+		return Warnings{{Order, text.and(say(". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
 	return nil
 }

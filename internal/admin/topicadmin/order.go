@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -103,9 +103,18 @@ func OrderEntries(ctx context.Context, a *admin.Conn) (map[string]string, error)
 	return entries.Table, nil
 }
 
-// IsOrdered reports whether the keys of a topic must stay in their queues. order has the entries of ORDER_TOPIC_CONFIG.
-func IsOrdered(cfg *protocol.TopicConfig, order map[string]string) bool {
-	_, listed := order[cfg.TopicName]
-	kind := cfg.Attributes["message.type"]
-	return cfg.Order || listed || strings.EqualFold(kind, "FIFO") || strings.EqualFold(kind, "LITE")
+// KeyDependence is attr.DependsOnKeyPlaces with what the cluster knows about a topic. order has the entries of ORDER_TOPIC_CONFIG. After an
+// error, the topic may have orderly groups that the result does not show.
+func KeyDependence(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig, order map[string]string) (attr.KeyDependence, error) {
+	var use attr.KeyUse
+	_, use.Listed = order[cfg.TopicName]
+	if why := attr.DependsOnKeyPlaces(cfg, use); why != attr.KeysMayMove {
+		return why, nil
+	}
+	lists, err := groupLists(ctx, a, t, cfg.TopicName)
+	if errors.Is(err, admin.ErrNoTopic) { // without a route, the topic has no consumers
+		err = nil
+	}
+	use.ReadInOrder = slices.ContainsFunc(lists, func(l *protocol.GroupList) bool { return l != nil && l.ReadInOrder })
+	return attr.DependsOnKeyPlaces(cfg, use), err
 }

@@ -362,19 +362,7 @@ func TopicStats(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 // TopicGroups returns the consumer groups of a topic, sorted: those that subscribe to it
 // now and those with progress in it.
 func TopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
-	masters, err := a.MastersOfTopic(ctx, t, topic)
-	if err != nil {
-		return nil, err
-	}
-	results, err := admin.Each("ask for the groups of topic "+topic, masters, func(b admin.Broker) (*protocol.GroupList, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
-			Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-		})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.GroupList](resp, "the groups of topic "+topic)
-	})
+	results, err := groupLists(ctx, a, t, topic)
 	var groups []string
 	for _, r := range results {
 		if r != nil {
@@ -383,4 +371,21 @@ func TopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 	}
 	slices.Sort(groups)
 	return slices.Compact(groups), err
+}
+
+// groupLists returns the consumer groups of a topic at each broker, and nil for a broker that has failed.
+func groupLists(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]*protocol.GroupList, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, err
+	}
+	return admin.Each("ask for the groups of topic "+topic, masters, func(b admin.Broker) (*protocol.GroupList, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+			Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
+		})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.GroupList](resp, "the groups of topic "+topic)
+	})
 }
