@@ -61,6 +61,8 @@ func TestFixedRuns(t *testing.T) {
 		run(r.seed, r.features)
 	}
 	for _, name := range slices.Sorted(maps.Keys(untried)) {
-		run(1, name+",normal,kill")
+		if !switchedOff(name) {
+			run(1, name+",normal,kill")
+		}
 	}
 }

@@ -30,10 +30,12 @@ var dataDir = filepath.Join(os.TempDir(), "simulated")
 type server struct {
 	*virtual.Machine
 	w      *world
+	name   string   // that it advertises; "": its IP address
 	join   []string // --join
 	source []string // --mirror
 	// mayExit is set while the process has a reason to end by itself. Otherwise that is a failure.
-	mayExit atomic.Bool
+	mayExit  atomic.Bool
+	impaired atomic.Bool // such a reason, see world.impair
 
 	// Of the last process.
 	cancel func()
@@ -46,9 +48,16 @@ func (w *world) addServer() *server {
 	defer w.mu.Unlock()
 	w.machines++
 	s := &server{w: w, Machine: w.network.NewMachine(fmt.Sprint("127.77.0.", w.machines))}
+	if w.usesNames() {
+		s.name = fmt.Sprintf("server-%d.invalid", w.machines)
+		w.network.SetName(s.name, s.Host)
+	}
 	w.members = append(w.members, s)
 	return s
 }
+
+// usesNames reports whether the servers advertise host names.
+func (p *plan) usesNames() bool { return p.has("late-names") || p.has("swapped-addresses") }
 
 // dropServer kills a server for good.
 func (w *world) dropServer(s *server) {
@@ -64,15 +73,18 @@ func (w *world) servers() []*server {
 	return slices.Clone(w.members)
 }
 
+// nameServers returns IP addresses, because the Go client would ask the real DNS for the names of name servers.
 func (w *world) nameServers() (addrs []string) {
-	for _, s := range w.servers() {
-		addrs = append(addrs, s.addr())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.members {
+		addrs = append(addrs, s.Host+":9876")
 	}
 	return addrs
 }
 
-func (s *server) String() string { return s.Host }
-func (s *server) addr() string   { return s.Host + ":9876" }
+func (s *server) String() string { return cmp.Or(s.name, s.Host) }
+func (s *server) addr() string   { return s.String() + ":9876" }
 
 // load returns the settings of a broker and a name server, with the layers that 'goddard server' uses.
 func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
@@ -91,7 +103,7 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	for key, value := range s.w.settings {
 		file.Add("file", key, value)
 	}
-	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.Host}, {Key: "brokerIP1", Value: s.Host}}, own...) {
+	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.Host}, {Key: "brokerIP1", Value: s.String()}}, own...) {
 		flags.Add("flag", kv.Key, kv.Value)
 	}
 	if _, err := config.Load(c.Targets(), c.Layout(dataDir), file, flags); err != nil {
@@ -118,6 +130,7 @@ func (s *server) start() {
 	process, exited := s.Process, make(chan struct{})
 	s.cancel, s.exited = cancel, exited
 	s.Disk.SetCapacity(w.diskBytes)
+	s.resetDiskDelay()
 	c, err := s.load(env, nil)
 	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
 	c.MetadataDir, c.ControllerDir, c.Logger = filepath.Join(dataDir, "metadata"), controllerDir, w.history.logger(s.Process)
@@ -137,7 +150,7 @@ func (s *server) start() {
 		}
 		switch {
 		case ctx.Err() != nil || process.Dead():
-		case s.mayExit.Load():
+		case s.mayExit.Load() || s.impaired.Load():
 			w.logf("%s has exited: %v", s, err)
 		default:
 			w.failf("%s has exited: %v", s, err)

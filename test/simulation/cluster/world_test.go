@@ -145,7 +145,7 @@ func (w *world) story() {
 func (w *world) startCluster() {
 	for _, s := range w.servers() {
 		if len(w.servers()) > 1 || w.shape.groups > 1 {
-			s.join = w.nameServers()
+			s.join = addrsOf(w.servers())
 		}
 		s.start()
 	}

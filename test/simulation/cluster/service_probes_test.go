@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	probeTopic, loadTopic    = "probes", "probe-load"
+	probePuller, probePopper = "probe-puller", "probe-popper"
+
+	loadBytes = 10_000 // of each message in loadTopic
+)
+
+// probes measures the service of a cluster with clients that have the default options. Operations do not touch its topics.
+type probes struct {
+	w        *world
+	ctx      context.Context
+	cancel   func()
+	running  sync.WaitGroup
+	producer *client.Producer
+	groups   int // broker groups
+
+	mu   sync.Mutex
+	sent []*probe // by the number in the body
+}
+
+type probe struct {
+	sent, acked time.Time
+	err         error
+	broker      string
+	delivered   map[string]time.Time // when first, by consumer group
+}
+
+// startProbes fills some log files, and then sends and consumes probes until stop is called.
+func (w *world) startProbes() *probes {
+	for _, t := range []topic{{name: probeTopic}, {name: loadTopic}} {
+		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
+	}
+	for _, name := range []string{probePuller, probePopper} {
+		w.eventually("create group "+name, func() error {
+			return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig(name)))
+		})
+	}
+	masters, err := w.admin().Masters(w.ctx, everywhere)
+	w.must(err)
+	p := &probes{w: w, groups: len(masters)}
+	p.ctx, p.cancel = context.WithCancel(w.ctx)
+	options := client.Options(w.clientOptions(), client.RouteRefresh(30*time.Second))
+	p.producer, err = client.NewProducer(options)
+	w.must(err)
+	context.AfterFunc(p.ctx, func() { _ = p.producer.Close() })
+	p.send()
+	for range 40 * p.groups {
+		p.sendLoad()
+	}
+	p.running.Go(func() { p.pull(options) })
+	p.running.Go(func() { p.pop(options) })
+	p.every(pace/2, p.send)
+	return p
+}
+
+func (p *probes) stop() {
+	p.cancel()
+	p.running.Wait()
+}
+
+// every calls f at an interval, also if earlier calls have not returned.
+func (p *probes) every(interval time.Duration, f func()) {
+	p.running.Go(func() {
+		for sleep.For(p.ctx, interval) {
+			p.running.Go(f)
+		}
+	})
+}
+
+// addLoad sends a number of bytes per second to each broker group from now on.
+func (p *probes) addLoad(rate int) {
+	p.every(loadBytes*time.Second/time.Duration(rate*p.groups), p.sendLoad)
+}
+
+func (p *probes) sendLoad() {
+	padding := map[string]string{"padding": strings.Repeat("x", loadBytes)} // a body would be compressed
+	_, _ = p.producer.Send(p.ctx, &client.Message{Topic: loadTopic, Body: []byte("load"), Properties: padding})
+}
+
+func (p *probes) send() {
+	p.mu.Lock()
+	m, body := &probe{sent: time.Now(), delivered: map[string]time.Time{}}, fmt.Append(nil, len(p.sent))
+	p.sent = append(p.sent, m)
+	p.mu.Unlock()
+	r, err := p.producer.Send(p.ctx, &client.Message{Topic: probeTopic, Body: body})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m.err = err; err == nil {
+		m.acked, m.broker = time.Now(), r.Queue.Broker
+	}
+}
+
+func (p *probes) received(group string, body []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n, err := strconv.Atoi(string(body)); err != nil || n >= len(p.sent) {
+		p.w.failf("%s got a probe that nobody has sent: %.40q", group, body)
+	} else if p.sent[n].delivered[group].IsZero() {
+		p.sent[n].delivered[group] = time.Now()
+	}
+}
+
+func (p *probes) pull(options client.Option) {
+	c, err := client.NewConsumer(probePuller, options, client.StartAt(client.Beginning()),
+		client.Subscribe(probeTopic, client.Tags("*"), func(_ context.Context, r *client.Received) error {
+			p.received(probePuller, r.Body)
+			return nil
+		}))
+	p.w.must(err)
+	defer func() { _ = c.Close() }()
+	if err := c.Run(p.ctx); p.ctx.Err() == nil {
+		p.w.failf("%s has ended: %v", probePuller, err)
+	}
+}
+
+func (p *probes) pop(options client.Option) {
+	c, err := client.NewSimpleConsumer(probePopper, probeTopic, options, client.StartAt(client.Beginning()))
+	p.w.must(err)
+	defer func() { _ = c.Close() }()
+	for sleep.For(p.ctx, 10*latency) {
+		batch, _ := c.Receive(p.ctx, 32, 10*invisibleTime)
+		for _, r := range batch {
+			p.received(probePopper, r.Body)
+			p.running.Go(func() { _ = c.Ack(p.ctx, r) })
+		}
+	}
+}
+
+// normal returns an error unless all probes of a period were acknowledged and delivered in time, and each broker group has some.
+func (p *probes) normal(from, to time.Time) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var problems []string
+	brokers := map[string]bool{}
+	for _, m := range p.sent {
+		if m.sent.Before(from) || m.sent.After(to) {
+			continue
+		}
+		brokers[m.broker] = true
+		if problem := m.problem(); problem != "" {
+			problems = append(problems, fmt.Sprintf("the probe of %s %s", clock(m.sent), problem))
+		}
+	}
+	if len(problems) == 0 && len(brokers) < p.groups {
+		return fmt.Errorf("only %d of %d broker groups have accepted probes", len(brokers), p.groups)
+	}
+	return listed(problems)
+}
+
+func (m *probe) problem() string {
+	if m.acked.IsZero() {
+		return fmt.Sprintf("was not acknowledged (error: %v)", m.err)
+	}
+	if took := m.acked.Sub(m.sent); took > normalSend {
+		return fmt.Sprintf("was acknowledged by %s after %s", m.broker, took)
+	}
+	for _, group := range []string{probePuller, probePopper} {
+		if at, found := m.delivered[group]; !found {
+			return fmt.Sprintf("in %s has not reached %s", m.broker, group)
+		} else if took := at.Sub(m.sent); took > normalDelivery {
+			return fmt.Sprintf("in %s has reached %s after %s", m.broker, group, took)
+		}
+	}
+	return ""
+}
+
+// stored returns an error unless the topic has all acknowledged probes. Call it after stop.
+func (p *probes) stored() error {
+	const reader = "the audit"
+	p.w.eventually("read the probes", func() error {
+		all, err := p.w.readTopic(p.w.ctx, probeTopic)
+		for _, m := range all {
+			p.received(reader, m.Body)
+		}
+		return err
+	})
+	var lost []string
+	for _, m := range p.sent {
+		if !m.acked.IsZero() && m.delivered[reader].IsZero() {
+			lost = append(lost, fmt.Sprintf("the probe of %s is lost", clock(m.sent)))
+		}
+	}
+	return listed(lost)
+}
