@@ -64,7 +64,7 @@ func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, 
 	if err != nil {
 		return nil, err
 	}
-	m := &Manifest{Began: time.Now().UTC().Truncate(time.Millisecond), Cluster: masters[0].Cluster, NameServer: nameServer}
+	m := &Manifest{Began: o.Archive.Now().UTC().Truncate(time.Millisecond), Cluster: masters[0].Cluster, NameServer: nameServer}
 	// All snapshots are taken first, so that they are of nearly the same moment.
 	copiers := make([]*copier, len(masters))
 	for i, b := range masters {

@@ -54,7 +54,7 @@ func acquire(ctx context.Context, a *archive.Archive, kind string, deletes ...ar
 	for _, ref := range deletes {
 		l.content.Add([]byte(ref.Name))
 	}
-	l.written.Store(time.Now().Unix())
+	l.written.Store(a.Now().Unix())
 	if err := l.renew(ctx); err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func acquire(ctx context.Context, a *archive.Archive, kind string, deletes ...ar
 }
 
 func (l *lock) renew(ctx context.Context) error {
-	now := time.Now()
+	now := l.archive.Now()
 	ref, err := l.archive.Put(ctx, fmt.Sprintf("%s%s-%d-%s-", locksDir, l.kind, now.Add(lockLife).Unix(), l.owner), &l.content)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -102,7 +102,7 @@ func (l *lock) remove(ctx context.Context, name string) {
 
 // held reports whether the lock has been in force without a gap.
 func (l *lock) held() bool {
-	return time.Since(time.Unix(l.written.Load(), 0)) < lockTrust && !l.lapsed.Load()
+	return l.archive.Now().Sub(time.Unix(l.written.Load(), 0)) < lockTrust && !l.lapsed.Load()
 }
 
 // liveLocks returns the locks of a kind that have not expired, and deletes the others.
@@ -112,7 +112,7 @@ func liveLocks(ctx context.Context, a *archive.Archive, kind string) (live []arc
 		if _, err := fmt.Sscanf(ref.Name, locksDir+kind+"-%d-", &expiry); err != nil {
 			return
 		}
-		if time.Now().Unix() < expiry {
+		if a.Now().Unix() < expiry {
 			live = append(live, ref)
 		} else {
 			_ = a.Delete(ctx, ref.Name) // it has no effect any more

@@ -6,8 +6,6 @@ package broker
 // Deduplication windows of topics: see package dedup.
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
@@ -16,12 +14,8 @@ import (
 
 // newWindows returns the windows of the topics. clock is that of the store, or nil.
 func (b *Broker) newWindows(clock store.Clock) *dedup.Windows {
-	now := time.Now
-	if clock != nil {
-		now = func() time.Time { t, _ := clock(); return t }
-	}
 	return dedup.New(dedup.Deps{
-		Logger: b.log, Store: b.store, Topics: b.topics, Now: now, IsMaster: b.role.IsMaster, Pending: b.transactions.IsPending,
+		Logger: b.log, Store: b.store, Topics: b.topics, Now: clock.Now, IsMaster: b.role.IsMaster, Pending: b.transactions.IsPending,
 		Limit: func() int { return b.cfg.Load().Send.DedupIDs },
 	})
 }

@@ -83,8 +83,8 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 			out <- gaugeOf(m.matching, l.matching, labels...)
 		}
 		if l.timesKnown {
-			out <- gaugeOf(m.latency, age(r.now, l.consumedTo), labels...)
-			out <- gaugeOf(m.queueing, age(r.now, l.pulledTo), labels...)
+			out <- gaugeOf(m.latency, age(m.b.store.TimeOfDay(), l.consumedTo), labels...)
+			out <- gaugeOf(m.queueing, age(m.b.store.TimeOfDay(), l.pulledTo), labels...)
 		}
 	}
 	m.times = r.seen

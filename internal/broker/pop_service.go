@@ -6,7 +6,6 @@ package broker
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/poptrace"
@@ -22,10 +21,7 @@ func (b *Broker) Pop() *pop.Service { return b.pop }
 
 // openPop opens the service for POP consumers.
 func (b *Broker) openPop(_ context.Context, d *Deps) error {
-	now, filters := time.Now, b.newReadFilters()
-	if clock := d.Clock; clock != nil {
-		now = func() time.Time { day, _ := clock(); return day }
-	}
+	now, filters := d.Clock.Now, b.newReadFilters()
 	ip := b.cfg.Load().Identity.IP
 	traces := b.newPopTraces()
 	s, err := pop.Open(pop.Deps{

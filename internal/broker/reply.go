@@ -27,6 +27,7 @@ const pushReplyTimeout = 10 * time.Second
 
 // replyHandler serves 324 and 325, on the reply lane.
 type replyHandler struct {
+	clock     store.Clock
 	cfg       *config.Live[Config]
 	sender    *produce.Sender
 	producers *group.Members
@@ -78,7 +79,7 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 		return
 	}
 	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client) // sic
-	now := time.Now().UnixMilli()
+	now := h.clock.Now().UnixMilli()
 	callClient(conn, &remoting.Command{
 		Code: protocol.PushReplyMessageToClient, Body: m.Body,
 		Header: header.Of(protocol.PushReplyRequest{

@@ -50,7 +50,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 	return &handlers{
 		send:         send,
 		back:         &sendBackHandler{sender: b.sender},
-		reply:        &replyHandler{cfg: b.cfg, sender: b.sender, producers: b.members},
+		reply:        &replyHandler{clock: d.Clock, cfg: b.cfg, sender: b.sender, producers: b.members},
 		pull:         b.newPullHandler(),
 		rates:        b.rates,
 		query:        &queryHandler{locate: b.transactions.Locate, cfg: b.cfg, gate: b.gate, topics: b.topics, store: b.store, tier: b.tier},
@@ -69,7 +69,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		calls:        &clientCallHandler{cfg: b.cfg, members: b.members, topics: b.topics, groups: b.groups, store: b.store},
 		queues:       &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
 		stats: &statsHandler{
-			progress: b.view, cfg: b.cfg, topics: b.topics, groups: b.groups, store: b.store, stats: b.stats,
+			clock: d.Clock, progress: b.view, cfg: b.cfg, topics: b.topics, groups: b.groups, store: b.store, stats: b.stats,
 			windows: b.windows,
 		},
 		config: b.settings,

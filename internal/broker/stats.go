@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/stats"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,6 +36,7 @@ type statsStore interface {
 
 // statsHandler serves the requests listed above on the stats lane, because store times may be read from disk.
 type statsHandler struct {
+	clock    store.Clock
 	progress *groupview.View
 	cfg      *config.Live[Config]
 	topics   *topic.Table
@@ -206,7 +208,7 @@ func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error)
 	body := protocol.ConsumeTimeSpans{ConsumeTimeSpanSet: []protocol.QueueTimeSpan{}}
 	if h.progress.IsLite(req.Group, req.Topic) {
 		body.ConsumeTimeSpanSet = append(body.ConsumeTimeSpanSet, protocol.QueueTimeSpan{
-			MessageQueue: h.queue(req.Topic, protocol.AllLiteTopics), DelayTime: age(time.Now(), h.progress.OldestUnread(req.Group, req.Topic)),
+			MessageQueue: h.queue(req.Topic, protocol.AllLiteTopics), DelayTime: age(h.clock.Now(), h.progress.OldestUnread(req.Group, req.Topic)),
 		})
 		return jsonAnswer(body), nil
 	}
@@ -223,7 +225,7 @@ func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error)
 		}
 		if p.Next < end {
 			if next := h.store.TimeOf(req.Topic, q, p.Next); next > 0 {
-				s.DelayTime = time.Now().UnixMilli() - next
+				s.DelayTime = h.clock.Now().UnixMilli() - next
 			}
 		}
 		s.ConsumeTimeStampStr, s.MaxTimeStampStr, s.MinTimeStampStr = timeText(s.ConsumeTimeStamp), timeText(s.MaxTimeStamp), timeText(s.MinTimeStamp)

@@ -53,7 +53,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	file := func(name string) string { return filepath.Join(dir, name) }
 
 	if b.topics, err = topic.Open(topic.Options{
-		FS: d.FS, Path: file("topics.json"), Logger: b.log, Cluster: cfg.Identity.Cluster, Broker: cfg.Identity.Name,
+		FS: d.FS, Path: file("topics.json"), Now: d.Clock.Now, Logger: b.log, Cluster: cfg.Identity.Cluster, Broker: cfg.Identity.Name,
 		System: topic.System{
 			Template: cfg.Topics.AutoCreate, TemplateQueues: cfg.Topics.DefaultQueues, ClusterTopic: cfg.Topics.ClusterTopic,
 			BrokerTopic: cfg.Topics.BrokerTopic, TraceTopic: cfg.Topics.traceTopic(), ReviveQueues: cfg.Topics.ReviveQueues,
@@ -67,7 +67,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		return err
 	}
 	if b.groups, err = group.Open(group.Options{
-		FS: d.FS, Path: file("subscriptionGroup.json"), Logger: b.log,
+		FS: d.FS, Path: file("subscriptionGroup.json"), Now: d.Clock.Now, Logger: b.log,
 		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
 		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
 		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
@@ -93,14 +93,14 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	}
 	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
 	b.filters = group.OpenFilters(group.FiltersOptions{
-		FS: d.FS, Path: file("consumerFilter.json"), Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
+		FS: d.FS, Path: file("consumerFilter.json"), Now: d.Clock.Now, Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
 		Keep:   func() time.Duration { return b.cfg.Load().Filter.Keep },
 		Bloom:  filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
 		LogEnd: func() int64 { return b.store.Info().LogMax }, // called for heartbeats, when the store is open
 	})
 	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
 	if b.delay, err = delay.Open(delay.Config{
-		FS: d.FS, Path: file("delayOffset.json"), Levels: b.levels.current, Logger: b.log,
+		FS: d.FS, Path: file("delayOffset.json"), Now: d.Clock.Now, Levels: b.levels.current, Logger: b.log,
 		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.DelayFlushInterval },
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
 		Delivered:     b.countDelayed, Dropped: b.metrics.droppedDelayed.Inc,
@@ -109,7 +109,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 	}); err != nil {
 		return err
 	}
-	if err := b.openOffsets(d.FS, dir); err != nil {
+	if err := b.openOffsets(d, dir); err != nil {
 		return err
 	}
 	b.retries = &retry.Owners{Topics: b.topics, Groups: b.groups, Offsets: b.offsets}
@@ -140,14 +140,14 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 }
 
 // openOffsets opens the progress of consumers in the config directory.
-func (b *Broker) openOffsets(fsys vfs.FS, dir string) (err error) {
+func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 	lmq := b.cfg.Load().Store.LMQ.Enable
 	path, before := filepath.Join(dir, "consumerOffset.json"), filepath.Join(dir, "lmqConsumerOffset.json")
 	if lmq { // like a Java broker
 		path, before = before, path
 	}
 	if b.offsets, err = offset.Open(offset.Options{
-		FS: fsys, Path: path, Before: before, LMQ: lmq, Logger: b.log,
+		FS: d.FS, Path: path, Now: d.Clock.Now, Before: before, LMQ: lmq, Logger: b.log,
 		Sync:         func() error { return b.state.Sync() },
 		Recorded:     func() bool { return b.state.Recording() },
 		LogOffset:    func() int64 { return b.state.LogOffset() },

@@ -16,7 +16,7 @@ import (
 func (b *Broker) createTimers(d *Deps) {
 	cfg := b.cfg.Load()
 	c := timer.Config{
-		FS: d.FS, Root: cfg.Store.Root, Logger: b.log, Precision: cfg.Timer.Precision, FileBytes: cfg.Timer.FileBytes,
+		FS: d.FS, Root: cfg.Store.Root, Logger: b.log, Now: d.Clock.Now, Precision: cfg.Timer.Precision, FileBytes: cfg.Timer.FileBytes,
 		RollWindow:    func() int64 { return b.cfg.Load().Timer.RollWindow },
 		FlushInterval: func() time.Duration { return b.cfg.Load().Timer.FlushInterval },
 		TopicExists:   b.topics.Existed,
@@ -27,9 +27,6 @@ func (b *Broker) createTimers(d *Deps) {
 			b.stats.Put(m.Topic, stats.Delay, 1, produce.RecordSize(m))
 		},
 		Dropped: b.metrics.droppedDelayed.Inc,
-	}
-	if d.Clock != nil {
-		c.Now = func() time.Time { now, _ := d.Clock(); return now }
 	}
 	b.timers = timer.New(c)
 }

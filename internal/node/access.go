@@ -50,7 +50,7 @@ func (n *node) openAccess() error {
 		if b := n.cfg.Broker; b != nil {
 			cfg.Cluster = b.Identity.Cluster
 		}
-		cfg.OnRefusal = n.auditRefusal
+		cfg.OnRefusal, cfg.Now = n.auditRefusal, n.now
 		guard = auth.NewGuard(cfg)
 		if err := n.readPlain(guard); err != nil {
 			return err

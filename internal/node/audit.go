@@ -26,6 +26,7 @@ func (n *node) openAudit() {
 		return
 	}
 	n.audit = audit.New(n.cfg.AuditDir, n.log)
+	n.audit.Now = n.now
 	n.registry.MustRegister(n.audit)
 	n.stops = append(n.stops, n.audit.Close)
 	n.cfg.TLS.Refused = func(addr string, reason error, logOnly bool) {

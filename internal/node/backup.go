@@ -20,7 +20,7 @@ import (
 )
 
 // newScheduler returns nil if the process makes no backups.
-func (c *Config) newScheduler(log *slog.Logger) (*schedule.Scheduler, error) {
+func (c *Config) newScheduler(log *slog.Logger, now func() time.Time) (*schedule.Scheduler, error) {
 	if c.Broker == nil || c.Broker.Backup.URL == "" {
 		return nil, nil
 	}
@@ -29,12 +29,13 @@ func (c *Config) newScheduler(log *slog.Logger) (*schedule.Scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("backupURL: %w", err)
 	}
+	to.Now = now
 	return schedule.New(schedule.Config{Cluster: c.Broker.Identity.Cluster, Archive: to, Interval: b.Interval, Keep: b.Keep, KeyFile: b.KeyFile, Logger: log})
 }
 
 // openBackups checks the settings of scheduled backups, before any port is served.
 func (n *node) openBackups() (err error) {
-	if n.backups, err = n.cfg.newScheduler(n.log); err == nil && n.cfg.Broker != nil {
+	if n.backups, err = n.cfg.newScheduler(n.log, n.now); err == nil && n.cfg.Broker != nil {
 		n.registry.MustRegister(schedule.Metrics(n.backups, n.cfg.Broker.Identity.Cluster)...)
 	}
 	return err

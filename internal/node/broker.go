@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
+	"github.com/goddard-mq/goddard/internal/store"
 )
 
 // brokerPart is a running broker.
@@ -125,6 +126,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Logger:  n.log,
 		FS:      n.cfg.Env.FS(),
 		Boot:    n.cfg.Env.Boot,
+		Clock:   store.ClockOf(n.now),
 		Archive: tiered,
 		Mirror:  site,
 		Slaves:  p.slaves,

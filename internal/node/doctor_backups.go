@@ -14,7 +14,7 @@ import (
 // checkBackups checks the settings of scheduled backups, and that their directory can be written. It does not contact S3.
 func (d *diagnosis) checkBackups() {
 	const check = "backups"
-	scheduler, err := d.cfg.newScheduler(nil)
+	scheduler, err := d.cfg.newScheduler(nil, d.cfg.Env.Wall.Now)
 	if err != nil {
 	}
 	if scheduler == nil {

@@ -13,7 +13,7 @@ import (
 
 // openMetadata opens the metadata, which all roles use. It is closed after them.
 func (n *node) openMetadata() (err error) {
-	if n.metadata, err = metadata.Open(metadata.Options{FS: n.cfg.Env.PrivateFS(), Dir: n.cfg.MetadataDir, Logger: n.log, InCluster: n.cfg.Cluster != nil}); err != nil {
+	if n.metadata, err = metadata.Open(metadata.Options{Now: n.now, FS: n.cfg.Env.PrivateFS(), Dir: n.cfg.MetadataDir, Logger: n.log, InCluster: n.cfg.Cluster != nil}); err != nil {
 		return err
 	}
 	n.stopFollowing = func() {}

@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -62,7 +61,7 @@ func isHandleError(err error) bool {
 // checkUnexpired returns an error if the invisible time of a delivery is over. The time in the handle does not decide that alone,
 // because another server may have renewed the lease. Then one more renewal shows whether the lease lasts, and updates d.
 func (s *service) checkUnexpired(ctx context.Context, from caller, d *delivery) error {
-	if d.VisibleAt() > time.Now().UnixMilli() {
+	if d.VisibleAt() > s.now().UnixMilli() {
 		return nil
 	}
 	err := s.cluster.withBroker(ctx, d.topic, d.Broker, func(b Broker) error {

@@ -74,6 +74,7 @@ func (c *Config) budget() *intake.Budget {
 
 // Deps holds the dependencies of a Server. All are optional.
 type Deps struct {
+	Now     func() time.Time // the time of day; nil: time.Now
 	Logger  *slog.Logger
 	Metrics prometheus.Registerer // nil: none
 	Guard   *auth.Guard           // nil: access control is off

@@ -116,7 +116,7 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 func (s *service) renew(ctx context.Context, from caller, r *renewal) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	left := time.Until(time.UnixMilli(r.delivery.VisibleAt()))
+	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
 	if r.taken || left > s.cfg.Timings.Renewal/2 || ctx.Err() != nil {
 		return true
 	}

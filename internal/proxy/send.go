@@ -56,7 +56,7 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		return from, nil, err
 	}
 	out = make([]outgoing, len(messages))
-	now, limits, expanded := time.Now(), s.messageLimits(ctx, topic, recent), 0
+	now, limits, expanded := s.now(), s.messageLimits(ctx, topic, recent), 0
 	for i, m := range messages {
 		if m.GetTopic().GetName() != topic {
 			return from, nil, refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same")

@@ -36,7 +36,8 @@ type Server struct {
 type service struct {
 	pb.UnimplementedMessagingServiceServer
 	cfg       Config
-	guard     *auth.Guard // nil: access control is off
+	now       func() time.Time // the time of day
+	guard     *auth.Guard      // nil: access control is off
 	limits    limits
 	budget    *intake.Budget
 	watches   watches
@@ -64,7 +65,10 @@ func New(cfg Config, d Deps) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &service{cfg: cfg, guard: d.Guard, tasks: newTasks(), sessions: newSessions(), responses: newResponses()}
+	if d.Now == nil {
+		d.Now = time.Now
+	}
+	s := &service{cfg: cfg, now: d.Now, guard: d.Guard, tasks: newTasks(), sessions: newSessions(), responses: newResponses()}
 	s.sessions.guard, s.limits, s.budget = d.Guard, limits{d.Quotas, d.Guard}, cfg.budget()
 	s.cluster = newCluster(cfg.NameServers, d, s.tasks, brokerRequests{s.sessions, &s.questions}, log)
 	s.presence = newPresence(s.cluster, s.sessions, log)

@@ -218,3 +218,6 @@ func (s *Store) eachRecord(from int64, use func(record []byte, r *message.Record
 
 // Now returns the time by which messages age: see retention.Cleaner.Now.
 func (s *Store) Now() time.Time { return s.cleaner.Now() }
+
+// TimeOfDay returns the store time that a message gets now. Unlike Now, it follows a jump of Deps.Clock at once.
+func (s *Store) TimeOfDay() time.Time { return s.deps.Clock.Now() }

@@ -96,9 +96,9 @@ func newStore(cfg Config, d Deps) *Store {
 	}
 	s := &Store{damaged: -1, deps: d, logger: d.Logger, fs: d.FS, queues: newQueueTable(), clientRepair: make(chan struct{}, 1), dispatched: dispatched{saveBytes: maxSaveBytes}}
 	if s.deps.Clock == nil {
-		s.deps.Clock = retention.MachineClock()
+		s.deps.Clock = ClockOf(time.Now)
 	} else {
-		s.now = func() time.Time { now, _ := s.deps.Clock(); return now }
+		s.now = s.deps.Clock.Now
 	}
 	s.cfg.Store(&cfg)
 	s.damage = damageLog{logger: s.logger, path: func(physical int64) string { return s.log.Files().Path(physical) }}

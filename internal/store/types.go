@@ -53,6 +53,9 @@ type Deps struct {
 // change.
 type Clock = retention.Clock
 
+// ClockOf returns a Clock with the time of day of now.
+func ClockOf(now func() time.Time) Clock { return retention.ClockOf(now) }
+
 // Removal reports that messages of a queue can no longer be read.
 type Removal = retention.Removal
 

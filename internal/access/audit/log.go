@@ -24,6 +24,9 @@ const maxQueued = 4096
 
 // Log is the audit log of a process. Its methods may be called concurrently. It is a prometheus.Collector.
 type Log struct {
+	// Now dates the entries. It may be replaced before the first entry is added.
+	Now func() time.Time
+
 	log     *slog.Logger
 	dropped *prometheus.CounterVec
 	failed  faultlog.Fault
@@ -42,6 +45,7 @@ type Log struct {
 // New returns the log in a directory, which is created with the first entry. The caller closes the log.
 func New(dir string, log *slog.Logger) *Log {
 	return &Log{
+		Now:      time.Now,
 		log:      log,
 		changes:  series{path: filepath.Join(dir, File), fileSize: 8 << 20, kept: 8},
 		refusals: series{path: filepath.Join(dir, "refusals.log"), fileSize: 8 << 20, kept: 2},
@@ -66,7 +70,7 @@ func (l *Log) Add(e Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e.Time.IsZero() {
-		e.Time = time.Now()
+		e.Time = l.Now()
 	}
 	e.User, e.Object, e.Error = Shortened(e.User, MaxDetail), Shortened(e.Object, MaxDetail), Shortened(e.Error, MaxReason)
 	switch {

@@ -65,7 +65,7 @@ func (d *Directory) Do(ctx context.Context, by Change, c *Command) (out Outcome,
 		update = d.update
 	}
 	err = update(ctx, by, func(u *User, exists bool) error {
-		err := c.apply(u, exists, time.Now())
+		err := c.apply(u, exists, d.Now())
 		out.User, out.SecretSet = u.WithoutSecrets(), c.Secret != "" && u.Secret() == c.Secret
 		return err
 	})
@@ -145,3 +145,6 @@ func describeWith(what string, entries []Entry) string {
 	}
 	return strings.Join(slices.Insert(texts, 0, what), "; ")
 }
+
+// Now returns the time of day with which keys are dated.
+func (d *Directory) Now() time.Time { return d.cfg.Store.Now() }

@@ -6,7 +6,6 @@ package auth
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 )
@@ -24,7 +23,7 @@ func (d *Directory) CreateFirst(ctx context.Context, secret string) (string, err
 			return errNotNeeded
 		}
 		u.Role, u.Disabled = Admin, false
-		u.SetSecret(secret, time.Now(), 0)
+		u.SetSecret(secret, d.Now(), 0)
 		return nil
 	})
 	if errors.Is(err, errNotNeeded) || errors.Is(err, ErrInvalid) { // or a file defines the user
@@ -49,7 +48,7 @@ func (d *Directory) CreateInitial(ctx context.Context, name, secret string) erro
 	return d.Update(ctx, Change{What: "create the user of initAuthenticationUser", Name: name}, func(u *User, _ bool) error {
 		if len(u.Keys) == 0 {
 			u.Role = Admin
-			u.SetSecret(secret, time.Now(), 0)
+			u.SetSecret(secret, d.Now(), 0)
 		}
 		return nil
 	})

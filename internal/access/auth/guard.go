@@ -35,8 +35,9 @@ type Config struct {
 	// Keyed is set if all connections between servers have the cluster key.
 	Keyed bool
 
-	Logger    *slog.Logger  // nil: nothing is logged
-	OnRefusal func(Refusal) // may be nil; must not block
+	Logger    *slog.Logger     // nil: nothing is logged
+	OnRefusal func(Refusal)    // may be nil; must not block
+	Now       func() time.Time // by which keys expire; nil: time.Now
 }
 
 // Guard decides about the requests to one process. All methods may be called concurrently.
@@ -60,6 +61,9 @@ type Guard struct {
 
 // NewGuard returns a guard that knows no users yet, except for servers.
 func NewGuard(cfg Config) *Guard {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	g := &Guard{
 		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
@@ -167,7 +171,7 @@ func (g *Guard) changeUsers(users map[string]User) {
 
 // publishLocked prepares the accounts with some names in new rules, and makes checks use these rules.
 func (g *Guard) publishLocked(next *rules, names []string) {
-	now, prepared := time.Now(), make(map[string]*account, len(names))
+	now, prepared := g.cfg.Now(), make(map[string]*account, len(names))
 	for _, name := range names {
 		a := g.accountLocked(name, now)
 		if prepared[name] = a; a == nil {
@@ -233,8 +237,8 @@ func (g *Guard) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case now := <-tick.C:
-			if expires := g.rules.Load().expires; !expires.IsZero() && !now.Before(expires) {
+		case <-tick.C:
+			if expires := g.rules.Load().expires; !expires.IsZero() && !g.cfg.Now().Before(expires) {
 				g.update(func() {})
 			} else if n%sweepEvery == 0 {
 				g.reviewAll(func(*holder) bool { return false })

@@ -71,7 +71,7 @@ func (d *Directory) reset(ctx context.Context, path string) error {
 	}
 	err = d.Update(ctx, Change{What: "reset the key on the machine of a server", Name: lines[0]}, func(u *User, _ bool) error {
 		u.Role, u.Disabled = Admin, false
-		u.SetSecret(lines[1], time.Now(), 0)
+		u.SetSecret(lines[1], d.Now(), 0)
 		return nil
 	})
 	if err != nil {

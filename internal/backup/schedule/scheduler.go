@@ -92,7 +92,7 @@ func (s *Scheduler) Run(ctx context.Context, a *admin.Conn, nameServers func() [
 		failed := err != nil && ctx.Err() == nil
 		s.update(func(st *protocol.BackupSchedule) {
 			if st.Running = false; failed {
-				st.Error, st.FailedAt = fmt.Sprintf("%.1000s", err), time.Now()
+				st.Error, st.FailedAt = fmt.Sprintf("%.1000s", err), s.cfg.Archive.Now()
 			}
 		})
 		if failed {
@@ -110,15 +110,15 @@ func (s *Scheduler) round(ctx context.Context, a *admin.Conn) error {
 	servers = slices.DeleteFunc(servers, func(other clusteradmin.ServerSchedule) bool { return other.URL != s.Status().URL })
 	s.update(func(st *protocol.BackupSchedule) {
 		for _, other := range servers {
-			if other.ListedAt.After(st.ListedAt) && time.Until(other.ListedAt) < maxSkew {
+			if other.ListedAt.After(st.ListedAt) && other.ListedAt.Sub(s.cfg.Archive.Now()) < maxSkew {
 				st.Backups, st.ListedAt = other.Backups, other.ListedAt
 			}
 		}
 	})
 	switch st := s.Status(); {
-	case time.Since(st.FailedAt) < min(s.cfg.Interval, maxRetry):
+	case s.cfg.Archive.Now().Sub(st.FailedAt).Abs() < min(s.cfg.Interval, maxRetry):
 		return nil
-	case !isDue(st.Backups, s.cfg.Interval, time.Now()):
+	case !isDue(st.Backups, s.cfg.Interval, s.cfg.Archive.Now()):
 		return nil
 	case len(servers) == 0:
 		return err
@@ -133,7 +133,7 @@ func (s *Scheduler) round(ctx context.Context, a *admin.Conn) error {
 	if err := s.list(ctx, cluster); err != nil {
 		return err
 	}
-	if isDue(s.Status().Backups, s.cfg.Interval, time.Now()) { // the archive may have a backup that no running server knows
+	if isDue(s.Status().Backups, s.cfg.Interval, s.cfg.Archive.Now()) { // the archive may have a backup that no running server knows
 		if err := s.backUp(ctx, a); err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func (s *Scheduler) list(ctx context.Context, cluster backup.Identity) error {
 	defer cancel()
 	newest, err := backup.Newest(ctx, s.cfg.Archive, cluster, maxListed)
 	if err == nil {
-		s.update(func(st *protocol.BackupSchedule) { st.Backups, st.ListedAt = newest, time.Now() })
+		s.update(func(st *protocol.BackupSchedule) { st.Backups, st.ListedAt = newest, s.cfg.Archive.Now() })
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func (t *Table) forced() *protocol.Promotion {
 	next, pending := t.pending()
 	all := t.now.Load().Promotions
 	for i := range all {
-		if p := &all[i]; p.Forced && time.Since(time.UnixMilli(p.Time)) < staleTime {
+		if p := &all[i]; p.Forced && t.d.Store.TimeOfDay().Sub(time.UnixMilli(p.Time)) < staleTime {
 			return p
 		}
 	}

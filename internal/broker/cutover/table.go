@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -143,7 +142,7 @@ func (t *Table) pending() (protocol.Promotion, bool) {
 func (t *Table) lead() error {
 	if p, pending := t.pending(); pending {
 		known := t.now.Load().Promotions
-		p.Time = time.Now().UnixMilli()
+		p.Time = t.d.Store.TimeOfDay().UnixMilli()
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
 		t.d.State.OptionalRecorder(kind)(t.encode())
 	}

@@ -41,7 +41,7 @@ func (l *level) deliver(ctx context.Context, b redelivery.Batch) (done int, wait
 	if b.Offset != l.scheduler.Offset(l.n) { // the messages were moved meanwhile
 		return 0, 0
 	}
-	ready, wait := l.due(b, time.Now().UnixMilli())
+	ready, wait := l.due(b, l.scheduler.cfg.Now().UnixMilli())
 	if ready == 0 {
 		return 0, wait
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/move"
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
@@ -136,7 +135,7 @@ func (l *level) appendCopy(copies []store.Message, j *move.Job, e store.QueueEnt
 		s.cfg.Dropped()
 		return copies, nil
 	}
-	due := min(e.TagsCode, time.Now().Add(s.Delay(l.n)).UnixMilli())
+	due := min(e.TagsCode, s.cfg.Now().Add(s.Delay(l.n)).UnixMilli())
 	// With DELAY, a Java broker would delay the message again when it is due. A retry can have the other properties from its first delivery.
 	p := message.NormalizeProperties(nil, m.Properties, message.PropDelay, message.PropTimerOutMs, message.PropTimerRollTimes,
 		message.PropTimerDelUniqueKey, message.PropRealTopic, message.PropRealQueueID)

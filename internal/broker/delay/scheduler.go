@@ -28,6 +28,7 @@ type Config struct {
 	FlushInterval func() time.Duration // how long progress may stay unsaved
 	VersionStep   func() int64         // deliveries per data version
 	Logger        *slog.Logger
+	Now           func() time.Time // the clock of store times; nil: time.Now
 	// TopicExists reports whether a topic exists and did so already when the record at a physical offset was written.
 	// Messages to other topics are dropped. If it is nil, all topics exist.
 	TopicExists func(topic string, physicalOffset int64) bool
@@ -60,6 +61,9 @@ func Open(cfg Config) (*Scheduler, error) {
 	}
 	if from != "" && from != cfg.Path {
 		cfg.Logger.Warn("progress of delayed messages was damaged; the backup is used, and the messages delivered since it was written come twice", "backup", from)
+	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
 	}
 	if cfg.TopicExists == nil {
 		cfg.TopicExists = func(string, int64) bool { return true }

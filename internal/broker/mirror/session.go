@@ -195,7 +195,7 @@ func (s *session) round(ctx context.Context) (behind bool, err error) {
 	for len(s.asks) > 0 {
 		s.waiters = append(s.waiters, waiter{math.MaxInt64, <-s.asks})
 	}
-	asked := time.Now()
+	asked := s.f.m.Store.TimeOfDay()
 	r, err := s.source.Range(ctx)
 	if err == nil {
 		err = s.accept(r)

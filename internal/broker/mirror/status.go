@@ -70,7 +70,9 @@ func (f *Follower) keepProgress(ctx context.Context) error {
 
 // completeUntil notes that the mirror has all messages up to a time. The clock of the source may be ahead.
 func (f *Follower) completeUntil(millis int64) {
-	f.locked(func() { f.progress.CompleteUntil = min(max(f.progress.CompleteUntil, millis), time.Now().UnixMilli()) })
+	f.locked(func() {
+		f.progress.CompleteUntil = min(max(f.progress.CompleteUntil, millis), f.m.Store.TimeOfDay().UnixMilli())
+	})
 }
 
 // SourceAddr returns the address of the master that is copied, or was last; "" if there was none.
@@ -90,7 +92,7 @@ func (f *Follower) Status() protocol.MirrorGroup {
 		return g
 	}
 	if g.LagBytes = max(g.SourceEnd-g.LogEnd, 0); p.CompleteUntil > 0 {
-		g.LagMillis = max(time.Now().UnixMilli()-p.CompleteUntil, 0)
+		g.LagMillis = max(f.m.Store.TimeOfDay().UnixMilli()-p.CompleteUntil, 0)
 	}
 	_, fault := f.connected()
 	switch {

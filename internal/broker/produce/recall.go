@@ -32,7 +32,7 @@ func (h *Sender) Recall(ctx context.Context, req *protocol.RecallMessageHeader, 
 func (h *Sender) CancelTimer(ctx context.Context, req *protocol.RecallMessageHeader, from Origin) (*protocol.RecallMessageResponse, error) {
 	c := h.d.Settings()
 	unavailable := func(code int32) error { return protocol.Errorf(code, "recall failed, broker service not available") }
-	switch now := from.Arrived.UnixMilli(); {
+	switch now := h.d.Timers.Now().UnixMilli(); {
 	case !h.d.Role.IsMaster():
 		return nil, unavailable(protocol.SlaveNotAvailable)
 	case now < c.Accept, !protocol.CanWrite(c.Perm) && !c.Timer.RecallAlways:
@@ -50,7 +50,7 @@ func (h *Sender) CancelTimer(ctx context.Context, req *protocol.RecallMessageHea
 		return nil, unavailable(protocol.IllegalOperation)
 	}
 	err = h.d.Timers.Cancel(ctx, handle, req.ProducerGroup, store.Message{
-		BornTimestamp: from.Arrived.UnixMilli(), BornHost: from.Addr, StoreHost: h.d.StoreHost,
+		BornTimestamp: h.d.Timers.Now().UnixMilli(), BornHost: from.Addr, StoreHost: h.d.StoreHost,
 	})
 	a := &protocol.RecallMessageResponse{MsgID: handle.ID, Region: c.RegionID}
 	switch wait := handle.DeliverAt - h.d.Timers.Now().UnixMilli(); {

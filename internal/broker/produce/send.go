@@ -114,7 +114,7 @@ func (h *Sender) prepare(s *sending) error {
 // the same order.
 func (h *Sender) check(s *sending) (*topic.Config, error) {
 	req, identity := &s.req.SendRequest, s.cfg
-	if identity.Accept > 0 && s.req.Arrived.UnixMilli() < identity.Accept {
+	if identity.Accept > 0 && h.d.Timers.Now().UnixMilli() < identity.Accept {
 		return nil, protocol.Errorf(protocol.SystemError, "broker unable to service, until %s",
 			time.UnixMilli(identity.Accept).Format("2006-01-02 15:04:05,000"))
 	}

@@ -70,7 +70,7 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 	default:
 		return false, protocol.Errorf(protocol.SystemError, "commitOrRollback is %d; want %d to commit, %d to roll back, or 0", decision, transaction.Commit, transaction.Rollback)
 	}
-	if !req.FromTransactionCheck && h.late(&half, from.Arrived) {
+	if !req.FromTransactionCheck && h.late(&half, h.d.Timers.Now()) {
 		return false, &protocol.Error{Code: protocol.IllegalOperation}
 	}
 	if err := h.admit(); err != nil {

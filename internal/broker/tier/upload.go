@@ -102,7 +102,7 @@ func (u *uploader) round(ctx context.Context) (more bool, err error) {
 	cfg, now := u.d.Config(), u.s.Now().UnixMilli()
 	due := u.backlogs(u.s, u.catalog.Load())
 	maps.DeleteFunc(due, func(_ string, b *backlog) bool {
-		young := b.oldest > now-cfg.Delay.Milliseconds() && b.oldest <= time.Now().Add(time.Minute).UnixMilli()
+		young := b.oldest > now-cfg.Delay.Milliseconds() && b.oldest <= u.s.TimeOfDay().Add(time.Minute).UnixMilli()
 		return young && b.bytes < cfg.ObjectBytes && b.first >= u.uploads.urgent.Load()
 	})
 	if len(due) > 0 {

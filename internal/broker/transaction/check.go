@@ -63,7 +63,7 @@ type groupDue struct {
 
 // due returns the transactions to check by producer group, those that have waited longest first, and those to give up.
 func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old []due) {
-	now, aged := time.Now().UnixMilli(), m.store.Now().UnixMilli()
+	now, aged := m.store.TimeOfDay().UnixMilli(), m.store.Now().UnixMilli()
 	var all []due
 	m.pending.each(func(h *half) {
 		if age := now - h.storeTime; h.ending == 0 && (age < 0 || age >= s.Timeout.Milliseconds()) { // below 0: the clock was set back
@@ -184,7 +184,7 @@ func (r *round) ask(d *due, conn group.Peer) {
 		u = new(unanswered)
 		r.unanswered[conn] = u
 	}
-	checks, lastCheck, ok := m.pending.asked(d.queueOffset, u)
+	checks, lastCheck, ok := m.pending.asked(d.queueOffset, u, m.store.TimeOfDay())
 	if !ok {
 		return // ended meanwhile
 	}
@@ -214,7 +214,7 @@ func (r *round) request(half *Half, checks int32) (*protocol.CheckTransactionHea
 }
 
 // asked counts a check, to which u has to answer. It returns the number of checks including this one, and the time of the one before.
-func (p *pending) asked(queueOffset int64, u *unanswered) (checks int32, lastCheck int64, ok bool) {
+func (p *pending) asked(queueOffset int64, u *unanswered, now time.Time) (checks int32, lastCheck int64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := p.halves[queueOffset]
@@ -225,7 +225,7 @@ func (p *pending) asked(queueOffset int64, u *unanswered) (checks int32, lastChe
 		h.asked.count-- // the answer is not expected any more
 	}
 	lastCheck = h.lastCheck
-	h.checks, h.lastCheck, h.asked = h.checks+1, time.Now().UnixMilli(), u
+	h.checks, h.lastCheck, h.asked = h.checks+1, now.UnixMilli(), u
 	u.count++
 	p.changes++
 	return h.checks, lastCheck, true

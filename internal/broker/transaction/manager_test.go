@@ -349,7 +349,7 @@ func TestStateSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	l := begin(t, faultfs.NewDisk(), offsets{})
 	old := l.half("old")
-	l.manager.pending.asked(old.QueueOffset, new(unanswered))
+	l.manager.pending.asked(old.QueueOffset, new(unanswered), time.Now())
 	l.manager.Unknown(old.QueueOffset)
 	for i := range 100 {
 		h := l.half(fmt.Sprint(i))

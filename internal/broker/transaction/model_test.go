@@ -8,6 +8,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -79,7 +80,7 @@ func (m *model) decide(rt *rapid.T) {
 // check counts a check and gives up the transactions that had 2.
 func (m *model) check(rt *rapid.T) {
 	x := m.pick(rt)
-	if _, _, ok := m.manager.pending.asked(x.QueueOffset, new(unanswered)); ok != (x.outcome == 0) {
+	if _, _, ok := m.manager.pending.asked(x.QueueOffset, new(unanswered), time.Now()); ok != (x.outcome == 0) {
 		rt.Fatalf("transaction %d, %s: pending %t", x.QueueOffset, x.outcome, ok)
 	}
 	x.checks++

@@ -21,9 +21,10 @@ import (
 
 // Options configures a Store.
 type Options struct {
-	Dir    string       // of its files, which are created with the first change; "": none are kept
-	FS     vfs.FS       // nil: vfs.Private
-	Logger *slog.Logger // nil: none
+	Dir    string           // of its files, which are created with the first change; "": none are kept
+	FS     vfs.FS           // nil: vfs.Private
+	Logger *slog.Logger     // nil: none
+	Now    func() time.Time // the time of day; nil: time.Now
 	// InCluster is set if Follow will be called soon. Until then, changes wait.
 	InCluster bool
 	// Restoring lets all kinds use the Reserved room, as the table in a backup may have done.
@@ -35,6 +36,7 @@ const ownSource = "own-"
 
 // Store is the metadata as a server knows it. All methods may be called concurrently. Only Change, Sync and WaitCurrent block.
 type Store struct {
+	now       func() time.Time
 	log       *slog.Logger
 	changes   atomic.Int64 // see Revision
 	restoring bool         // see Options
@@ -66,6 +68,9 @@ func Open(o Options) (*Store, error) {
 	s.log = cmp.Or(o.Logger, s.log)
 	s.file = file{fs: cmp.Or(o.FS, vfs.Private), dir: o.Dir, log: s.log}
 	s.restoring = o.Restoring
+	if o.Now != nil {
+		s.now = o.Now
+	}
 	if o.InCluster {
 		s.standing = undecided
 	}
@@ -81,8 +86,11 @@ func Open(o Options) (*Store, error) {
 
 // InMemory returns an empty Store without files.
 func InMemory() *Store {
-	return &Store{log: slog.New(slog.DiscardHandler), changed: make(chan struct{}), watchers: map[*Watcher]struct{}{}}
+	return &Store{now: time.Now, log: slog.New(slog.DiscardHandler), changed: make(chan struct{}), watchers: map[*Watcher]struct{}{}}
 }
+
+// Now returns the time of day with which changes are dated.
+func (s *Store) Now() time.Time { return s.now() }
 
 // Close closes the files.
 func (s *Store) Close() error {
@@ -156,7 +164,7 @@ func (s *Store) Change(ctx context.Context, ops ...Op) (revision int64, err erro
 		ctx, cancel = context.WithTimeout(ctx, changeTimeout)
 		defer cancel()
 	}
-	c := &Change{Ops: ops, Time: time.Now().UnixMilli()}
+	c := &Change{Ops: ops, Time: s.now().UnixMilli()}
 	if !c.Empty() {
 		c.Request, _ = ctx.Value(requestKey{}).(uint64)
 	}

@@ -10,16 +10,20 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 )
 
 // Archive reads and writes the objects in a bucket. Its methods may be called concurrently, and block.
 type Archive struct {
+	// Now returns the time of day by which backups and their locks are dated. It may be replaced before the first use.
+	Now func() time.Time
+
 	bucket Bucket
 	url    string
 }
 
 // New returns the archive in a bucket. url names it in errors.
-func New(b Bucket, url string) *Archive { return &Archive{b, url} }
+func New(b Bucket, url string) *Archive { return &Archive{time.Now, b, url} }
 
 // Bucket returns the bucket of the archive.
 func (a *Archive) Bucket() Bucket { return a.bucket }

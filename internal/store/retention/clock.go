@@ -11,13 +11,19 @@ import (
 // which they cannot.
 type Clock func() (day time.Time, steady time.Duration)
 
-// MachineClock returns the clock of the machine.
-func MachineClock() Clock {
+// ClockOf returns a Clock with the time of day of now.
+func ClockOf(now func() time.Time) Clock {
 	start := time.Now()
-	return func() (time.Time, time.Duration) {
-		now := time.Now()
-		return now, now.Sub(start)
+	return func() (time.Time, time.Duration) { return now(), time.Since(start) }
+}
+
+// Now returns the time of day. A nil Clock is that of the machine.
+func (c Clock) Now() time.Time {
+	if c == nil {
+		return time.Now()
 	}
+	day, _ := c()
+	return day
 }
 
 const (

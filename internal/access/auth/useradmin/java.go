@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -54,7 +53,7 @@ func (h *handler) createUser(x *remoting.Exchange) (*remoting.Command, error) {
 		if err := j.Apply(u); err != nil {
 			return err
 		}
-		u.SetSecret(j.Password, time.Now(), 0)
+		u.SetSecret(j.Password, h.users.Now(), 0)
 		if exists && before.Password == "" && u.Java().Type != before.Type {
 			return auth.Invalid("The user is existed, as a user of the console with another role")
 		}
@@ -87,7 +86,7 @@ func (h *handler) updateUser(x *remoting.Exchange) (*remoting.Command, error) {
 			return auth.Invalid("The user is not exist")
 		}
 		if j.Password != "" {
-			u.SetSecret(j.Password, time.Now(), 0)
+			u.SetSecret(j.Password, h.users.Now(), 0)
 		}
 		return j.Apply(u)
 	}))
