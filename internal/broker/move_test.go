@@ -61,7 +61,7 @@ func (r *running) moveWaiting() {
 	r.until("the messages are moved", func() bool { return !r.free(end) && r.state.Needs() >= end })
 }
 
-func (r *running) free(end int64) (moving bool) { return state.ForStore{State: r.state}.Free(end) }
+func (r *running) free(end int64) (keep bool) { return state.ForStore{State: r.state}.Free(end) }
 
 // sortedBodies returns the bodies of the messages of a topic that are in the log.
 func (r *running) sortedBodies(topic string) string {
@@ -253,10 +253,40 @@ func TestFileFullOfWaitingMessagesIsNotMoved(t *testing.T) {
 	r := start(t, smallLogFiles)
 	r.send(r.topic(), strings.Repeat("x", smallLogFile/2), props("DELAY=2"))
 	end := r.startLogFile()
-	r.until("the broker has decided", func() bool { return !r.free(end) })
+	r.until("the broker has decided", func() bool { return r.free(end) && strings.Contains(r.log.String(), "they fill half of the log") })
 	if r.state.Needs() >= end || r.format.Allows(dataformat.V4) {
 		t.Errorf("the log is needed from %d on, and has the format %d", r.state.Needs(), r.format.Stored())
 	}
+}
+
+func TestFileFullOfWaitingMessagesMovesForTheFilesBehindIt(t *testing.T) {
+	t.Parallel()
+	c := newClock()
+	r := startWith(t, testConfig(t, smallLogFiles, smallStore), c.set)
+	topic := r.topic()
+	r.send(topic, strings.Repeat("x", smallLogFile/2), props("TIMER_DELAY_SEC=3600"))
+	r.removeLogFiles()
+	c.pass(2 * time.Hour)
+	r.readable(topic, 0, 1)
+}
+
+// The store is too large and the disk is full. The message is delivered nevertheless, and only then does its file go.
+func TestMessageThatCannotMoveKeepsItsFile(t *testing.T) {
+	t.Parallel()
+	c, disk := newClock(), &fillingFS{FS: vfs.OS}
+	r := startWith(t, testConfig(t, smallLogFiles, smallStore), c.set, func(d *Deps) { d.FS = disk })
+	topic := r.topic()
+	for range 4 {
+		r.send(topic, strings.Repeat("x", smallLogFile*15/16), props("TIMER_DELAY_SEC=3600"))
+	}
+	disk.full.Store(true)
+	r.until("the refusal of sends names the cause", func() bool {
+		return strings.Contains(fmt.Sprint(r.store.Writable()), "neither delivered nor moved")
+	})
+	c.pass(2 * time.Hour)
+	r.until("the first file is removed", func() bool { begin, _ := r.store.LogRange(); return begin > 0 })
+	disk.full.Store(false)
+	r.readable(topic, 0, 4)
 }
 
 func TestMovedMessagesDoNotReachARecreatedTopic(t *testing.T) {

@@ -44,8 +44,8 @@ type State interface {
 	// math.MaxInt64. Log files from there on are not removed for their age. It is called in cleaning rounds and may block.
 	Needs() int64
 	// Free is called before the first log file, which ends at a physical offset, is kept or removed although the broker needs it. It reports
-	// whether the broker is still moving records out of the file. It may block for a moment.
-	Free(end int64) (moving bool)
+	// whether the file has to stay, because the broker has not moved its records out yet. It may block for a moment.
+	Free(end int64) (keep bool)
 	// Expired is called after messages were removed because of their age or for lack of disk space, and Cleaned at the end of a cleaning
 	// round in which that happened. Both may block.
 	Expired(r []Removal, why Cause)

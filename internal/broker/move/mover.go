@@ -6,7 +6,6 @@ package move
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -20,7 +19,7 @@ const (
 	maxBatch = 1 << 20 // bytes
 	// freeWait is how long Free blocks. Its caller also has to measure the disks.
 	freeWait = time.Second
-	// maxStall is how long a move without progress keeps a file that is to be removed for lack of space.
+	// maxStall is how long a move without progress is repeated before it fails.
 	maxStall = time.Minute
 	// restFactor is how much longer than it took to count the messages of a full file they are not counted again.
 	restFactor = 100
@@ -56,15 +55,16 @@ type Mover struct {
 // request asks for the file that ends at a physical offset.
 type request struct {
 	end  int64
+	err  error // set before done is closed
 	done chan struct{}
 }
 
 // New returns a Mover. Nothing is moved before Run.
 func New(d Deps) *Mover { return &Mover{d: d, requests: make(chan *request, 1)} }
 
-// Free moves the waiting messages before a physical offset, if that frees most of their file. It reports whether the move is still in progress:
-// then the caller keeps the file, and calls Free again later. One goroutine calls it, at the master.
-func (m *Mover) Free(end int64) (moving bool) {
+// Free moves the waiting messages before a physical offset. It reports whether the move is still in progress or has failed: then the caller
+// keeps the file, also on a full disk, and calls Free again later. One goroutine calls it, at the master.
+func (m *Mover) Free(end int64) (keep bool) {
 	timeout := time.NewTimer(freeWait)
 	defer timeout.Stop()
 	for {
@@ -75,12 +75,12 @@ func (m *Mover) Free(end int64) (moving bool) {
 		}
 		select {
 		case <-timeout.C:
-			return !m.stalled()
+			return true
 		case <-m.current.done:
 		}
-		finished := m.current.end
-		if m.current = nil; finished == end {
-			return false
+		finished := m.current
+		if m.current = nil; finished.end == end {
+			return finished.err != nil
 		}
 	}
 }
@@ -90,19 +90,28 @@ func (m *Mover) stalled() bool { return time.Since(*m.progressed.Load()) > maxSt
 // Run serves Free until ctx ends. It is a task of the master.
 func (m *Mover) Run(ctx context.Context, st *store.Store) error {
 	var fault faultlog.Fault
+	// A full disk accepts copies and deliveries during a move, and for as long as retention asks for a file that could not be freed.
+	// Otherwise the messages of that file would wait for space, and the space for them.
+	endCopies := func() {}
+	defer func() { endCopies() }()
+	var unasked <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-unasked:
+			endCopies()
 		case r := <-m.requests:
-			err := m.move(ctx, st, r.end)
-			if ctx.Err() != nil {
+			endCopies = st.AcceptCopies()
+			if r.err = m.move(ctx, st, r.end); ctx.Err() != nil {
 				return nil // the request stays in progress, so the file is kept
 			}
-			if err != nil {
+			if r.err != nil {
+				unasked = time.After(maxStall)
 				fault.FailedBecause(m.d.Logger, slog.LevelWarn,
-					"waiting messages cannot be moved; they keep their log file and all later ones, and are lost if the disk fills up", err)
+					"waiting messages cannot be moved; they keep their log file and all later ones, and sends are refused if the disk fills up", r.err)
 			} else {
+				endCopies()
 				fault.Resolved(m.d.Logger, "waiting messages no longer keep an old log file")
 			}
 			close(r.done)
@@ -110,28 +119,51 @@ func (m *Mover) Run(ctx context.Context, st *store.Store) error {
 	}
 }
 
-var errFull = errors.New("they fill half of the file or more")
+var (
+	errFull    = errors.New("they fill half of the log or more")
+	errNoSpace = errors.New("the disk has no space for their copies")
+)
 
-func (m *Mover) move(ctx context.Context, st *store.Store, end int64) error {
+// plan returns the size of the waiting messages before a physical offset, or an error if their move would not free space.
+//
+// Moved messages gather, so they can fill a file although they are a small part of the log. Such a file is moved for the sake of the files behind
+// it: if that frees more than it writes, or while sends are refused, if it frees a tenth of the log.
+func (m *Mover) plan(st *store.Store, end int64) (size int64, err error) {
 	began := time.Now()
 	if end == m.fullEnd && began.Before(m.fullUntil) {
-		return errFull
+		return 0, errFull
 	}
+	if size, err = m.d.Waiting(end); err != nil || size < m.d.FileBytes/2 {
+		return size, err
+	}
+	begin, _ := st.LogRange()
+	lastFile := max(end, st.Readable()/m.d.FileBytes*m.d.FileBytes)
+	all, err := m.d.Waiting(lastFile)
+	if err != nil {
+		return 0, err
+	}
+	limit := (lastFile - begin) / 2
+	if st.Writable() != nil {
+		limit = (lastFile - begin) / 10 * 9
+	}
+	if all >= limit {
+		m.fullEnd, m.fullUntil = end, time.Now().Add(min(restFactor*time.Since(began), maxStall))
+		return 0, errFull
+	}
+	if info := st.Info(); info.DiskTotal > 0 && info.DiskFree < size {
+		return 0, errNoSpace
+	}
+	return size, nil
+}
+
+func (m *Mover) move(ctx context.Context, st *store.Store, end int64) error {
 	var size int64
-	defer st.AcceptCopies()() // also for the deliveries that the move waits for
 	err := m.whileBusy(ctx, func() (err error) {
-		began = time.Now()
-		size, err = m.d.Waiting(end)
+		size, err = m.plan(st, end)
 		return err
 	})
-	switch {
-	case err != nil:
-		return fmt.Errorf("count them: %w", err)
-	case size == 0:
-		return nil
-	case size >= m.d.FileBytes/2:
-		m.fullEnd, m.fullUntil = end, time.Now().Add(min(restFactor*time.Since(began), maxStall))
-		return errFull
+	if err != nil || size == 0 {
+		return err
 	}
 	if err := m.whileBusy(ctx, m.d.Prepare); err != nil {
 		return err

@@ -30,7 +30,7 @@ func (s *State) moveTable() Table {
 }
 
 // Free implements store.State. A slave gets the copies from its master.
-func (s ForStore) Free(end int64) (moving bool) {
+func (s ForStore) Free(end int64) (keep bool) {
 	return !s.known.Load() || s.leads.Load() && s.mover.Free(end)
 }
 
@@ -41,7 +41,7 @@ func (s *State) waitingBytes(end int64) (total int64, err error) {
 		}
 		size, err := t.Waiting(end)
 		if err != nil {
-			return 0, fmt.Errorf("%s: %w", t.Name, err)
+			return 0, fmt.Errorf("count the %s: %w", t.Name, err)
 		}
 		total += size
 	}
@@ -62,7 +62,7 @@ func (s *State) prepareMove() error {
 	return nil
 }
 
-// moveWaiting does a job in all tables. It goes on after an error, because the file may be removed for lack of space anyway.
+// moveWaiting does a job in all tables. It goes on after an error, so that the file is free as soon as the failed messages are delivered.
 func (s *State) moveWaiting(ctx context.Context, j *move.Job) (failed error) {
 	for _, t := range s.tables() {
 		if t.Move == nil {

@@ -5,6 +5,7 @@ package retention
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -52,8 +53,8 @@ type Options struct {
 	// a delayed message. Log files from there on are not removed for their age. nil: there are no such messages.
 	Undelivered func() int64
 	// Free asks the broker to write such messages before a physical offset again at the end of the log. It reports whether that is still
-	// in progress: then the file is not removed for any cause. nil: messages are not moved.
-	Free func(end int64) (moving bool)
+	// in progress or has failed: then the file is not removed for any cause. nil: messages are not moved.
+	Free func(end int64) (keep bool)
 	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired. It can take some
 	// time. nil: there is no limit.
 	MayRemoveEarly func() int64
@@ -108,7 +109,7 @@ type round struct {
 	files      []fileTime
 	topicTimes map[string]time.Duration // retention times of topics that have their own
 	localTimes map[string]time.Duration // of tiered topics, see Tier.Topics
-	kept       error                    // why the tier needs the first log file, which would be removed otherwise
+	kept       error                    // why the tier or the broker needs the first log file, which would be removed otherwise
 	removed    bool                     // messages were removed
 	earlyEnd   *int64                   // result of MayRemoveEarly; nil: not needed yet
 }
@@ -217,6 +218,8 @@ func (r *round) mayExpire() bool {
 	return hours[day.Hour()] || c.usedPercent() > level
 }
 
+var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither delivered nor moved")
+
 // cause returns why the first log file, which ends at next, is to be removed; "" if it stays.
 func (r *round) cause(next int64, expire bool) Cause {
 	var why Cause
@@ -232,6 +235,7 @@ func (r *round) cause(next int64, expire bool) Cause {
 		return ""
 	}
 	if free := r.c.o.Free; free != nil && !r.delivered(next) && free(next) {
+		r.kept = errUndelivered
 		return ""
 	}
 	if r.delivered(next) {
