@@ -47,6 +47,7 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}
+	h.offsets.Queried(req.Topic, req.ConsumerGroup, req.QueueID, x.Conn.ID())
 	if offset, ok := h.offsets.QueryBytes(req.Topic, req.ConsumerGroup, req.QueueID); ok {
 		return offsetAnswer(offset), nil
 	}
@@ -99,7 +100,7 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 		return refusal(protocol.InvalidParameter, "QueueId is null, topic is "+string(req.Topic)), nil
 	case !req.HasOffset:
 		return refusal(protocol.InvalidParameter, "Offset is null, topic is "+string(req.Topic)), nil
-	case h.cfg.Load().Groups.ServerSideReset && h.offsets.PendingReset(req.Topic, req.ConsumerGroup, req.QueueID):
+	case h.cfg.Load().Groups.ServerSideReset && h.offsets.ResetOverrules(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset):
 		return resetPending, nil
 	}
 	queues := t.Queues()

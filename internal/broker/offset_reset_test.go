@@ -53,9 +53,12 @@ func TestPendingReset(t *testing.T) {
 	if a.Code != protocol.PullOffsetMoved || a.Remark != "OFFSET_RESET" || a.ext("nextBeginOffset") != "2" {
 		t.Fatalf("pull: %d %s, next %s", a.Code, a.Remark, a.ext("nextBeginOffset"))
 	}
-	if a := r.pull(topic, g, 5, nil); a.Code != protocol.PullNotFound {
-		t.Fatalf("second pull: %d %s", a.Code, a.Remark)
+	// That response is lost.
+	r.commit(topic, g, 0, 5).is(protocol.Success, "Offset has been previously reset")
+	if got := status(r.pull(topic, g, 5, nil)); got != "21OFFSET_RESET 2 0 5" {
+		t.Fatalf("second pull: %s", got)
 	}
+	r.commit(topic, g, 0, 2).is(protocol.Success, "")
 	r.commit(topic, g, 0, 4).is(protocol.Success, "")
 	r.committed(topic, g, 0, nil).offset("4")
 }

@@ -367,8 +367,7 @@ func TestPullCommits(t *testing.T) {
 	}
 }
 
-// The first pull after a reset is answered with the new offset. As in RocketMQ, the offset that this pull commits is stored; the
-// consumer commits the new one later.
+// The first pull after a reset is answered with the new offset. The offset that this pull commits does not replace it.
 func TestPullAfterReset(t *testing.T) {
 	t.Parallel()
 	r := start(t)
@@ -380,8 +379,8 @@ func TestPullAfterReset(t *testing.T) {
 	if got := status(a); got != "21OFFSET_RESET 2 0 5" {
 		t.Errorf("first pull: %s", got)
 	}
-	if at, _ := r.offsets.Query(topic, group, 0); at != 5 {
-		t.Errorf("committed %d, want the 5 of the pull", at)
+	if at, _ := r.offsets.Query(topic, group, 0); at != 2 {
+		t.Errorf("the group is at %d, want the 2 of the reset", at)
 	}
 	if a := r.pull(topic, group, 2, nil); a.bodies() != "m2 m3 m4" {
 		t.Errorf("second pull: %s %q", status(a), a.bodies())

@@ -37,6 +37,7 @@ const (
 type queue struct {
 	id       int32
 	has      [kinds]bool
+	told     bool // a response of this process has carried the pending reset
 	offsets  [kinds]int64
 	pulledAt int64  // ns since 1970; 0: before the start
 	pulledBy uint64 // connection
@@ -63,6 +64,9 @@ func (t *Table) put(q *queue, k kind, offset int64) (changed bool) {
 	}
 	changed = !q.has[k] || q.offsets[k] != offset
 	q.has[k], q.offsets[k] = true, offset
+	if k == reset && changed {
+		q.told = false
+	}
 	return changed
 }
 

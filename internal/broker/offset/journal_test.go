@@ -60,7 +60,7 @@ func TestJournalGivesTheSameTable(t *testing.T) {
 			func() { table.Commit(topic, group, id, n+1) },
 			func() { table.SetPulled([]byte(topic), []byte(group), id, Pull{Next: n}) },
 			func() { table.Reset(topic, group, id, n) },
-			func() { table.TakeReset([]byte(topic), []byte(group), id, 0) },
+			func() { table.TakeReset([]byte(topic), []byte(group), id) },
 			func() { table.Clone(topic, "G", group) },
 			func() { table.MarkDeleted(topic, n) },
 			func() { table.RemoveTopic(topic) },

@@ -213,62 +213,6 @@ func (e *entry) query(queue int32) (int64, bool) {
 	return offset, ok && offset >= 0
 }
 
-// Reset sets the next offset of a queue for an administrator. The group receives it with its next pull. Until then its
-// commits have no effect on Query.
-func (t *Table) Reset(topic, group string, queue int32, offset int64) {
-	t.setReset(topic, group, queue, max(offset, 0))
-	t.advance()
-}
-
-func (t *Table) setReset(topic, group string, queue int32, offset int64) {
-	e := t.lock(topic, group)
-	defer e.mu.Unlock()
-	q := e.ensureLocked(queue)
-	t.put(q, reset, offset)
-	t.put(q, committed, max(offset, 0))
-	if q.has[pulled] {
-		t.put(q, pulled, max(offset, 0)) // nothing is in flight: the next pull begins there
-	}
-	t.revisedLocked(e)
-}
-
-// entryIfResets is like entryOf, but returns nil without a look-up if the table has no pending reset.
-func (t *Table) entryIfResets(topic, group []byte) *entry {
-	if t.pending.Load() == 0 {
-		return nil
-	}
-	return t.entryOf(topic, group)
-}
-
-// PendingReset reports whether a reset of the queue waits for the group's next pull.
-func (t *Table) PendingReset(topic, group []byte, queue int32) bool {
-	_, ok := t.entryIfResets(topic, group).get(reset, queue)
-	return ok
-}
-
-// TakeReset returns the offset of a pending reset for a pull of the queue at offset asked, and ends the reset. One to the start of
-// a topic that was created again ends when the group pulls there; then ok is false, because the pull is right. Without any pending
-// reset the call costs next to nothing.
-func (t *Table) TakeReset(topic, group []byte, queue int32, asked int64) (offset int64, ok bool) {
-	e := t.entryIfResets(topic, group)
-	if e == nil {
-		return 0, false
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	q := e.findLocked(queue)
-	offset, ok = q.get(reset)
-	switch {
-	case !ok:
-		return 0, false
-	case offset == fromStart && asked != 0:
-		return 0, true
-	}
-	t.unset(q, reset)
-	t.revisedLocked(e)
-	return max(offset, 0), offset != fromStart
-}
-
 // Offsets returns the committed offsets of a group in a topic by queue id, or nil.
 func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	e := t.find(topic, group)

@@ -101,7 +101,7 @@ func TestReset(t *testing.T) {
 	table := open(t, options(t.TempDir()))
 	topic, group := []byte("T"), []byte("G")
 	table.Commit("T", "G", 0, 5)
-	if _, ok := table.TakeReset(topic, group, 0, 9); ok {
+	if _, ok := table.TakeReset(topic, group, 0); ok {
 		t.Fatal("a reset from the start")
 	}
 	table.Reset("T", "G", 0, 2)
@@ -113,10 +113,10 @@ func TestReset(t *testing.T) {
 	if table.PendingReset(topic, group, 1) || table.PendingReset(topic, []byte("H"), 0) {
 		t.Fatal("other queues or groups are reset too")
 	}
-	if got, ok := table.TakeReset(topic, group, 0, 9); !ok || got != 3 {
+	if got, ok := table.TakeReset(topic, group, 0); !ok || got != 3 {
 		t.Fatalf("took %d, %v", got, ok)
 	}
-	if _, ok := table.TakeReset(topic, group, 0, 9); ok || table.PendingReset(topic, group, 0) {
+	if _, ok := table.TakeReset(topic, group, 0); ok || table.PendingReset(topic, group, 0) {
 		t.Fatal("taken twice")
 	}
 	if got, _ := table.Query("T", "G", 0); got != 5 {
@@ -465,7 +465,7 @@ func TestHotPathTakesNoMemory(t *testing.T) {
 		table.CommitBytes(topic, group, 3, n)
 		table.SetPulled(topic, group, 3, Pull{Next: n})
 		table.QueryBytes(topic, group, 3)
-		table.TakeReset(topic, group, 3, 9)
+		table.TakeReset(topic, group, 3)
 	}); got != 0 {
 		t.Fatalf("%v allocations", got)
 	}
@@ -489,7 +489,7 @@ func TestConcurrentUse(t *testing.T) {
 				case 3:
 					table.Reset(topic, group, 0, 1)
 				case 4:
-					table.TakeReset([]byte(topic), []byte(group), 0, 9)
+					table.TakeReset([]byte(topic), []byte(group), 0)
 				case 5:
 					table.Clone(topic, group, "C")
 				case 6:
@@ -609,7 +609,7 @@ func TestChanges(t *testing.T) {
 	if got, want := slave.Encode(), master.Encode(); !bytes.Equal(afterVersion(got), afterVersion(want)) {
 		t.Errorf("the slave has %.300s\nthe master has %.300s", got, want)
 	}
-	if at, ok := slave.TakeReset([]byte("T"), []byte("G4"), 1, 4); !ok || at != 77 {
+	if at, ok := slave.TakeReset([]byte("T"), []byte("G4"), 1); !ok || at != 77 {
 		t.Errorf("reset to %d, %t", at, ok)
 	}
 }

@@ -83,7 +83,7 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 	if err := e.admitPop(); err != nil {
 		return err
 	}
-	e.d.Offsets.TakeReset([]byte(k.topic), []byte(k.group), k.id, 0)
+	e.d.Offsets.TakeReset([]byte(k.topic), []byte(k.group), k.id)
 	data, res := e.d.Store.Read(nil, &store.ReadRequest{
 		Topic: k.topic, QueueID: k.id, Offset: from, MaxCount: expiryBatch, Filter: &retry.Filter{Topic: k.topic, Group: k.group}, Inspection: true,
 	})

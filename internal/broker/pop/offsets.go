@@ -60,7 +60,7 @@ func (s *Service) openLocked(k key, initial int64) *queue {
 	if s.d.Offsets.PendingReset(topic, group, k.id) { // also that of a topic that was created again
 		s.moved.Store(true)
 	}
-	at, ok := s.d.Offsets.TakeReset(topic, group, k.id, 0)
+	at, ok := s.d.Offsets.TakeReset(topic, group, k.id)
 	if !ok {
 		at, ok = s.d.Offsets.Query(k.topic, k.group, k.id)
 	}
