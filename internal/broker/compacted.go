@@ -33,7 +33,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 	b.state.Add(state.Table{
 		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
 		Kind: compactedKind, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
-		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic,
+		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic, RemoveBefore: c.RemoveBefore,
 		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
 		Pending: c.Messages, // they never expire, so the removal of the group would lose them
 		Rebuild: func() error { return errors.New("the compacted messages that this catalog lacks would be deleted") },

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -75,7 +76,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
 	b.sharing.master = converge.NewMaster(converge.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: b.store, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: convergeLog{b.store, b.state}, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
 		Save: func() error {
 			if !b.state.Replayed() {
 				return errors.Join(b.topics.Flush(), b.groups.Flush(), agreed.Flush())
@@ -100,6 +101,18 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
 	})
 	return nil
+}
+
+// convergeLog implements converge.Log.
+type convergeLog struct {
+	*store.Store
+	state *state.State
+}
+
+// HideBefore also reaches the messages that tables keep outside the log.
+func (l convergeLog) HideBefore(topic string, physicalOffset int64) {
+	l.Store.HideBefore(topic, physicalOffset)
+	l.state.RemoveBefore(topic, physicalOffset)
 }
 
 // changed is called after topics or groups have changed. Some do so before the store is open.

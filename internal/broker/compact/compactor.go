@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -60,7 +61,9 @@ type Compactor struct {
 	leads        atomic.Bool
 	accepted     atomic.Bool // the catalog is not a lost or stale file, so the segments that it lacks are garbage
 	keeping      atomic.Bool
-	heldUntil    atomic.Pointer[time.Time] // see hold
+	heldUntil    atomic.Pointer[time.Time]                // see hold
+	notKept      atomic.Pointer[map[store.QueueName]bool] // the queues whose last fetch has ended with errNotKept
+	starts       sync.Map                                 // physical offsets by topic, see RemoveBefore
 	requests     chan *request
 	wake         chan struct{}
 	fault        atomic.Pointer[error] // of the last round
@@ -181,6 +184,9 @@ func (c *Compactor) round(ctx context.Context, r *request, all bool) (first erro
 		if first == nil && err != nil && !errors.Is(err, errDeleted) {
 			first = fmt.Errorf("queue %d of topic %s: %w", name.QueueID, name.Topic, err)
 		}
+	}
+	for name := range c.queues() {
+		note(name, c.removeDeleted(ctx, name))
 	}
 	if r != nil {
 		for _, name := range r.queues {

@@ -111,7 +111,11 @@ func (c *Compactor) Incomplete() error {
 	if c.leads.Load() {
 		return nil
 	}
+	notKept := c.notKept.Load()
 	for name := range c.queues() {
+		if notKept != nil && (*notKept)[name] {
+			return fmt.Errorf("old messages of the compacted topic %s are missing, and %w", name.Topic, errNotKept)
+		}
 		if c.lacks(name) {
 			return fmt.Errorf("old messages of the compacted topic %s are missing", name.Topic)
 		}

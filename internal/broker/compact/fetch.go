@@ -31,7 +31,11 @@ const fetchTimeout = 30 * time.Second
 // and the replica reads on behind the tombstone.
 var errCompacted = errors.New("the master has compacted the queue while it was read")
 
+// errNotKept ends a fetch from a master that does not compact, and has removed messages of the queue. Another broker may still have them.
+var errNotKept = errors.New("the master has not kept them: upgrade it, or elect a broker that has them")
+
 // Fetch replaces the segments of the queues that lack messages by the messages of the master. It returns when they are durable.
+// A queue whose old messages the master lacks, too, keeps its segments and stays Incomplete.
 func (c *Compactor) Fetch(ctx context.Context, m Master) error {
 	var names []store.QueueName
 	begin, logEnd := c.store.Load().LogRange()
@@ -41,17 +45,22 @@ func (c *Compactor) Fetch(ctx context.Context, m Master) error {
 			names = append(names, name)
 		}
 	}
-	from := &source{master: m}
+	from, notKept := &source{master: m}, map[store.QueueName]bool{}
 	for _, name := range names {
-		if err := c.fetchQueue(ctx, from, name); err != nil && !errors.Is(err, errDeleted) {
+		if err := c.fetchQueue(ctx, from, name); errors.Is(err, errNotKept) {
+			notKept[name] = true
+		} else if err != nil && !errors.Is(err, errDeleted) {
 			if protocol.HasCode(err, protocol.TopicNotExist) { // the replica does not know of the deletion yet
 				c.d.CopyAgain()
 			}
 			return fmt.Errorf("fetch queue %d of topic %s: %w", name.QueueID, name.Topic, err)
 		}
 	}
+	c.notKept.Store(&notKept)
 	c.accepted.Store(true)
-	background.Notify(c.wake)
+	if len(notKept) == 0 { // otherwise the round would ask for the next fetch at once
+		background.Notify(c.wake)
+	}
 	return c.Flush()
 }
 
@@ -165,6 +174,9 @@ func (s *source) pull(ctx context.Context, h *protocol.ReadCompactedHeader) (nex
 		req.Fields.Add("queueId", strconv.Itoa(int(h.QueueID)))
 		if resp, err = s.master.Call(ctx, fetchTimeout, req); err == nil {
 			next, err = strconv.ParseInt(resp.Fields.Text("offset"), 10, 64)
+		}
+		if err == nil && h.Offset == 0 && next > 0 {
+			err = errNotKept
 		}
 		return next, nil, err
 	case err != nil:

@@ -34,7 +34,7 @@ func (c *Compactor) find(ctx context.Context, name store.QueueName, offset int64
 		if !by.segment(s) {
 			continue
 		}
-		switch records, err := c.findIn(ctx, s, offset, by); {
+		switch records, err := c.findIn(ctx, s, offset, c.undeleted(name.Topic, by)); {
 		case errors.Is(err, compactfile.ErrDamaged) && c.get(name) != q: // a merge has removed the file
 			return c.find(ctx, name, offset, by)
 		case err != nil || records != nil:

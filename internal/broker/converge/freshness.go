@@ -54,7 +54,7 @@ func (m *Master) Lead() error {
 	begin, end := m.d.Log.LogRange()
 	m.d.Agreements.update(m.d.Agreements.keys(), func(key string, old *agreement) *agreement {
 		switch {
-		case strings.HasPrefix(key, startPrefix) && old.Position <= begin:
+		case strings.HasPrefix(key, startPrefix) && old.Position <= begin && !m.compacted(key[len(startPrefix):]):
 			return nil
 		case old.Position > end: // the end of the log was lost
 			return &agreement{Marker: true, Position: end}

@@ -62,7 +62,7 @@ func (m *Master) spare(deleted []*compared) ([]*compared, error) {
 	tiered := m.d.Topics.Tiered()
 	for name, d := range late {
 		_, archived := tiered[name]
-		d.used = archived && d.from < begin
+		d.used = (archived || m.compacted(name)) && d.from < begin // later messages may have left the log
 	}
 	if err := m.findUse(late, begin); err != nil {
 		return nil, err
@@ -84,6 +84,12 @@ func (m *Master) spare(deleted []*compared) ([]*compared, error) {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(deleted), func(c *compared) bool { return kept[c] }), nil
+}
+
+// compacted reports whether a topic is compacted, so that its messages outlive the log.
+func (m *Master) compacted(name string) bool {
+	c := m.d.Topics.Get(name)
+	return c != nil && c.CleanupPolicy == topic.Compaction
 }
 
 // findUse sets lateDeletion.used, by the log from a physical offset on. Timed, delayed and half messages count for their real topic.

@@ -22,8 +22,9 @@
 //	can it do without an old file?    Waiting, Move                            retention: ForStore.Free
 //	what does it have to deliver?     Pending                                  drain and removal: State.Pending
 //	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
+//	and one that is learned late?     RemoveBefore                             State.RemoveBefore
 //
-// Tables are copied, led and closed in the order of the list, so a table may rely on those before it.
+// Tables are copied, led and closed in the order of the list, so a table may rely on those before it. Each table needs a case in test/contract.
 //
 // Two rules hold for all tables:
 //

@@ -102,6 +102,9 @@ type Table struct {
 	Dependents func(d *Deletion) (topics []string)
 	// RemoveTopic is called at every broker of the group when a topic is deleted.
 	RemoveTopic func(name string)
+	// RemoveBefore is called at every broker instead of RemoveTopic if the group learns of a deletion late: only the messages below a physical
+	// offset are deleted, and the queues continue. It is called again at each start, before Open, and must not block.
+	RemoveBefore func(topic string, physicalOffset int64)
 	// QueuesRemoved follows RemoveTopic at a master, when the queues of the topics have left the store.
 	QueuesRemoved func(topics []string)
 	// RemoveGroup is called when a consumer group is deleted. progress is true if its offsets go, too.

@@ -87,6 +87,15 @@ func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	return nil
 }
 
+// RemoveBefore calls Table.RemoveBefore of all tables.
+func (s *State) RemoveBefore(topic string, physicalOffset int64) {
+	for _, t := range s.tables() {
+		if t.RemoveBefore != nil {
+			t.RemoveBefore(topic, physicalOffset)
+		}
+	}
+}
+
 func (s *State) queuesRemoved(topics []string) {
 	for _, t := range s.tables() {
 		if t.QueuesRemoved != nil {
