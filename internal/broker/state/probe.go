@@ -35,3 +35,6 @@ func (p Probe) Keep(k offset.Kept) {
 func (p Probe) Remove(kind string) {
 	p.s.list.Store(new(slices.DeleteFunc(slices.Clone(p.s.tables()), func(t *Table) bool { return t.Kind == kind })))
 }
+
+// Tables returns the list.
+func (p Probe) Tables() []*Table { return p.s.tables() }
