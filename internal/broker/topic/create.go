@@ -23,11 +23,16 @@ type FirstSend struct {
 // topic and none may be created. It blocks until the topic is on disk, also if another goroutine creates it; an error means
 // that it is not.
 //
-// The error is a *protocol.Error if the broker has the maximum number of topics.
+// The error is a *protocol.Error if the broker has the maximum number of topics, or if Options.Known refuses the topic.
 //
 // Unlike RocketMQ, it does not change the template if autoCreateTopicEnable is off. Turning it on again works without a
 // restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
+	var known *protocol.TopicConfig
+	var refusal error
+	if t.o.Known != nil {
+		known, refusal = t.o.Known(s.Topic)
+	}
 	t.mu.Lock()
 	if err := t.awaitNameLocked(s.Topic); err != nil {
 		t.mu.Unlock()
@@ -52,12 +57,19 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		t.missing.Failed(t.o.Logger, slog.LevelWarn, "topic does not exist and is not created", "topic", s.Topic, "template", s.Template, "templateExists", template != nil, "addr", s.Addr)
 		return nil, nil
 	}
+	if refusal != nil {
+		t.mu.Unlock()
+		return nil, refusal
+	}
 	c := protocol.NewTopicConfig(s.Topic)
 	c.WriteQueueNums = max(min(s.Queues, template.WriteQueueNums, protocol.MaxQueues), 0)
 	c.ReadQueueNums = c.WriteQueueNums
 	c.Perm = template.Perm &^ protocol.PermInherit
 	c.TopicFilterType = template.TopicFilterType
 	c.TopicSysFlag = s.SysFlag
+	if known != nil {
+		c = known
+	}
 	created := newConfig(c)
 	n := t.putLocked(created)
 	t.mu.Unlock()

@@ -35,6 +35,10 @@ type Options struct {
 	AllowMixed func() bool // message.type=MIXED may be set (enableMixedMessageType)
 	LMQ        bool        // LMQ topics exist without being created (enableLmq)
 
+	// Known returns the settings with which AutoCreate creates a topic that the cluster has elsewhere, nil for those of the template, or why
+	// the topic must not get further queues. Known may be nil.
+	Known func(name string) (*protocol.TopicConfig, error)
+
 	Now func() time.Time // nil: time.Now
 }
 
