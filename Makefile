@@ -70,9 +70,14 @@ fuzz: ## run each fuzz target for FUZZTIME
 e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 ./test/e2e/...
 
-upgrade: build ## upgrade a cluster server by server; needs OLD=absolute path of the program of build 2f01b67
-	@test -x "$(OLD)" || { echo "set OLD to the absolute path of the program of build 2f01b67" >&2; exit 1; }
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_OLD_BINARY=$(OLD) $(GO) test -count=1 -run '^TestRollingUpgrade$$' -v ./test/e2e
+RELEASE_BUILD := dd5b92c5
+OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
+
+$(CURDIR)/bin/goddard-$(RELEASE_BUILD):
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $(RELEASE_BUILD) | tar -x -C "$$dir" && $(GO) build -C "$$dir" -o $@ ./cmd/goddard
+
+upgrade: build $(OLD) ## upgrade from the last release and go back, under load; OLD=its program, by default built from git
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) E2E_OLD_BINARY=$(abspath $(OLDEST)) $(GO) test -count=1 -run '^Test(WayBack|RollingUpgrade)' -v ./test/e2e
 
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -count=1 -run '^TestSoak$$' -v ./test/e2e

@@ -45,7 +45,7 @@ func serverRoutes(t *testing.T) (ofBroker, ofNameServer []router.Route) {
 func TestAuditLogLeavesOutPeriodicRequests(t *testing.T) {
 	t.Parallel()
 	rare := []int32{
-		protocol.ActAsMaster, protocol.BeginBackup, protocol.ReadBackup, protocol.CleanBrokerData,
+		protocol.ActAsMaster, protocol.BeginBackup, protocol.ReadBackup, protocol.CleanBrokerData, protocol.ControllerFinishUpgrade,
 		protocol.ControllerElectMaster, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement, protocol.SetFence, protocol.SetRedirect,
 		protocol.ReadForMirror, // only the part with the secret keys is recorded, once a minute
 	}

@@ -48,6 +48,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/upgrade"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -100,6 +101,7 @@ type Deps struct {
 	Timings role.Timings // zero: role.DefaultTimings
 
 	inventory *inventory.Inventory // wraps FS while the broker is opened
+	unused    bool                 // the directory had no topics when the broker was opened
 	reopened  *role.ReopenError    // why the broker is opened again; nil: it is not
 	started   time.Time            // when its Server was opened; zero: it has none
 }
@@ -132,6 +134,7 @@ type Broker struct {
 	role    *role.Role
 	mirror  *mirror.Follower // nil without Deps.Mirror
 	cutover *cutover.Table
+	upgrade *upgrade.Upgrade
 	gate    router.Gate
 
 	// Connected clients.
@@ -218,6 +221,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createMirror,
 		b.openStore,
 		b.openCutover,
+		b.openUpgrade,
 		b.openAgreements,
 		b.openPop,
 		b.createLite,

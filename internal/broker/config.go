@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
+	"github.com/goddard-mq/goddard/internal/broker/upgrade"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	Tier         tier.Config
 	Compaction   compact.Config
 	Backup       BackupConfig
+	Upgrade      upgrade.Config
 }
 
 // IdentityConfig holds the names, addresses and permissions of the broker.

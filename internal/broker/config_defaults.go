@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/tier"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
+	"github.com/goddard-mq/goddard/internal/broker/upgrade"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -77,6 +78,7 @@ func DefaultConfig() Config {
 		},
 		Clients: ClientConfig{RegisterProducer: true, ChannelExpiry: 120 * time.Second},
 		Stop:    StopConfig{Wait: 30 * time.Second},
+		Upgrade: upgrade.DefaultConfig(),
 		Lanes:   defaultLanes(runtime.GOMAXPROCS(0)),
 		Metrics: MetricsConfig{MaxSeries: 10_000, Exporter: "DISABLE", Interval: time.Minute, Timeout: 3 * time.Second},
 		Store:   store.DefaultConfig(),

@@ -15,8 +15,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/upgrade"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -37,7 +39,42 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 			return q.members()
 		},
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	_, noTopics := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "topics.json"))
+	d.unused = noTopics != nil
+	if cfg.Store.QueueIndex == store.QueuePacked { // an older release would find no queues
+		return b.format.MarkLocal(dataformat.V4)
+	}
+	return nil
+}
+
+// openUpgrade adds the upgrade to the list of tables.
+func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
+	cfg := b.cfg.Load()
+	deps := upgrade.Deps{
+		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Refusal: b.refusal,
+		New:     d.unused && b.store.LogEnd() == 0 && cfg.Identity.Role != Slave,
+		Config:  func() *upgrade.Config { return &b.cfg.Load().Upgrade },
+		Mirrors: func() bool { return b.mirror != nil && b.mirror.Standing().PromotionID == "" },
+		Record: func(kind string, change []byte) error {
+			if !b.state.Recording() {
+				return nil
+			}
+			return b.state.RecordAndWait(kind, change)()
+		},
+	}
+	if cfg.Replication.Controller {
+		controllers := &upgrade.Controllers{
+			Client: b.client, Cluster: cfg.Replication.ControllerCluster, Group: cfg.Identity.Name,
+			Addrs: func() []string { return b.cfg.Load().Replication.Controllers },
+		}
+		deps.Controllers = controllers.Ask
+	}
+	b.upgrade = upgrade.Open(deps)
+	b.state.Add(b.upgrade.Table())
+	return nil
 }
 
 // formatTimeout limits each step of a formatQuery.

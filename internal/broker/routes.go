@@ -98,6 +98,7 @@ func (b *Broker) applySettings(keys []string) error {
 		b.registrar.AddressesChanged()
 	}
 	b.role.SettingsChanged()
+	b.upgrade.Wake()
 	return b.store.Reconfigure(b.cfg.Load().Store)
 }
 
@@ -143,7 +144,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		{Code: protocol.GetEarliestMsgStoreTime, Name: "earliest time", Access: router.Sub.On(router.Topic), Handle: h.offsets.earliest, Lane: l.offset},
 		{Code: protocol.QueryAssignment, Name: "query assignment", Access: router.Sub.On(router.Topic | router.Group), Handle: h.assign.query, Lane: l.rebalance},
 	}
-	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d), b.adminRoutes(h))
+	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d), b.upgrade.Routes(l.rebalance), b.adminRoutes(h))
 	both = append(both, useradmin.Routes(d.Users, b.gate, b.storeHost().String())...)
 	main = append(both[:len(both):len(both)],
 		router.Route{Code: protocol.PullMessage, Name: "pull", Access: router.Sub.On(router.Topic | router.Group), Inline: h.pull.serveInline, Handle: h.pull.serveOnLane, Lane: l.pull},

@@ -77,7 +77,8 @@ func (h *runtimeHandler) serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.text(protocol.GoddardVersionKey, h.version)
 		t.text(protocol.AccessControlKey, h.access)
 		t.number(protocol.FormatKey, dataformat.Current)
-		t.number(protocol.StoredFormatKey, int64(h.format.Stored()))
+		t.number(protocol.StoredFormatKey, int64(h.format.Directory()))
+		t.number(protocol.FinishedFormatKey, int64(h.format.Finished()))
 	}
 	if req.Pending && h.role.Leads() {
 		for name, n := range h.state.Pending() {

@@ -8,6 +8,6 @@ import "github.com/spf13/cobra"
 func newCluster() *cobra.Command {
 	cmd := &cobra.Command{Use: "cluster", Short: "Show and change the servers of a cluster; export and apply definitions"}
 	cmd.AddCommand(newClusterDescribe(), newClusterElect(), newClusterPlacement(), newClusterRebalance(), newClusterRemove(), newClusterRemoveGroup(), newClusterRecover())
-	cmd.AddCommand(newClusterExport(), newClusterApply())
+	cmd.AddCommand(newClusterExport(), newClusterApply(), newClusterUpgrade())
 	return cmd
 }

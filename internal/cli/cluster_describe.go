@@ -48,6 +48,8 @@ type nodeLine struct {
 	Format       int `json:"dataFormat,omitempty"`
 	StoredFormat int `json:"storedDataFormat,omitempty"`
 	LowestFormat int `json:"lowestDataFormat,omitempty"`
+	// FinishedFormat is the highest data format that the broker may write. It is below Format until the upgrade is finished.
+	FinishedFormat int `json:"finishedDataFormat,omitempty"`
 	// Access is the mode of access control: on, log or off.
 	Access string `json:"accessControl,omitempty"`
 }
@@ -94,6 +96,9 @@ func newClusterDescribe() *cobra.Command {
 					inSync = nil
 				}
 				head, err := servers+controllers, errors.Join(err, syncErr)
+				if f.output.value != "json" {
+					head += upgradeLines(ctx, a, infos)
+				}
 				if outage != nil && err == nil && whole && outage.Cause != clusteradmin.ServersDown { // all brokers of a group may be missing
 					err = outage
 				}
@@ -236,6 +241,7 @@ func nodeLineOf(n *clusteradmin.NodeInfo, masters map[string]*clusteradmin.NodeI
 	line.Version, line.Goddard, line.In, line.Out = n.Table["brokerVersionDesc"], n.Table[protocol.GoddardVersionKey], n.Rate("putTps"), n.Rate("getTransferredTps")
 	line.DiskUsed, line.Oldest, line.Started = n.Number("commitLogDiskRatio"), moment(n.Number("earliestMessageTimeStamp")), moment(n.Number("bootTimestamp"))
 	line.Format, line.StoredFormat = formatsOf(n)
+	line.FinishedFormat = int(n.Number(protocol.FinishedFormatKey))
 	line.Access = n.Table[protocol.AccessControlKey]
 	line.LogBytes = int64(n.Number("commitLogMaxOffset") - n.Number("commitLogMinOffset"))
 	if m := masters[n.Name]; n.ID != protocol.MasterID && m != nil && m.Table != nil {

@@ -19,7 +19,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := os.Getenv("E2E_OLD_BINARY")
 	if old == "" {
-		t.Skip("needs the program of build 2f01b67: run make upgrade OLD=path")
+		t.Skip("needs the program of build 2f01b67: run make upgrade OLDEST=path")
 	}
 	groups := []string{brokerName, "broker-b"}
 	c := newCluster(t, 3, setup{groups: len(groups)})

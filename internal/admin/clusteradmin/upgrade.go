@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// UpgradeOf returns the state of the upgrade of several broker groups together: the lowest finished format, all obstacles, and the earliest
+// automatic end. It asks one broker of each group.
+func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all protocol.UpgradeStatus, err error) {
+	each, err := admin.Each("ask for the state of the upgrade", brokers, func(b admin.Broker) (*protocol.UpgradeStatus, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetUpgrade})
+		if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
+			return &protocol.UpgradeStatus{Finished: dataformat.LastAutomatic, Obstacles: []protocol.UpgradeObstacle{{Step: "upgrade " + b.Addr, Older: true}}}, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.UpgradeStatus](resp, "the state of the upgrade of "+b.String())
+	})
+	if err != nil {
+		return all, err
+	}
+	for i, s := range each {
+		if i == 0 || s.Finished < all.Finished {
+			all.Finished = s.Finished
+		}
+		if len(s.Waiting) > len(all.Waiting) {
+			all.Waiting = s.Waiting
+		}
+		if s.Automatic && (!all.Automatic || s.SecondsLeft < all.SecondsLeft) {
+			all.Automatic, all.SecondsLeft = true, s.SecondsLeft
+		}
+		all.Newest, all.Mirror, all.Obstacles = max(all.Newest, s.Newest), all.Mirror || s.Mirror, append(all.Obstacles, s.Obstacles...)
+	}
+	return all, nil
+}
+
+// CheckUpgrade returns the masters of a target and the state of their upgrade, or why that cannot be finished now.
+func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters []admin.Broker, s protocol.UpgradeStatus, err error) {
+	brokers, err := a.Readable(ctx, t)
+	if err != nil {
+		return nil, s, err
+	}
+	switch s, err = UpgradeOf(ctx, a, brokers); {
+	case err != nil:
+		return nil, s, err
+	case len(s.Obstacles) > 0:
+		return nil, s, fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Obstacles(s.Obstacles))
+	case s.Mirror:
+		return nil, s, errors.New("this cluster is a mirror, and takes the data format of its source: finish the upgrade there")
+	}
+	if masters, err = a.Masters(ctx, t); err != nil {
+		return nil, s, err
+	}
+	if absent := a.Absent(t); len(absent) > 0 {
+		return nil, s, fmt.Errorf("the upgrade cannot be finished while a group has no master (%s): see 'goddard cluster describe'", strings.Join(absent, ", "))
+	}
+	return masters, s, nil
+}
+
+// FinishUpgrade raises the data format of the groups of masters to the newest one, and returns the masters that have done so. It can be repeated.
+func FinishUpgrade(ctx context.Context, a *admin.Conn, masters []admin.Broker) ([]admin.Broker, error) {
+	return admin.Change("finish the upgrade", masters, func(b admin.Broker) error {
+		_, err := a.ChangeMaster(ctx, &b, &remoting.Command{Code: protocol.FinishUpgrade})
+		return err
+	})
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Config holds the settings of upgrades. The keys are Goddard's own.
+type Config struct {
+	// Delay is how long all servers must have run the new version until the upgrade finishes by itself; 0: it never does.
+	Delay time.Duration `rmq:"upgradeFinishDelaySeconds,s,min=0,max=31622400"`
+}
+
+// DefaultConfig returns the default settings.
+func DefaultConfig() Config { return Config{Delay: 7 * 24 * time.Hour} }
+
+// Deps holds the dependencies of an Upgrade.
+type Deps struct {
+	Logger *slog.Logger
+	FS     vfs.FS
+	Root   string // of the store
+	Config func() *Config
+	Format *dataformat.Gate
+	// New is set for a master without controllers whose directory no broker has used before.
+	New    bool
+	LogEnd func() int64
+	// Record writes a state record if the master has replicas, and blocks until it is committed.
+	Record func(kind string, change []byte) error
+	// Refusal returns why the master must not write now, or nil.
+	Refusal func() *protocol.Error
+	// Mirrors reports whether the group copies another cluster.
+	Mirrors func() bool
+	// Controllers sends a request to their leader, see Controllers.Ask. nil: the group has no controllers.
+	Controllers func(ctx context.Context, code int32) (protocol.UpgradeStatus, error)
+}
+
+// Upgrade is the upgrade of a broker. The caller adds Table to the state of the broker, and runs Run in every role.
+type Upgrade struct {
+	d      Deps
+	wake   chan struct{}
+	leads  atomic.Bool
+	waited atomic.Int64 // the time.Duration for which there was no obstacle
+	// decided is set when the controllers are known to have finished the upgrade.
+	decided atomic.Bool
+}
+
+// Open reads the state of the upgrade. The store must be open.
+func Open(d Deps) *Upgrade {
+	u := &Upgrade{d: d, wake: make(chan struct{}, 1)}
+	if u.load(); d.New {
+		u.inherit(dataformat.Current)
+	}
+	return u
+}
+
+func (u *Upgrade) finished() bool { return u.d.Format.Finished() == dataformat.Current }
+
+// left returns the rest of the delay, and whether the upgrade finishes by itself at all.
+func (u *Upgrade) left() (left time.Duration, automatic bool) {
+	delay := u.d.Config().Delay
+	return max(delay-time.Duration(u.waited.Load()), 0), delay > 0
+}
+
+// Status asks the controllers and the other brokers of the group for their formats. It blocks.
+func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
+	s := protocol.UpgradeStatus{Newest: dataformat.Current, Finished: dataformat.Current}
+	var obstacles dataformat.Obstacles
+	if u.d.Controllers != nil && !u.decided.Load() {
+		cluster, err := u.d.Controllers(ctx, protocol.ControllerGetUpgrade)
+		if obstacles = cluster.Obstacles; err != nil {
+			obstacles.AddUnknown(err.Error())
+		}
+		s.Finished, s.Inherits = max(cluster.Finished, dataformat.LastAutomatic), cluster.Inherits
+		u.d.Format.Finish(cluster.Finished)
+		u.decided.CompareAndSwap(false, cluster.Finished >= dataformat.Current)
+	}
+	if s.Finished = min(s.Finished, u.d.Format.Finished()); s.Finished == s.Newest {
+		return s
+	}
+	s.Waiting, s.Mirror = dataformat.Waiting(s.Finished), u.d.Mirrors()
+	if len(obstacles) == 0 && !s.Mirror { // the brokers of a mirror form no group yet
+		var err error
+		if obstacles, err = u.d.Format.Obstacles(dataformat.Current); err != nil {
+			obstacles.AddUnknown(err.Error())
+		}
+	}
+	left, automatic := u.left()
+	s.Obstacles, s.Automatic, s.SecondsLeft = obstacles, automatic && !s.Mirror, int64(left/time.Second)
+	return s
+}
+
+// Finish finishes the upgrade at a master. It returns when the controllers have stored that, and the group has the newest format.
+func (u *Upgrade) Finish(ctx context.Context) error {
+	if refusal := u.d.Refusal(); refusal != nil {
+		return refusal
+	}
+	if s := u.Status(ctx); len(s.Obstacles) > 0 {
+		return fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Obstacles(s.Obstacles))
+	}
+	if err := u.decide(ctx); err != nil {
+		return err
+	}
+	if err := u.d.Format.FinishAndRaise(dataformat.Current); err != nil {
+		return err
+	}
+	return u.d.Record(kind, u.encode()) // a replica that misses the record raises its format when it connects
+}
+
+// decide has the controllers finish the upgrade of the cluster, if there are any.
+func (u *Upgrade) decide(ctx context.Context) error {
+	if u.d.Controllers == nil || u.decided.Load() {
+		return nil
+	}
+	cluster, err := u.d.Controllers(ctx, protocol.ControllerFinishUpgrade)
+	if err != nil {
+		return err
+	}
+	if cluster.Finished < dataformat.Current {
+		return fmt.Errorf("the controllers do not understand data format %d: upgrade them", dataformat.Current)
+	}
+	u.d.Format.Finish(cluster.Finished)
+	u.decided.Store(true)
+	return nil
+}
+
+// Limits of the pause between two looks at an unfinished upgrade. The pause doubles, because a new cluster needs only a moment.
+const minPause, maxPause = 100 * time.Millisecond, 30 * time.Second
+
+// Run counts the delay, and finishes the upgrade when that is due. It returns when ctx ends.
+func (u *Upgrade) Run(ctx context.Context) error {
+	for pause, last := minPause, time.Now(); ; {
+		var again <-chan time.Time
+		if u.pending() {
+			elapsed := time.Since(last)
+			last = last.Add(elapsed)
+			if err := u.advance(ctx, min(elapsed, 2*maxPause)); err != nil { // a longer time means that the process was frozen
+				u.d.Logger.Debug("the upgrade is not finished yet", "err", err)
+			}
+			if left, _ := u.left(); left > 0 {
+				pause = min(pause, max(left, minPause))
+			}
+			again = time.After(pause)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-u.wake:
+			pause = minPause
+		case <-again:
+			pause = min(2*pause, maxPause)
+		}
+	}
+}
+
+// pending reports whether this broker still has to do or to learn something.
+func (u *Upgrade) pending() bool {
+	if u.d.Controllers == nil {
+		return !u.finished()
+	}
+	return !u.decided.Load() || u.leads.Load() && !u.d.Format.Allows(dataformat.Current)
+}
+
+// advance takes the next step. elapsed is the time since the last call.
+func (u *Upgrade) advance(ctx context.Context, elapsed time.Duration) error {
+	s := u.Status(ctx)
+	if obstacles := dataformat.Obstacles(s.Obstacles); len(obstacles) > 0 {
+		if obstacles.HasOlder() {
+			u.waited.Store(0)
+		}
+		return nil
+	}
+	if s.Inherits && u.finished() {
+		if err := u.decide(ctx); err != nil {
+			return err
+		}
+	}
+	if !s.Mirror { // otherwise a promotion would end the way back at once
+		u.waited.Add(int64(elapsed))
+	}
+	left, automatic := u.left()
+	if due := automatic && left == 0 || u.decided.Load(); due && u.leads.Load() && u.pending() {
+		return u.Finish(ctx)
+	}
+	return nil
+}
