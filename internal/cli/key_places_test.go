@@ -68,7 +68,7 @@ func TestToolsFindTheQueuesOfAKey(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 3 {
-				g.do("message resend " + sent.OffsetID + " --topic jobs --to-topic")
+				g.do("message resend " + sent.OffsetID + " --topic jobs")
 			}
 			expect("jobs", "selected", 2, 2, 2, 2)
 		})

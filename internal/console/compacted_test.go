@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/store/retention"
 )
 
 func TestCompactedTopic(t *testing.T) {
