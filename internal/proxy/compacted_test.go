@@ -40,3 +40,17 @@ func TestConsumersOfCompactedTopic(t *testing.T) {
 		expect(t, pb.Code_OK, c.ack("T", handleOf(got[0]), handleOf(got[1]), handleOf(got[2])))
 	})
 }
+
+func TestKeysChooseTheQueueOfACompactedTopic(t *testing.T) {
+	t.Parallel()
+	bothWays(t, options{}, func(t *testing.T, r *rig) {
+		r.topic("T", 4, "NORMAL,+cleanup.policy=COMPACTION")
+		c := r.connect()
+		for _, body := range []string{"1", "2", "3", ""} {
+			c.send(newMessage("T", body, func(p *pb.SystemProperties) { p.Keys = []string{"kept-0"} }))
+		}
+		if got := strings.Join(bodies(c.pull("T", 3).messages), ","); got != "1,2,3," { // as RocketMQ's proxy for that message group
+			t.Errorf("the queue of the key has %q", got)
+		}
+	})
+}

@@ -76,6 +76,9 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		if err := s.checkType(ctx, topic, out[i].kind); err != nil {
 			return from, nil, err
 		}
+		if err := s.shardByKeys(ctx, &out[i]); err != nil {
+			return from, nil, err
+		}
 	}
 	return from, out, reserve(ctx, expanded) // one body at a time is expanded
 }
@@ -91,6 +94,22 @@ func (s *service) checkEmpty(ctx context.Context, m *pb.Message) error {
 		}
 	}
 	return refuse(pb.Code_MESSAGE_BODY_EMPTY, "message body cannot be empty")
+}
+
+// shardByKeys lets the keys choose the queue of a message without a message group, if the topic is compacted: a value replaces only those
+// in its own queue.
+func (s *service) shardByKeys(ctx context.Context, m *outgoing) error {
+	if m.key != "" || m.keys == "" {
+		return nil
+	}
+	attributes, err := s.cluster.attributes.get(ctx, m.topic, recent)
+	if protocol.IsCompacted(attributes) {
+		m.key = m.keys
+	}
+	if protocol.CodeOf(err) == protocol.RequestCodeNotSupported { // RocketMQ 4 has no attributes
+		return nil
+	}
+	return err
 }
 
 // checkType returns an error if a topic does not accept messages of a type.
