@@ -80,6 +80,8 @@ type Deps struct {
 	// groups that each server of the cluster shall have, at least.
 	Server string
 	Groups int
+	// ClockOffset, if set, returns how far the clock of the machine is ahead of most other servers.
+	ClockOffset func() time.Duration
 	// Copying, if set, reports whether the group moves to this server, and by how many bytes per second the broker may catch up; 0: any number.
 	Copying func() (moving bool, rate int64)
 	Key     *clusterkey.Key       // of the cluster; nil: none
@@ -291,7 +293,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 			})
 		},
 		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Tier: b.tier.Use, Mirror: b.mirror,
+		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, ClockOffset: d.ClockOffset, Tier: b.tier.Use, Mirror: b.mirror,
 	}, forStore)
 	return err
 }

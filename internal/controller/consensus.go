@@ -382,6 +382,10 @@ func (c *consensus) check(m *raftpb.Message) error {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp,
 		raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgSnap:
+	case raftpb.MsgTimeoutNow:
+		if m.GetFrom() != c.leader {
+			return errors.New("only the leader can pass on the lead")
+		}
 	default:
 		return errors.New("controllers do not send this type")
 	}

@@ -197,7 +197,7 @@ func (c *Controller) heartbeat(x *remoting.Exchange) (*remoting.Command, error) 
 	case q.Registration < r.Registration:
 		return nil, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d of group %s was started again at %s", r.ID, g.Name, r.Addr)
 	}
-	h := Heartbeat{Registration: q.Registration, IsMaster: q.IsMaster, Full: q.Full, Formats: q.Formats, SinceResponse: time.Duration(q.SinceResponse) * time.Millisecond}
+	h := Heartbeat{Registration: q.Registration, IsMaster: q.IsMaster, Full: q.Full, Health: q.HealthReport, Formats: q.Formats, SinceResponse: time.Duration(q.SinceResponse) * time.Millisecond}
 	h.Epoch, h.LogEnd, h.Confirmed, h.Priority = value(q.Epoch), value(q.MaxOffset), value(q.ConfirmOffset), value(q.ElectionPriority)
 	if q.Registration == 0 {
 		h.Timeout = time.Duration(value(q.HeartbeatTimeoutMillis)) * time.Millisecond
@@ -211,7 +211,12 @@ func (c *Controller) heartbeat(x *remoting.Exchange) (*remoting.Command, error) 
 
 func (c *Controller) heartbeatResponseLocked(g *Group, id int64, extended bool) *remoting.Command {
 	h := protocol.ReplicaHeartbeatResponse{MasterInfo: masterInfo(g), Lease: extended}
-	h.HandOver = c.self && c.handoverLocked(g) != nil && id == g.Master
+	if c.self {
+		h.HealthAdvice = c.live.advice(time.Now(), g)
+		if next := c.handoverLocked(g); next != nil && id == g.Master {
+			h.HandOver, h.Urgent = true, next.Urgent
+		}
+	}
 	var registrations map[int64]int64
 	if id == g.Master {
 		registrations = map[int64]int64{}
@@ -249,6 +254,9 @@ func (c *Controller) extendLease(x *remoting.Exchange, group string, id int64) e
 func (c *Controller) handoverLocked(g *Group) *Handover {
 	if r, found := c.requested[g.Name]; found && r.Epoch == g.Epoch && time.Since(r.until) < resignTime {
 		return &r.Handover
+	}
+	if h := c.live.timeOf(time.Now(), g).relief; h != nil { // all groups of a server at once
+		return h
 	}
 	if h := c.next; h != nil && h.Group == g.Name && h.Epoch == g.Epoch {
 		return h
@@ -315,15 +323,12 @@ func (c *Controller) alterSyncStateSet(x *remoting.Exchange, done func(*remoting
 		done(nil, err)
 		return
 	}
-	c.propose(Event{Alter: &Alter{Group: q.BrokerName, Master: q.MasterID, Epoch: q.MasterEpoch, InSync: set.Members, SetEpoch: set.Epoch,
-		Registrations: set.Registrations}}, func(r Result) {
+	c.proposeSet(&Alter{Group: q.BrokerName, Master: q.MasterID, Epoch: q.MasterEpoch, InSync: set.Members, SetEpoch: set.Epoch,
+		Registrations: set.Registrations}, time.Now(), func(r Result) {
 		h := &protocol.AlterSyncStateSetResponse{}
 		resp := &remoting.Command{Header: header.Of(h)}
 		if r.Group != nil && !isCode(r.Err, protocol.ControllerInvalidMaster, protocol.ControllerFencedMasterEpoch) {
 			h.SyncStateSetEpoch, resp.Body = r.Group.SetEpoch, syncStateSet(r.Group)
-		}
-		if r.Err == nil {
-			c.log.Info("in-sync set changed", "group", r.Group.Name, "epoch", r.Group.Epoch, "in_sync", r.Group.InSync)
 		}
 		done(resp, r.Err)
 	})
@@ -442,9 +447,12 @@ func (c *Controller) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "The old master %s is still alive", master.Addr)
 	case q.Designate:
 		r := g.Replica(q.BrokerID)
-		switch {
-		case r == nil || r.Registration == 0 || !c.live.Alive(now, g, r):
+		if r == nil || r.Registration == 0 || !c.live.Alive(now, g, r) {
 			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s does not run, or cannot be master", q.BrokerID, g.Name)
+		}
+		switch unhealthy := c.live.checkDesignated(now, g, r); {
+		case unhealthy != nil:
+			return nil, unhealthy
 		case g.Epoch == 0:
 			if err := c.live.checkFirstMaster(now, g, r); err != nil && !q.Lossy {
 				return nil, err

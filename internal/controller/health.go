@@ -35,6 +35,7 @@ func (c *Controller) clusterStateLocked(now time.Time) *protocol.ClusterState {
 	if c.hasLeaderLocked() {
 		s.Leader = c.leaderAddrLocked()
 	}
+	s.Impaired = c.impairmentsLocked()
 	addrs := map[string]string{} // by id
 	for _, n := range c.nodesLocked() {
 		addrs[nodeName(n.ID)] = n.Addr
@@ -91,6 +92,8 @@ var (
 	hasLeaderMetric = prometheus.NewDesc("goddard_controller_has_leader", "1 if the controller is the leader or has contact with it, otherwise 0.", []string{"cluster"}, nil)
 	hasMasterMetric = prometheus.NewDesc("goddard_controller_group_has_master",
 		"1 if the elected master of a broker group runs, otherwise 0. Served by the leader, and by controllers without one.", []string{"cluster", "node_id"}, nil)
+	impairedMetric = prometheus.NewDesc("goddard_controller_server_impaired",
+		"Exists while a server is impaired: the value that was measured last, in the unit of the cause. Served by the leader, and by controllers without one.", []string{"cluster", "server", "cause"}, nil)
 	brokersMetric = prometheus.NewDesc("goddard_controller_group_brokers",
 		"Brokers of a group by state: in_sync, behind (not while it moves), or down. Served by the leader, and by controllers without one.", []string{"cluster", "node_id", "state"}, nil)
 )
@@ -103,6 +106,7 @@ func (healthCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- hasLeaderMetric
 	out <- hasMasterMetric
 	out <- brokersMetric
+	out <- impairedMetric
 }
 
 // Collect implements prometheus.Collector.
@@ -120,6 +124,9 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 	flag(hasLeaderMetric, s.Leader != "", s.Cluster)
 	if s.Leader != "" && !leads {
 		return
+	}
+	for _, i := range s.Impaired {
+		out <- prometheus.MustNewConstMetric(impairedMetric, prometheus.GaugeValue, float64(i.Value), s.Cluster, i.Server, i.Cause)
 	}
 	for _, g := range s.Groups {
 		flag(hasMasterMetric, g.HasMaster(), g.Cluster, g.Name)

@@ -31,16 +31,18 @@ type leading struct {
 	unelected map[string]*unelected                // by group: why no master can be elected
 	senders   map[uint64]string                    // addresses of controllers that are not in the state yet
 	// newSenders is the number of additions to senders since the connections to all of them were closed.
-	newSenders int
-	refused    faultlog.Fault       // invalid raft messages
-	checks     int                  // running calls of CheckJoining
-	changing   time.Time            // when the last change of controllers was proposed
-	heard      map[uint64]time.Time // when the other controllers have responded
-	leaderSeen time.Time            // when there was a leader
-	formats    map[uint64]int       // that the other controllers understand, see allUnderstand
-	beginning  bool                 // the event that begins the metadata is not applied yet
-	finishing  int                  // events that finish the upgrade and are not applied yet
-	leaderless bool                 // it was logged that there is none
+	newSenders  int
+	refused     faultlog.Fault       // invalid raft messages
+	checks      int                  // running calls of CheckJoining
+	changing    time.Time            // when the last change of controllers was proposed
+	heard       map[uint64]time.Time // when the other controllers have responded
+	leaderSeen  time.Time            // when there was a leader
+	formats     map[uint64]int       // that the other controllers understand, see allUnderstand
+	beginning   bool                 // the event that begins the metadata is not applied yet
+	finishing   int                  // events that finish the upgrade and are not applied yet
+	trusted     time.Time            // when it last heard of most servers, see checkLead
+	transferred time.Time            // when it last tried to give up the lead
+	leaderless  bool                 // it was logged that there is none
 }
 
 // errNotLeader is the response if this controller cannot decide. The sender repeats its request.
@@ -96,6 +98,7 @@ func (c *Controller) leads(leader uint64, self bool) {
 	c.leader, c.self = leader, self
 	if changed {
 		c.live.Leads()
+		c.trusted = time.Now()
 		c.placer.leads = time.Now()
 	}
 	c.mu.Unlock()
@@ -115,6 +118,7 @@ func (c *Controller) tick(now time.Time) {
 	c.mu.Lock()
 	c.live.Check(now, tick)
 	c.live.Place(c.state.Placement)
+	c.judgeLocked(now)
 	c.next = c.live.Spread(now, c.state.Groups) // every controller measures the times, because each may become the leader
 	leader := c.leader
 	c.mu.Unlock()
@@ -122,8 +126,9 @@ func (c *Controller) tick(now time.Time) {
 	if !c.consensus.self {
 		return
 	}
+	trust := c.checkLead(now)
 	for _, g := range c.state.Groups {
-		if !c.electing[g.Name] {
+		if trust && !c.electing[g.Name] {
 			c.checkMaster(now, g)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/health"
 	"github.com/goddard-mq/goddard/internal/cluster/lease"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -35,6 +36,7 @@ type Heartbeat struct {
 	Full          bool          // it cannot accept messages as master, mostly because its disk is full
 	SinceResponse time.Duration // since the broker has received a response from this controller
 	Timeout       time.Duration // of a RocketMQ broker; 0: masterTimeout
+	Health        health.Report
 	protocol.Formats
 }
 
@@ -50,6 +52,10 @@ type Liveness struct {
 	masters    map[string]int          // number of groups whose master runs on a server, see Spread
 	copying    map[string]bool         // ids of the servers with a broker that runs, but is not in sync; likewise
 	successors map[brokerKey]time.Time // since when Spread has wanted a broker as the master
+
+	verdict health.Verdict // by serverOf, see Judge
+	judged  time.Time
+	lone    map[string]*loneMaster // by group, see Keep
 
 	placement *Placement              // see Place
 	placed    map[string]*PlacedGroup // its groups by name
@@ -71,14 +77,6 @@ type contact struct {
 	stopped  bool      // it has announced as master that it stops
 }
 
-// full returns 1 for a broker that cannot accept messages, otherwise 0.
-func (c *contact) full() int {
-	if c.Full {
-		return 1
-	}
-	return 0
-}
-
 // groupTime contains the times at which a group was first seen in its present epoch.
 type groupTime struct {
 	epoch  int32
@@ -88,11 +86,14 @@ type groupTime struct {
 	began  time.Time   // the times of leases are counted from here
 	lease  lease.Lease // of the master
 	ending lease.Lease // the lease is not extended until then, because another master is to be elected
+
+	fittest time.Time // when there was no healthier broker than the master
+	relief  *Handover // the last result of relieve
 }
 
 // NewLiveness returns a Liveness that has not heard of any broker.
 func NewLiveness() *Liveness {
-	return &Liveness{brokers: map[brokerKey]*contact{}, groups: map[string]*groupTime{}, masters: map[string]int{}, copying: map[string]bool{}, successors: map[brokerKey]time.Time{}}
+	return &Liveness{brokers: map[brokerKey]*contact{}, groups: map[string]*groupTime{}, masters: map[string]int{}, copying: map[string]bool{}, successors: map[brokerKey]time.Time{}, lone: map[string]*loneMaster{}}
 }
 
 // Heard stores a heartbeat of the registered process. A registration counts as one.
@@ -175,6 +176,7 @@ func (l *Liveness) Restart(now time.Time) {
 		g.since = now
 	}
 	clear(l.successors)
+	clear(l.lone)
 	l.began = now
 }
 
@@ -185,7 +187,7 @@ func (l *Liveness) Leads() { clear(l.groups) }
 func (l *Liveness) timeOf(now time.Time, g *Group) *groupTime {
 	t := l.groups[g.Name]
 	if t == nil || t.epoch != g.Epoch || t.master != g.Master {
-		t = &groupTime{epoch: g.Epoch, master: g.Master, since: now, began: now}
+		t = &groupTime{epoch: g.Epoch, master: g.Master, since: now, began: now, fittest: now}
 		t.lease.Extend(0, lease.Granted)
 		l.groups[g.Name] = t
 	}
@@ -300,7 +302,7 @@ func (l *Liveness) Elect(now time.Time, g *Group, except int64) (*Elect, error) 
 }
 
 // Choose returns the election of the best master for a group: a live member of the in-sync set. except is a broker that must
-// not be elected, 0: none. The other live members stay in the in-sync set. The error is an *ElectionError.
+// not be elected, 0: none. The other live members stay in the in-sync set, see startingSet. The error is an *ElectionError.
 func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error) {
 	if g.Epoch == 0 {
 		return l.chooseFirst(now, g)
@@ -332,10 +334,10 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 			"only these brokers have all messages, and none can be master: %v. If they do not come back, 'goddard cluster elect %s --lossy' shows what another broker lacks, and makes it the master",
 			missing, g.Name)}
 	}
-	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: best.ID, InSync: idsOf(live)}, nil
+	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: best.ID, InSync: l.startingSet(now, g, best, live)}, nil
 }
 
-// best returns a broker that was heard of, with the most data, then the lowest priority value, then the one that the placement prefers, then on
+// best returns a broker that was heard of, with the best health and the most data, then the lowest priority value, then the one that the placement prefers, then on
 // the server with the fewest masters, then the lowest id; nil if there is none.
 func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) *Replica {
 	from = slices.DeleteFunc(slices.Clone(from), func(r *Replica) bool { return r.ID == except })
@@ -350,7 +352,7 @@ func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) 
 			}
 			return 1
 		}
-		return cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd), cmp.Compare(x.full(), y.full()), cmp.Compare(x.Priority, y.Priority),
+		return cmp.Or(l.compareCandidates(now, g, a, b), cmp.Compare(x.Priority, y.Priority),
 			cmp.Compare(l.preference(g, a), l.preference(g, b)), cmp.Compare(l.masters[serverOf(a)], l.masters[serverOf(b)]), cmp.Compare(a.ID, b.ID))
 	})
 }

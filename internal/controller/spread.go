@@ -14,20 +14,21 @@ import (
 const (
 	spreadWait    = time.Minute
 	newSpreadWait = 3 * time.Second
-	fullWait      = time.Second // if the present master cannot accept messages, or its group leaves its server
+	leaveWait     = time.Second // if the group leaves the server of its master
 )
 
 // Handover is a planned switch of the master of a group.
 type Handover struct {
-	Group string
-	Epoch int32
-	To    int64 // id of the next master
+	Group  string
+	Epoch  int32
+	To     int64 // id of the next master
+	Urgent bool  // the present master is not healthy, see protocol.HealthAdvice
 }
 
 // Spread returns the next planned switch, so that all servers have masters and accept messages; nil if there is none now. A server hands
 // over a group only to one that is the master of at least two groups less. So each switch makes the difference smaller, and none is
-// reverted by the next one. A master that cannot accept messages hands over to any broker that can. A placed group goes to its preferred
-// master instead. Spread must be called regularly.
+// reverted by the next one. A placed group goes to its preferred master instead. Switches for the health of a master come first, see
+// relieve. Spread must be called regularly.
 func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 	clear(l.masters)
 	clear(l.copying)
@@ -43,8 +44,10 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			}
 		}
 	}
+	var relief *Handover
 	fewest := 0
 	for _, g := range groups {
+		relief = cmp.Or(relief, l.relieve(now, g))
 		for _, r := range g.Replicas {
 			key := brokerKey{g.Name, r.ID}
 			if !l.isBetter(now, g, r) {
@@ -55,8 +58,8 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			if r.Registration == 1 {
 				wait = newSpreadWait
 			}
-			if l.contactOf(now, g, g.Replica(g.Master)).Full || l.masterLeaves(g) {
-				wait = fullWait
+			if l.masterLeaves(g) {
+				wait = leaveWait
 			}
 			since, known := l.successors[key]
 			if !known {
@@ -68,11 +71,11 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			}
 		}
 	}
-	return next
+	return cmp.Or(relief, next)
 }
 
-// isBetter reports whether a broker can become the master of its group at once, and either the present master cannot accept messages, or
-// its server has at least two masters more, or the placement prefers the broker. Operators can prefer the present one by its priority. A server that still copies other groups is
+// isBetter reports whether a broker can become the master of its group at once, is healthy, and either the server of the present master
+// has at least two masters more, or the placement prefers the broker. Operators can prefer the present one by its priority. A server that still copies other groups is
 // not better: its network or disk may be fully used.
 func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	master := g.Replica(g.Master)
@@ -80,7 +83,7 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 		return false
 	}
 	old, next := l.contactOf(now, g, master), l.contactOf(now, g, r)
-	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || next.Full {
+	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || l.handicapOf(now, g, r) != healthy || l.healthier(now, g, master, r) {
 		return false
 	}
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {
@@ -90,7 +93,7 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	if l.placed[g.Name] != nil {
 		wanted = l.preference(g, r) == 0
 	}
-	return old.Full || wanted && next.Priority <= old.Priority && !l.copying[r.Server]
+	return wanted && next.Priority <= old.Priority && !l.copying[r.Server]
 }
 
 // serverOf returns a text that is the same for all brokers of a server.

@@ -38,8 +38,10 @@ func (s *Store) ConfirmWith(current func() int64) { s.log.ConfirmWith(current) }
 // Failed returns the I/O error after which the log accepts nothing until it is opened again, or nil. Its last records may not be on disk.
 func (s *Store) Failed() error { return s.log.Err() }
 
-// Stuck returns how long the current write or sync of the log has taken so far, or 0 if there is none.
-func (s *Store) Stuck() time.Duration { return max(s.log.WriteElapsed(), s.log.SyncElapsed()) }
+// Stuck returns how long the current write, sync or probe of the log has taken so far, or 0 if there is none.
+func (s *Store) Stuck() time.Duration {
+	return max(s.log.WriteElapsed(), s.log.SyncElapsed(), s.log.ProbeElapsed())
+}
 
 // FailWaiting notifies the senders of all messages that wait for followers. The messages stay in the log.
 func (s *Store) FailWaiting(err error) { s.log.FailWaiting(ServiceNotAvailable, err) }

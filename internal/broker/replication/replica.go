@@ -55,10 +55,12 @@ func (r Role) String() string { return [...]string{"waiting", "follower", "maste
 //  3. stores Decision.Epoch on disk, so that the replica never acts in an older epoch again, also after a restart,
 //  4. calls Begin, and acts as Role returns.
 type Replica struct {
-	id       int64
-	epoch    int32 // in which it acts or acted last; on disk
-	role     Role
-	decision Decision // the newest one
+	id        int64
+	epoch     int32 // in which it acts or acted last; on disk
+	role      Role
+	decision  Decision // the newest one
+	avoided   []int64  // see Avoid
+	minCopies int
 
 	// Of a master:
 	followers  map[int64]*copyState // by id
@@ -78,6 +80,7 @@ type copyState struct {
 	lost         bool          // its connection was closed
 	target       int64         // the end of the log when it last had everything up to the previous target
 	reached      time.Duration // when this was
+	lag          time.Duration // how long it needed for the previous target
 	slow         bool          // it has not reached the target for longer than catchUpTimeout
 	joining      bool          // the master waits for it, so that it can join the in-sync set
 	joinAt       int64         // then it needs the log up to here; -1: see Tick
@@ -178,7 +181,7 @@ func (r *Replica) Report(id, registration, offset int64, now time.Duration) {
 	}
 	f := r.followers[id]
 	if f == nil {
-		f = &copyState{}
+		f = &copyState{reached: now}
 		r.followers[id] = f
 	}
 	if f.registration != registration {
@@ -196,6 +199,43 @@ func (r *Replica) Disconnected(id int64) {
 
 // failed reports whether a follower does not respond.
 func (f *copyState) failed(now time.Duration) bool { return f.lost || now-f.heard > MemberTimeout }
+
+// keepsUp reports whether a follower can stay in the in-sync set. f may be nil.
+func (f *copyState) keepsUp(now time.Duration) bool { return f != nil && !f.failed(now) && !f.slow }
+
+// Avoid sets the followers that would slow the in-sync set. They continue to copy, but are members only while the set would otherwise
+// have fewer than two, or fewer than minCopies.
+func (r *Replica) Avoid(ids []int64, minCopies int) { r.avoided, r.minCopies = ids, max(minCopies, 2) }
+
+// spares reports whether a follower is avoided, and the in-sync set has enough members without such followers.
+func (r *Replica) spares(id int64, now time.Duration) bool {
+	if !slices.Contains(r.avoided, id) {
+		return false
+	}
+	copies := 0
+	for _, member := range r.decision.InSync {
+		if member == r.id || r.followers[member].keepsUp(now) && !slices.Contains(r.avoided, member) {
+			copies++
+		}
+	}
+	return copies >= r.minCopies
+}
+
+// Lags returns by id how long the followers of a master need to report a message, as of the last Tick. It leaves out those that are still
+// catching up, unless they are avoided.
+func (r *Replica) Lags() map[int64]time.Duration {
+	if r.role != RoleMaster {
+		return nil
+	}
+	lags := map[int64]time.Duration{}
+	for id, f := range r.followers {
+		near := f.registration != 0 && f.reported >= r.joinLength && f.target-f.reported <= joinGap
+		if id != r.id && (near || slices.Contains(r.decision.InSync, id) || slices.Contains(r.avoided, id)) {
+			lags[id] = max(f.lag, r.ticked-f.reached, TickInterval) - TickInterval
+		}
+	}
+	return lags
+}
 
 // Tick checks which followers have failed, and which ones can join the in-sync set. A master calls it every TickInterval, and may call
 // it more often. logEnd is the end of the log, read after the log has begun to wait for all replicas in Needed: a follower can join
@@ -222,11 +262,11 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 			continue
 		}
 		if f.reported >= f.target {
-			f.target, f.reached = logEnd, now
+			f.target, f.reached, f.lag = logEnd, now, now-f.reached
 		}
 		f.slow = now-f.reached > catchUpTimeout
 		switch {
-		case f.failed(now) || f.slow || f.registration == 0 || slices.Contains(r.decision.InSync, id):
+		case f.failed(now) || f.slow || f.registration == 0 || slices.Contains(r.decision.InSync, id) || r.spares(id, now):
 			f.joining = false
 		case f.joining && f.joinAt < 0:
 			f.joinAt = max(logEnd, r.joinLength)
@@ -315,7 +355,7 @@ func (r *Replica) Request(now time.Duration) *Request {
 	d := &r.decision
 	var members []int64
 	for _, id := range d.InSync {
-		if f := r.followers[id]; id == r.id || f != nil && !f.failed(now) && !f.slow {
+		if f := r.followers[id]; id == r.id || f.keepsUp(now) && !r.spares(id, now) {
 			members = append(members, id)
 		}
 	}

@@ -54,7 +54,7 @@ type Timings struct {
 	Connect time.Duration // longest pause of a slave without controllers between two attempts to connect to its master
 	Repair  time.Duration // between two attempts to replace the same damaged record
 	Reopen  time.Duration // at least between two times that the broker is opened again
-	Stuck   time.Duration // how long a write or sync may take before another broker becomes the master
+	Stuck   time.Duration // how long a write or sync may take before the disk counts as hung
 	// Report is how long a broker tries to register before it reports that it cannot: controllers that were started together need a moment
 	// to elect their leader.
 	Report time.Duration

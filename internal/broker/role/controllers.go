@@ -238,15 +238,17 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 	self := f.d.Broker()
 	_, end := f.store.LogRange()
 	id, epoch, confirmed := f.identity.ID, f.epoch(), f.store.Readable()
-	sent := f.now()
+	report, sent := f.healthReport(), f.now()
 	req := &remoting.Command{Code: protocol.BrokerHeartbeat, Header: header.Of(&protocol.BrokerHeartbeatRequest{
 		Formats:     f.formats(),
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerAddr: f.addr(), BrokerID: &id, Epoch: &epoch, MaxOffset: &end,
-		ConfirmOffset: &confirmed, ElectionPriority: &f.d.Config().Priority,
-		Registration: f.registration, IsMaster: f.Leads(), Full: f.store.Writable() != nil || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
+		ConfirmOffset: &confirmed, HealthReport: report, ElectionPriority: &f.d.Config().Priority,
+		Registration: f.registration, IsMaster: f.Leads(), Full: report.Unwritable || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
 	})}
 	f.addCluster(req)
 	resp, err := f.d.Client.Call(ctx, addr, req)
+	took := f.now() - sent
+	f.vitals.noteRoundTrip(addr, took, err != nil && took < controllerTimeout/2)
 	switch {
 	case err != nil:
 		return false
@@ -275,7 +277,10 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 		f.learnRegistrations(set.Registrations)
 	}
 	var h protocol.ReplicaHeartbeatResponse
-	if header.Decode(resp.Fields, &h) == nil && h.HandOver {
+	if header.Decode(resp.Fields, &h) != nil {
+		return true
+	}
+	if f.vitals.setAdvice(h.HealthAdvice); h.HandOver {
 		background.Notify(f.handOver)
 	}
 	if h.Lease {
@@ -304,7 +309,11 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 	if err := javajson.Unmarshal(resp.Body, &set); err != nil || set.Epoch == 0 {
 		return
 	}
-	f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
+	if len(r.InSync) == 1 && len(set.Members) > 1 {
+		f.kept.Failed(f.log, slog.LevelInfo, "no follower keeps up, but they run: messages wait, so that they have a second copy", "members", set.Members)
+	} else {
+		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
+	}
 	f.learn(replication.Decision{Epoch: r.Epoch, Master: f.identity.ID, SetEpoch: set.Epoch, InSync: set.Members}, f.addr())
 	f.mu.Lock()
 	f.replica.Answered()

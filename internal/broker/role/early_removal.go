@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// handOverWait is how long a master with a full disk keeps messages that are not expired, so that the controllers can choose a broker whose
-// disk has space.
+// handOverWait is how long a master with a full disk keeps messages that are not expired, so that controllers that give no advice can choose
+// a broker whose disk has space.
 const handOverWait = 5 * time.Second
 
 // mayRemoveEarly returns the physical offset up to which messages may be removed before they are expired, because the disk is full. Only the
@@ -26,10 +26,14 @@ func (f *failover) mayRemoveEarly() int64 {
 		}
 		return info.LogBegin
 	}
+	advice, _ := f.vitals.currentAdvice()
+	if advice.RoomElsewhere { // that broker becomes the master instead
+		return 0
+	}
 	f.mu.Lock()
 	alone := f.replica == nil || len(f.replica.Decision().InSync) < 2
 	f.mu.Unlock()
-	if alone || f.store.Writable() == nil {
+	if alone || advice.Judged || f.store.Writable() == nil {
 		f.fullSince = time.Time{}
 		return math.MaxInt64
 	}

@@ -36,6 +36,7 @@ type failover struct {
 	epochs   *replication.EpochFile
 	lostLog  *replication.LostParts
 	damage   logRepair
+	vitals   vitals
 	instance string // random, identifies this start
 	previous string // earlier starts, see replication.Saved
 	suspect  string // why messages may be missing that this broker has confirmed; "" if there is no reason
@@ -48,6 +49,7 @@ type failover struct {
 	unreachable faultlog.Fault // controllers
 	foreign     faultlog.Fault // a controller belongs to another cluster
 	disk        faultlog.Fault // it does not work, although this broker is the master
+	kept        faultlog.Fault // the controllers do not let this master continue alone
 	unelected   faultlog.Fault // there is no other master, although this one has resigned
 
 	ready        chan struct{} // closed when the controller has admitted the broker
@@ -279,7 +281,7 @@ func (f *failover) run(ctx context.Context) error {
 		f.d.Registrar.RoleChanged()
 	}
 	close(f.ready)
-	return background.RunAll(ctx, f.heartbeats, f.followDecisions)
+	return background.RunAll(ctx, f.measure, f.heartbeats, f.followDecisions)
 }
 
 // followDecisions changes the role of the broker when the controller has decided so.
@@ -413,9 +415,12 @@ func (f *failover) unready() string {
 		}
 		return "not registered with the controllers yet"
 	}
+	_, avoided := f.vitals.currentAdvice()
 	switch d := f.replica.Decision(); {
 	case d.Master == 0:
 		return "the group has no master"
+	case !slices.Contains(d.InSync, f.identity.ID) && slices.Contains(avoided, f.identity.ID):
+		return "not in the in-sync set of the group, because this server is impaired: see 'goddard cluster describe'"
 	case !slices.Contains(d.InSync, f.identity.ID):
 		return "not in the in-sync set of the group yet, copying messages"
 	case f.replica.Role() == replication.RoleWaiting:

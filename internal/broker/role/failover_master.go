@@ -31,7 +31,7 @@ func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	return nil
 }
 
-// resignPause is the time between two attempts of a master whose disk does not work to find another master.
+// resignPause is the time between two attempts of a master that is not healthy to find another master.
 const resignPause = time.Second
 
 // handOverPause is the time between two attempts to hand over the group. The master accepts no messages during each of them.
@@ -47,20 +47,19 @@ func (f *failover) watch(ctx context.Context) error {
 	tick := time.NewTicker(replication.TickInterval)
 	defer tick.Stop()
 	for {
+		handOver := false
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		case <-f.lost: // messages wait for it
 		case <-f.handOver:
-			if f.Leads() && time.Since(handedOver) > handOverPause {
-				handedOver = time.Now()
-				f.log.Info("another broker becomes the master")
-				asking.Go(func() { f.resign(resignWait, true) })
-			}
+			handOver = true
 		}
+		advice, avoided := f.vitals.currentAdvice()
 		_, end := f.store.LogRange()
 		f.mu.Lock()
+		f.replica.Avoid(avoided, f.leastCopies())
 		f.replica.Tick(f.now(), end)
 		request, isolated, ahead := f.replica.Request(f.now()), f.replica.Isolated(f.now()), f.replica.HasSuccessor(end, f.now())
 		f.mu.Unlock()
@@ -70,14 +69,22 @@ func (f *failover) watch(ctx context.Context) error {
 			f.d.Isolated()
 			f.store.FailWaiting(ErrIsolated)
 		}
-		fault := f.store.Failed()
-		if stuck := f.store.Stuck(); fault == nil && ahead && stuck > f.d.Timings.Stuck {
-			fault = fmt.Errorf("a write or sync of the log has taken %s so far", stuck.Round(time.Millisecond))
-		}
-		if f.Leads() && time.Since(resignedAt) > resignPause && fault != nil {
+		// With weak settings, followers may lack acknowledged messages, so even an urgent switch has to wait for them.
+		urgent := handOver && advice.Urgent
+		switch fault := f.logFault(ahead && (urgent || !advice.Judged)); {
+		case !f.Leads() || time.Since(resignedAt) <= resignPause:
+		case fault != nil:
 			resignedAt = time.Now()
 			f.disk.Failed(f.log, slog.LevelError, "the disk of this broker does not work, another one has to become the master", "err", fault)
 			asking.Go(func() { f.resign(0, false) })
+		case urgent && !f.weak:
+			resignedAt = time.Now()
+			f.log.Info("a healthier broker becomes the master")
+			asking.Go(func() { f.resign(resignWait, false) })
+		case handOver && time.Since(handedOver) > handOverPause:
+			handedOver = time.Now()
+			f.log.Info("another broker becomes the master")
+			asking.Go(func() { f.resign(resignWait, true) })
 		}
 		if request == nil {
 			continue
@@ -91,6 +98,15 @@ func (f *failover) watch(ctx context.Context) error {
 		default:
 		}
 	}
+}
+
+// logFault returns why the master resigns without waiting for its log, or nil. A log that hangs counts only with orHangs: the other disks
+// may be as slow, which the controllers know unless they are of a release without verdicts.
+func (f *failover) logFault(orHangs bool) error {
+	if stuck := f.store.Stuck(); orHangs && stuck > f.d.Timings.Stuck {
+		return fmt.Errorf("a write or sync of the log has taken %s so far", stuck.Round(time.Millisecond))
+	}
+	return f.store.Failed()
 }
 
 // update releases the messages that all needed followers have, or enough of them, and determines what new ones wait for.

@@ -46,6 +46,8 @@ type Deps struct {
 	Groups int
 	// Copying, if set, reports whether the group moves to this server, and returns the value of replication.Membership.Rate.
 	Copying func() (moving bool, rate int64)
+	// ClockOffset, if set, returns how far the clock of the machine is ahead of most other servers.
+	ClockOffset func() time.Duration
 	// Tier reports whether the group has messages in a tiered store, and whether this broker has such a store.
 	Tier func() (needed, configured bool)
 	// Mirror is nil if the group was never mirrored.

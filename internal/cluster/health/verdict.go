@@ -31,11 +31,15 @@ type Record struct {
 	Symptom       // the last one that has lasted
 	Acute    bool // the server has Symptom now
 
+	silent    bool      // none of its brokers reports
 	onset     time.Time // since then it has had symptoms without a break; zero: it has none
 	lastBad   time.Time // its probation counts from here
 	lagged    time.Time // when it last had the symptom SlowMaster
 	probation time.Duration
 }
+
+// OnProbation reports whether an impaired server reports no lasting symptom any more.
+func (r Record) OnProbation() bool { return r.Impaired && !r.Acute && !r.silent }
 
 // Slows reports whether a server should stay out of in-sync sets that have enough other members.
 func (r Record) Slows() bool { return r.Impaired && r.Cause.slows() }
@@ -101,6 +105,7 @@ func worstSymptoms(groups [][]Broker) map[string]Symptom {
 
 // observe returns the record after one more observation. reports is false if no broker of the server runs.
 func (r Record) observe(now time.Time, s Symptom, reports bool) Record {
+	r.silent = !reports
 	if s.Cause != "" {
 		if r.onset.IsZero() {
 			r.onset = now

@@ -25,6 +25,7 @@ type Handles struct {
 	fs          vfs.FS
 	limit       int
 	sharedLimit int64 // of idleFiles
+	failedReads atomic.Int64
 
 	mu     vsync.Mutex
 	closed bool

@@ -67,7 +67,11 @@ func (l *Log) deliver(g *group, status Status) {
 // write writes the records of a group to the files. The error is a prepareError if nothing was written.
 func (l *Log) write(g *group) error {
 	l.writeFrom.Store(max(int64(time.Since(l.epoch)), 1))
-	defer l.writeFrom.Store(0)
+	defer func() {
+		l.Stats.Writes.Add(1)
+		l.Stats.WriteTime.Add(int64(l.WriteElapsed()))
+		l.writeFrom.Store(0)
+	}()
 	if g.end > l.reserved.Load() {
 		if err := l.reserve(g.end); err != nil {
 			return err

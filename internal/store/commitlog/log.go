@@ -100,6 +100,7 @@ type Log struct {
 	broken    atomic.Pointer[error]
 	writeFrom atomic.Int64 // start of the current write, ns since the epoch; 0: none
 	syncFrom  atomic.Int64 // the same for the current sync
+	probeFrom atomic.Int64 // the same for the current Probe
 	lastTime  atomic.Int64 // store time of the newest written record, ms
 	flushTime atomic.Int64 // store time of the newest flushed record, ms
 
@@ -297,6 +298,16 @@ func (l *Log) WriteElapsed() time.Duration { return l.elapsed(&l.writeFrom) }
 
 // SyncElapsed returns how long the current sync has taken so far, or 0 if there is none.
 func (l *Log) SyncElapsed() time.Duration { return l.elapsed(&l.syncFrom) }
+
+// ProbeElapsed returns how long the current Probe has taken so far, or 0 if there is none.
+func (l *Log) ProbeElapsed() time.Duration { return l.elapsed(&l.probeFrom) }
+
+// Probe opens the newest file of the log and reads from it. Consumers that keep up read from memory, and would not show that this fails.
+func (l *Log) Probe() error {
+	l.probeFrom.Store(max(int64(time.Since(l.epoch)), 1))
+	defer l.probeFrom.Store(0)
+	return l.files.Probe(max(l.written.Load()-1, 0))
+}
 
 func (l *Log) elapsed(start *atomic.Int64) time.Duration {
 	if from := start.Load(); from != 0 {

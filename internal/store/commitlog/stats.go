@@ -33,12 +33,14 @@ var SyncBounds = histogram.Bounds{
 
 // Stats are counters since startup.
 type Stats struct {
-	Appended atomic.Int64 // messages
-	Bytes    atomic.Int64
-	Failed   atomic.Int64        // accepted appends that failed later
-	PutTimes histogram.Histogram // ns, with PutBounds
-	Syncs    histogram.Histogram // ns, with SyncBounds
-	PutMax   atomic.Int64        // ns
+	Appended  atomic.Int64 // messages
+	Bytes     atomic.Int64
+	Failed    atomic.Int64        // accepted appends that failed later
+	PutTimes  histogram.Histogram // ns, with PutBounds
+	Syncs     histogram.Histogram // ns, with SyncBounds
+	Writes    atomic.Int64        // groups
+	WriteTime atomic.Int64        // of all Writes, ns
+	PutMax    atomic.Int64        // ns
 }
 
 func (s *Stats) stored(messages int, bytes int64, took time.Duration) {

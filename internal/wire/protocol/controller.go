@@ -31,7 +31,8 @@ type MasterInfo struct {
 // ReplicaHeartbeatResponse is the header of the response of a controller to BROKER_HEARTBEAT (904). The body is the SyncStateSet.
 type ReplicaHeartbeatResponse struct {
 	MasterInfo
-	// HandOver is set if the master should resign, because another server has too few masters, or an administrator wants another one. Goddard.
+	HealthAdvice
+	// HandOver is set if the master should resign, because its server is impaired, another server has too few masters, or an administrator wants another one. Goddard.
 	HandOver bool `header:"handOver,omitempty"`
 	// Lease extends the lease of the master: see RegisterReplicaRequest. Goddard.
 	Lease bool `header:"lease,omitempty"`

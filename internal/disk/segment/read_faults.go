@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package segment
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+)
+
+// FailedReads returns how many reads of the files of this cache the disk has failed.
+func (h *Handles) FailedReads() int64 { return h.failedReads.Load() }
+
+func (h *Handles) read(file vfs.File, p []byte, at int64) (int, error) {
+	n, err := file.ReadAt(p, at)
+	if err != nil && !errors.Is(err, io.EOF) {
+		h.failedReads.Add(1)
+	}
+	return n, err
+}
+
+// Probe opens the file that contains off with a new descriptor, and reads that byte. A missing file is no error.
+func (f *Files) Probe(off int64) error {
+	file, err := f.handles.fs.Open(f.Path(off), os.O_RDONLY)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		f.handles.failedReads.Add(1)
+		return err
+	}
+	_, err = f.handles.read(file, make([]byte, 1), off-f.Start(off))
+	return errors.Join(err, file.Close())
+}
