@@ -100,7 +100,11 @@ func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 	} {
 		t.Run(c.client, func(t *testing.T) {
 			h := newLater()
-			addr, s := serve(t, h, func(c *Config) { c.holdLimit = time.Minute })
+			var drained atomic.Bool
+			addr, s := serve(t, handlerFunc(func(x *Exchange) {
+				drained.Store(x.Conn.refusing)
+				h.ServeCommand(x)
+			}), func(c *Config) { c.holdLimit = time.Minute })
 			p := dial(t, addr)
 			send := func(number, flag int32) {
 				frame, err := AppendFrame(nil, &Command{Code: number, Opaque: number, Flag: flag, Language: c.language, Version: c.version})
@@ -114,9 +118,12 @@ func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 			down := make(chan error, 1)
 			go func() { down <- s.Shutdown(bounded(t)) }()
 			conn := s.watchdog.list(nil)[0]
-			eventually(t, "the connection is drained", conn.draining.Load)
-			send(3, FlagOneway)
-			<-h.came
+			// conn.draining is set earlier, while the reader still serves requests as usual.
+			eventually(t, "a oneway request is served while the connection is drained", func() bool {
+				send(3, FlagOneway)
+				<-h.came
+				return drained.Load()
+			})
 			send(2, 0)
 			if c.second != codeGoAway {
 				<-h.came
