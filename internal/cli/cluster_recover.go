@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -47,7 +46,7 @@ func newClusterRecover() *cobra.Command {
 			if err := others.use(namedCluster{}); err != nil {
 				return err
 			}
-			addr, brokers, err := node.RecoverCluster(cmd.Context(), environ.Env{}, dir, others.tls)
+			addr, brokers, err := node.RecoverCluster(cmd.Context(), envOf(cmd.Context()), dir, others.tls)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
@@ -28,6 +29,7 @@ const defaultNameServer = "127.0.0.1:9876"
 
 // connection holds what client commands need to connect to a cluster.
 type connection struct {
+	env         environ.Env
 	nameServers []string
 	credentials signing.Credentials
 	keyFile     string           // of the cluster, from the context
@@ -42,6 +44,7 @@ func (c *connection) addTo(cmd *cobra.Command) {
 	cmd.Flags().SetNormalizeFunc(rocketMQNames)
 	c.errOut = cmd.ErrOrStderr
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		c.env = envOf(cmd.Context())
 		if cmd.Flags().Changed("nameserver") {
 			return c.use(namedCluster{NameServers: c.nameServers})
 		}
@@ -62,13 +65,13 @@ func (c *connection) addTo(cmd *cobra.Command) {
 // admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
 func (c *connection) admin(timeout time.Duration) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
-	key, err := clusterkey.Open(clusterkey.Config{File: cmp.Or(os.Getenv(config.EnvName("cluster-key-file")), c.keyFile), Optional: c.tls == nil})
+	key, err := clusterkey.Open(clusterkey.Config{File: cmp.Or(os.Getenv(config.EnvName("cluster-key-file")), c.keyFile), Optional: c.tls == nil, Dialer: c.env.Network})
 	if err != nil {
 		return nil, err
 	}
 	cfg := admin.Config{NameServers: c.nameServers, Timeout: timeout, Credentials: c.credentials, Dial: key.Dial}
 	if c.tls != nil && !key.Shared() {
-		cfg.Dial = tlsconfig.Dialer(c.tls)
+		cfg.Dial = tlsconfig.DialerOver(c.env.Dial, c.tls)
 	}
 	if c.errOut != nil {
 		cfg.Notice = func(text string) { _, _ = fmt.Fprintln(c.errOut(), "goddard: "+text) }
@@ -78,7 +81,11 @@ func (c *connection) admin(timeout time.Duration) (*admin.Conn, error) {
 
 // option returns the option for clients that connect to the cluster.
 func (c *connection) option() client.Option {
-	return client.Options(client.NameServers(c.nameServers...), client.SignWith(client.Credentials(c.credentials)), client.TLS(c.tls))
+	option := client.Options(client.NameServers(c.nameServers...), client.SignWith(client.Credentials(c.credentials)), client.TLS(c.tls))
+	if c.env.Network != nil {
+		return client.Options(option, client.Dialer(c.env.Dial))
+	}
+	return option
 }
 
 // addrList is a flag with a list of addresses. If it is given again, it replaces the list.

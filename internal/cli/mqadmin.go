@@ -18,7 +18,7 @@ func newMQAdmin(began *bool) *cobra.Command {
 		Short:              "Run a command of RocketMQ's mqadmin, without a JVM",
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c := connection{errOut: cmd.ErrOrStderr}
+			c := connection{env: envOf(cmd.Context()), errOut: cmd.ErrOrStderr}
 			open := func(addrs string) (*admin.Conn, error) {
 				*began = true
 				err := c.useDefault(splitAddrs(addrs))

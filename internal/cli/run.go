@@ -28,6 +28,7 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 	f.addTo(cmd, r)
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		f.env = envOf(cmd.Context())
 		s, err := f.load(cmd.Flags(), r, os.Environ())
 		if err != nil {
 			return err
@@ -70,15 +71,12 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 		return err
 	}
 	logger = slog.New(faultlog.Limit(logger.Handler(), linesPerMinute))
-	defer surviveTerminal(func() { r.reload(ctx, logger) })()
+	if ownsProcess(ctx) {
+		defer surviveTerminal(func() { r.reload(ctx, logger) })()
+		tuneProcess(logger)
+	}
 	for _, warning := range slices.Concat(s.warnings, s.node.AccessNotices()) {
 		logger.Warn(warning)
-	}
-	if limit := node.TuneMemory(); limit > 0 {
-		logger.Debug("memory limit taken from the container", "bytes", limit)
-	}
-	if err := node.TuneTimerSlack(); err != nil {
-		logger.Debug("cannot set the timer slack, which saves CPU time; this needs a binary built with CGO_ENABLED=0", "err", err)
 	}
 	b := thisBuild()
 	s.node.Logger, s.node.Version, s.node.Revision = logger, b.version, b.revision
@@ -106,6 +104,16 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 	}
 	logger.Info("stopped")
 	return nil
+}
+
+// tuneProcess configures the garbage collector and the timers for a server.
+func tuneProcess(logger *slog.Logger) {
+	if limit := node.TuneMemory(); limit > 0 {
+		logger.Debug("memory limit taken from the container", "bytes", limit)
+	}
+	if err := node.TuneTimerSlack(); err != nil {
+		logger.Debug("cannot set the timer slack, which saves CPU time; this needs a binary built with CGO_ENABLED=0", "err", err)
+	}
 }
 
 // hint adds the flags that solve the problem to an error.

@@ -16,10 +16,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/environ"
 )
 
 // serverFlags are the flags of the commands that start servers.
 type serverFlags struct {
+	env environ.Env // see WithEnv
+
 	data             string
 	console          bool
 	configFile       string

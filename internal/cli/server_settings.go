@@ -56,6 +56,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		return nil, err
 	}
 	s = &settings{node: node.Defaults(r.nameServer, r.broker), proxyFile: proxyFile}
+	s.node.Env = f.env
 	s.node.LoadFurther = func(own []config.KV) (node.Config, error) {
 		further, err := f.load(flags, r, environ, own...)
 		if err != nil {

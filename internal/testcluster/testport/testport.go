@@ -2,10 +2,11 @@
 // Copyright The Goddard Authors
 
 // Package testport provides ports for servers that a test stops and starts again. While such a server is stopped, no other test and no
-// outgoing connection gets its port.
+// outgoing connection gets its port. Helpers that listen and dial through this package also work in virtual time, see virtual.Test.
 package testport
 
 import (
+	"context"
 	"net"
 	"testing"
 )
@@ -30,7 +31,11 @@ func Listen(t testing.TB) net.Listener {
 // ListenAt listens on an address that the test has got from Reserve or Listen.
 func ListenAt(t testing.TB, addr string) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", addr)
+	listen := new(net.ListenConfig).Listen
+	if n := NetworkOf(t); n != nil {
+		listen = n.Listen
+	}
+	l, err := listen(context.Background(), "tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
