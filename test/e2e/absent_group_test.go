@@ -11,12 +11,17 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The only server of a group fails. Name servers then have no trace of the group, and no command may pretend that its result is complete.
 func TestCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testCommandsWhileNoBrokerOfAGroupRuns)
+}
+
+func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "1")
 	c.startAll()
 	p := c.settled(3, 1)
@@ -112,8 +117,9 @@ groups:
 }
 
 // The controllers keep the broker of a disk that was replaced, but nothing shows it, also when its server has another address.
-func TestReplacedDiskLeavesNoBroker(t *testing.T) {
-	t.Parallel()
+func TestReplacedDiskLeavesNoBroker(t *testing.T) { virtual.Test(t, testReplacedDiskLeavesNoBroker) }
+
+func testReplacedDiskLeavesNoBroker(t *testing.T) {
 	c, _ := filledCluster(t)
 	s := c.servers[2]
 	s.kill()
@@ -140,13 +146,14 @@ func TestReplacedDiskLeavesNoBroker(t *testing.T) {
 }
 
 // The master of a group changes while topic shrink waits for a consumer group.
-func TestShrinkFollowsAFailover(t *testing.T) {
-	t.Parallel()
+func TestShrinkFollowsAFailover(t *testing.T) { virtual.Test(t, testShrinkFollowsAFailover) }
+
+func testShrinkFollowsAFailover(t *testing.T) {
 	c := startCluster(t, 3)
 	master := c.master()
 	c.awaitSharing(c.servers, brokerName)
 	c.admin("topic create orders -q 2")
-	a, err := admin.New(admin.Config{NameServers: strings.Split(c.clients().nameServer, ";")})
+	a, err := admin.New(admin.Config{NameServers: strings.Split(c.clients().nameServer, ";"), Dial: testport.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +171,10 @@ func TestShrinkFollowsAFailover(t *testing.T) {
 
 // Without a majority of the controllers, nothing would delete a topic in the groups that do not run.
 func TestDeletionIsRefusedIfItWouldStayHalfDone(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDeletionIsRefusedIfItWouldStayHalfDone)
+}
+
+func testDeletionIsRefusedIfItWouldStayHalfDone(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "1")
 	c.startAll()
 	c.settled(3, 1)

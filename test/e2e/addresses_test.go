@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 var threeGroups = []string{brokerName, "broker-b", "broker-c"}
@@ -81,8 +82,9 @@ func (c *cluster) wantNoAdviceToDelete() {
 }
 
 // Servers that were joined by IP address start at other addresses: first one of them, then all, then each at that of its neighbour.
-func TestServersChangeTheirAddresses(t *testing.T) {
-	t.Parallel()
+func TestServersChangeTheirAddresses(t *testing.T) { virtual.Test(t, testServersChangeTheirAddresses) }
+
+func testServersChangeTheirAddresses(t *testing.T) {
 	c, bodies := filledCluster(t)
 	// restart starts servers with their data and with the addresses in to.
 	restart := func(to []*server, which ...int) {
@@ -119,7 +121,10 @@ func TestServersChangeTheirAddresses(t *testing.T) {
 
 // The only server that is left is recovered, and starts at another address.
 func TestRecoveredServerChangesItsAddress(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testRecoveredServerChangesItsAddress)
+}
+
+func testRecoveredServerChangesItsAddress(t *testing.T) {
 	c, bodies := filledCluster(t)
 	for _, s := range c.servers {
 		s.kill()
@@ -135,7 +140,10 @@ func TestRecoveredServerChangesItsAddress(t *testing.T) {
 
 // All that is left of a cluster is the data directory of one server, without its controller. It starts together with two empty servers.
 func TestEmptyServersDoNotBecomeMasters(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testEmptyServersDoNotBecomeMasters)
+}
+
+func testEmptyServersDoNotBecomeMasters(t *testing.T) {
 	old, bodies := filledCluster(t)
 	for _, s := range old.servers {
 		s.kill()
@@ -182,7 +190,10 @@ func TestEmptyServersDoNotBecomeMasters(t *testing.T) {
 
 // All servers have lost their controllers. Nobody is elected until an operator chooses, and then the others follow with their data.
 func TestOperatorChoosesAmongServersWithMessages(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testOperatorChoosesAmongServersWithMessages)
+}
+
+func testOperatorChoosesAmongServersWithMessages(t *testing.T) {
 	c, bodies := filledCluster(t)
 	for _, s := range c.servers {
 		s.kill()
@@ -209,8 +220,9 @@ func TestOperatorChoosesAmongServersWithMessages(t *testing.T) {
 }
 
 // With placement, each server has other groups. Each starts at the address of its neighbour.
-func TestPlacedServersChangePlaces(t *testing.T) {
-	t.Parallel()
+func TestPlacedServersChangePlaces(t *testing.T) { virtual.Test(t, testPlacedServersChangePlaces) }
+
+func testPlacedServersChangePlaces(t *testing.T) {
 	c := newCluster(t, 3, setup{})
 	complete := func() bool {
 		_, inSync := c.masters(c.servers[0], threeGroups...)

@@ -7,10 +7,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 func TestRestoreKeepsDefinitionsAndWindowsOfPlacedGroups(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testRestoreKeepsDefinitionsAndWindowsOfPlacedGroups)
+}
+
+func testRestoreKeepsDefinitionsAndWindowsOfPlacedGroups(t *testing.T) {
 	placed := func() *cluster {
 		c := newCluster(t, 3, setup{})
 		for _, s := range c.servers {

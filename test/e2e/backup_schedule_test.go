@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 func TestScheduledBackupsSurviveTheirServer(t *testing.T) {
@@ -91,7 +93,10 @@ func TestSingleServerBacksUpItsSecretKeys(t *testing.T) {
 }
 
 func TestClustersWithOneNameShareAnArchive(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testClustersWithOneNameShareAnArchive)
+}
+
+func testClustersWithOneNameShareAnArchive(t *testing.T) {
 	url := "file://" + t.TempDir()
 	scheduled := func(data, interval string, backups int) {
 		t.Helper()

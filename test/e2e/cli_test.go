@@ -5,10 +5,7 @@ package e2e
 
 import (
 	"bufio"
-	"bytes"
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -30,23 +27,19 @@ type runResult struct {
 // run runs goddard with the given standard input and waits until it exits.
 func run(t testing.TB, in string, args ...string) runResult {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
-	defer cancel()
-	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, goddard(t), args...)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environ(), strings.NewReader(in), &stdout, &stderr
-	cmd.SysProcAttr = killWithParent()
-	err := cmd.Run()
-	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
+	var stdout, stderr lockedBuffer
+	e, err := launch(t, nil, append([]string{goddard(t)}, args...), strings.NewReader(in), &stdout, &stderr)
+	if err != nil {
 		t.Fatalf("goddard %s: %v", strings.Join(args, " "), err)
 	}
-	if ctx.Err() != nil {
+	if !e.wait() {
+		_ = e.signal(syscall.SIGKILL)
 		t.Fatalf("goddard %s does not exit: %s%s", strings.Join(args, " "), stdout.String(), stderr.String())
 	}
 	if crashed.MatchString(stderr.String()) {
 		t.Errorf("goddard %s crashed: %s", strings.Join(args, " "), stderr.String())
 	}
-	return runResult{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+	return runResult{e.code, stdout.String(), stderr.String()}
 }
 
 // mustRun runs goddard like run and returns its standard output. The test fails if the exit code is not 0.

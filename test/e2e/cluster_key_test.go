@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -170,8 +171,9 @@ func (c *cluster) refusesReplica(t *testing.T, master *server) {
 }
 
 // A running cluster gets a key: its servers are restarted one after the other, twice.
-func TestClusterGetsKey(t *testing.T) {
-	t.Parallel()
+func TestClusterGetsKey(t *testing.T) { virtual.Test(t, testClusterGetsKey) }
+
+func testClusterGetsKey(t *testing.T) {
 	c := startCluster(t, 3)
 	dial(t, c.master().broker).createTopic("kept", 2)
 	bodies := numbered("m", 70)

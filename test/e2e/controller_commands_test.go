@@ -11,11 +11,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // The commands show the replicas of a cluster with controllers, and make another one the master.
-func TestControllerCommands(t *testing.T) {
-	t.Parallel()
+func TestControllerCommands(t *testing.T) { virtual.Test(t, testControllerCommands) }
+
+func testControllerCommands(t *testing.T) {
 	c := startCluster(t, 3)
 	master := c.master()
 	servers := master.nameServer
@@ -46,8 +49,9 @@ func TestControllerCommands(t *testing.T) {
 }
 
 // A stopped server is removed from its cluster with its broker, but not by --dry-run. After that, the console does not miss the broker.
-func TestClusterRemove(t *testing.T) {
-	t.Parallel()
+func TestClusterRemove(t *testing.T) { virtual.Test(t, testClusterRemove) }
+
+func testClusterRemove(t *testing.T) {
 	c := startCluster(t, 3)
 	c.master()
 	gone, rest := c.servers[2], c.servers[0].nameServer+";"+c.servers[1].nameServer
@@ -105,7 +109,7 @@ func (s *server) console(path string) string {
 	}
 	req, _ := http.NewRequest("GET", "http://"+addr[1]+"/api/v1"+path, nil)
 	req.SetBasicAuth("admin", password[1])
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := httpClient(s.t).Do(req)
 	if err != nil {
 		s.t.Fatal(err)
 	}

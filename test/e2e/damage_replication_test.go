@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // paddedBodies returns bodies of about 1 KB.
@@ -54,8 +56,9 @@ func (c *cluster) sameFirstFile() {
 }
 
 // The log of a single server is damaged in the middle. Two servers join, copy everything else, and replace the first one when it fails.
-func TestDamagedServerGrowsToCluster(t *testing.T) {
-	t.Parallel()
+func TestDamagedServerGrowsToCluster(t *testing.T) { virtual.Test(t, testDamagedServerGrowsToCluster) }
+
+func testDamagedServerGrowsToCluster(t *testing.T) {
 	fileSize := []string{"mappedFileSizeCommitLog=65536"}
 	first := start(t, setup{command: "server", set: fileSize})
 	dial(t, first.broker).createTopic("damaged", 2)
@@ -112,8 +115,9 @@ func TestDamagedServerGrowsToCluster(t *testing.T) {
 }
 
 // The log of the master is damaged in several places. It copies the messages from another broker when a consumer or a new broker reads them.
-func TestDamagedMasterIsRepaired(t *testing.T) {
-	t.Parallel()
+func TestDamagedMasterIsRepaired(t *testing.T) { virtual.Test(t, testDamagedMasterIsRepaired) }
+
+func testDamagedMasterIsRepaired(t *testing.T) {
 	c := startCluster(t, 3, "mappedFileSizeCommitLog=65536")
 	damaged := c.master()
 	dial(t, damaged.broker).createTopic("damaged", 1)

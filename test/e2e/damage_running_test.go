@@ -6,7 +6,6 @@ package e2e
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -44,7 +43,7 @@ func (s *server) metric(name string) (v float64) {
 		s.t.Fatal("the server did not print its HTTP address")
 	}
 	eventually(s.t, "metric "+name, func() bool {
-		resp, err := http.Get("http://" + all[len(all)-1][1] + "/metrics")
+		resp, err := httpClient(s.t).Get("http://" + all[len(all)-1][1] + "/metrics")
 		if err != nil {
 			s.t.Fatal(err)
 		}

@@ -11,12 +11,16 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A rebalance gives a topic with a window no further group, and the window moves with the only replica of its group.
 func TestWindowSurvivesRebalanceAndMove(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testWindowSurvivesRebalanceAndMove)
+}
+
+func testWindowSurvivesRebalanceAndMove(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "1")
 	c.startAll()
 	c.settled(3, 1)

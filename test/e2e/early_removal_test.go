@@ -6,12 +6,17 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // A broker that is not the master has too little space. It must not remove messages that the master still has: consumers would miss them
 // when it is the master.
 func TestOnlyTheMasterRemovesMessagesEarly(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testOnlyTheMasterRemovesMessagesEarly)
+}
+
+func testOnlyTheMasterRemovesMessagesEarly(t *testing.T) {
 	c := startCluster(t, 2, "mappedFileSizeCommitLog=65536", "cleanResourceInterval=100")
 	master := c.master()
 	other := c.servers[0]

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -283,8 +284,9 @@ func TestProducerLeavesFrozenMaster(t *testing.T) {
 }
 
 // A single server gets two more while it is used. Its messages are copied, it keeps its name, and hands over its group when it is stopped.
-func TestServerGrowsToCluster(t *testing.T) {
-	t.Parallel()
+func TestServerGrowsToCluster(t *testing.T) { virtual.Test(t, testServerGrowsToCluster) }
+
+func testServerGrowsToCluster(t *testing.T) {
 	first := start(t, setup{command: "server"})
 	dial(t, first.broker).createTopic("growing", 2)
 	bodies := numbered("m", 300)

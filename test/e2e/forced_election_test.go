@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // inSync returns the addresses of the brokers in the in-sync set.
@@ -39,8 +40,9 @@ func acceptedBy(t *testing.T, s *server, bodies ...string) {
 
 // Two machines store messages, a third one has a controller. The disk of the only broker with all messages is lost. An operator makes the
 // other one the master, and the group continues with two brokers.
-func TestForcedElectionAfterLostDisk(t *testing.T) {
-	t.Parallel()
+func TestForcedElectionAfterLostDisk(t *testing.T) { virtual.Test(t, testForcedElectionAfterLostDisk) }
+
+func testForcedElectionAfterLostDisk(t *testing.T) {
 	join := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
 	controller := newProcess(t, "controller", "--data", t.TempDir(), "--controller-listen", join[2], "--http-listen", "127.0.0.1:0", "--join", strings.Join(join, ","))
 	if err := controller.start(); err != nil {
@@ -141,9 +143,10 @@ func TestForcedElectionAfterLostDisk(t *testing.T) {
 }
 
 // The only broker of a group continues without the damaged messages, and keeps the others.
-func TestDamagedLogOfTheOnlyBroker(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 1)
+func TestDamagedLogOfTheOnlyBroker(t *testing.T) { virtual.Test(t, testDamagedLogOfTheOnlyBroker) }
+
+func testDamagedLogOfTheOnlyBroker(t *testing.T) {
+	c := startCluster(t, 1, smallLogFiles)
 	s := c.master()
 	dial(t, s.broker).createTopic("forced", 1)
 	acceptedBy(t, s, "first", "damaged", "third")

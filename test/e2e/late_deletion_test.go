@@ -7,12 +7,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // A master acknowledges a message without the controllers, and crashes. It cannot know whether the topic was created again before or after.
 func TestGroupThatLearnsOfARecreationLateKeepsNewMessages(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, setup{groups: 1})
+	virtual.Test(t, testGroupThatLearnsOfARecreationLateKeepsNewMessages)
+}
+
+func testGroupThatLearnsOfARecreationLateKeepsNewMessages(t *testing.T) {
+	c := newCluster(t, 3, setup{groups: 1, set: []string{smallLogFiles}})
 	others, away := &cluster{t, c.servers[:2]}, c.servers[2]
 	away.args = append(away.args, "--set", "brokerName=broker-z")
 	awaitStale := func(want bool) {

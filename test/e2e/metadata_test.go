@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,7 +55,10 @@ func (s *server) setting(key string) string {
 
 // A server that was stopped during a change, and a server with a new disk, start with the settings of the cluster.
 func TestSettingsReachStoppedAndReplacedServers(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testSettingsReachStoppedAndReplacedServers)
+}
+
+func testSettingsReachStoppedAndReplacedServers(t *testing.T) {
 	c := startCluster(t, 3)
 	c.master()
 	c.awaitSharing(c.servers, brokerName)
@@ -95,7 +99,10 @@ func TestSettingsReachStoppedAndReplacedServers(t *testing.T) {
 
 // Changes are decided while the only broker of a group that runs lacks messages, so that the group has no master.
 func TestChangesWhileAGroupHasNoMaster(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testChangesWhileAGroupHasNoMaster)
+}
+
+func testChangesWhileAGroupHasNoMaster(t *testing.T) {
 	c := newCluster(t, 3, setup{groups: 1})
 	first, master, slave := c.servers[0], c.servers[1], c.servers[2]
 	for _, s := range c.servers[1:] {
@@ -165,7 +172,10 @@ func TestChangesWhileAGroupHasNoMaster(t *testing.T) {
 
 // Masters create topics without controllers and report them later. New controllers import everything, with the differences between brokers.
 func TestMastersReportAndControllersImport(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testMastersReportAndControllersImport)
+}
+
+func testMastersReportAndControllersImport(t *testing.T) {
 	c := newCluster(t, 3, setup{groups: 2})
 	c.startAll()
 	c.awaitSharing(c.servers, brokerName, "broker-b")
@@ -267,7 +277,7 @@ func (c *cluster) sendToConsole(s *server, method, path, input string) (status i
 		req, _ := http.NewRequest(method, "http://"+addrs[len(addrs)-1][1]+"/api/v1"+path, strings.NewReader(input))
 		req.SetBasicAuth("admin", password[1])
 		req.Header.Set("Content-Type", "application/json")
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := httpClient(s.t).Do(req)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -279,7 +289,10 @@ func (c *cluster) sendToConsole(s *server, method, path, input string) (status i
 }
 
 func TestResentDeadLettersAreKnownEverywhere(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testResentDeadLettersAreKnownEverywhere)
+}
+
+func testResentDeadLettersAreKnownEverywhere(t *testing.T) {
 	c := startCluster(t, 3)
 	master := c.master()
 	c.awaitSharing(c.servers, brokerName)

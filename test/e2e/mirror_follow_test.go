@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -29,7 +31,7 @@ func prepareStandby(t *testing.T, source *server, flags ...string) *server {
 // askStandby sends GET_MIRROR_STATUS or LEAD_MIRROR.
 func (s *server) askStandby(code int32, h protocol.LeadMirrorHeader) (status protocol.MirrorStatus) {
 	s.t.Helper()
-	client := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	client := remoting.NewClient(nil, testport.Dialer(s.t), remoting.DefaultConfig())
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
@@ -57,7 +59,8 @@ func (s *server) awaitOutput(success bool, text string, args ...string) {
 	s.t.Helper()
 	last := ""
 	eventually(s.t, strings.Join(args, " ")+" prints "+text, func() bool {
-		out, ok := runAs(s.t.(*testing.T), "", "", "", append(args, "-n", s.nameServer)...)
+		r := run(s.t, "", append(args, "-n", s.nameServer)...)
+		out, ok := r.out+r.err, r.code == 0
 		if out != last {
 			last = out
 			s.t.Log(out)
@@ -67,7 +70,10 @@ func (s *server) awaitOutput(success bool, text string, args ...string) {
 }
 
 func TestMirrorIsReadOnlyAndKeepsItsHistory(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testMirrorIsReadOnlyAndKeepsItsHistory)
+}
+
+func testMirrorIsReadOnlyAndKeepsItsHistory(t *testing.T) {
 	source := start(t, setup{command: "server", set: []string{"brokerName=east", "brokerClusterName=shop", "mappedFileSizeCommitLog=8388608"}})
 	source.awaitOutput(true, "", "topic", "create", "orders")
 	source.awaitOutput(true, "", "produce", "orders", "first-order")

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,7 +37,7 @@ func (s *server) returnAsMirror(source *server) {
 
 // rawClient returns a function that sends requests on one connection. Their fields are KEY=VALUE, separated by spaces.
 func rawClient(t *testing.T, addr string) func(want, code int32, format string, args ...any) *remoting.Command {
-	client := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	client := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	t.Cleanup(func() { _ = client.Close() })
 	return func(want, code int32, format string, args ...any) *remoting.Command {
 		t.Helper()
@@ -70,7 +72,10 @@ func startWithStandby(t *testing.T) (source, standby *server) {
 }
 
 func TestPlannedPromotionThereAndBack(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testPlannedPromotionThereAndBack)
+}
+
+func testPlannedPromotionThereAndBack(t *testing.T) {
 	east, west := startWithStandby(t)
 	east.awaitOutput(false, "mirrors no broker group", "mirror", "promote")
 	west.awaitOutput(false, "cannot name the mirror", "mirror", "promote", "--client-nameservers", east.broker)
@@ -97,7 +102,10 @@ func TestPlannedPromotionThereAndBack(t *testing.T) {
 
 // The gRPC endpoint reads a half message before it ends the transaction.
 func TestForwardingMirrorShowsWhatItHasAcknowledged(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testForwardingMirrorShowsWhatItHasAcknowledged)
+}
+
+func testForwardingMirrorShowsWhatItHasAcknowledged(t *testing.T) {
 	_, west := startWithStandby(t)
 	ask := rawClient(t, west.askStandby(protocol.LeadMirror, protocol.LeadMirrorHeader{Group: brokerName, Phase: protocol.MirrorForwarding}).Groups[0].Addr)
 	for i := range 5 {
@@ -137,8 +145,9 @@ func TestPromotionNeedsTheKeysOfBothSites(t *testing.T) {
 	east.awaitOutput(true, "", "topic", "create", "orders")
 }
 
-func TestUnfenceAfterTheMirrorIsLost(t *testing.T) {
-	t.Parallel()
+func TestUnfenceAfterTheMirrorIsLost(t *testing.T) { virtual.Test(t, testUnfenceAfterTheMirrorIsLost) }
+
+func testUnfenceAfterTheMirrorIsLost(t *testing.T) {
 	source, standby := startWithStandby(t)
 	standby.awaitOutput(true, "the mirror leads", "mirror", "promote", "--settle", "0")
 	standby.kill()

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // alone returns a server at the address of a member of the cluster, with another data directory and only itself in --join.
@@ -23,8 +25,9 @@ func (c *cluster) other() *server {
 }
 
 // A server that has lost its disk is started with only itself in --join. It finds its cluster instead of creating another one.
-func TestLostServerJoinsItself(t *testing.T) {
-	t.Parallel()
+func TestLostServerJoinsItself(t *testing.T) { virtual.Test(t, testLostServerJoinsItself) }
+
+func testLostServerJoinsItself(t *testing.T) {
 	c := startCluster(t, 3)
 	dial(t, c.master().broker).createTopic("forced", 1)
 	lost := c.other()
@@ -38,7 +41,10 @@ func TestLostServerJoinsItself(t *testing.T) {
 
 // A member is started with the data of another cluster. The others continue, and their brokers do not obey its controller.
 func TestServerWithDataOfAnotherCluster(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testServerWithDataOfAnotherCluster)
+}
+
+func testServerWithDataOfAnotherCluster(t *testing.T) {
 	c := newCluster(t, 3, setup{groups: 1})
 	wrong := c.alone(c.servers[0])
 	wrong.startReady()

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // One of three servers fails, then another one. Each time, cluster describe names one cause, and the metrics agree with it.
-func TestOutageIsNamedOnce(t *testing.T) {
-	t.Parallel()
+func TestOutageIsNamedOnce(t *testing.T) { virtual.Test(t, testOutageIsNamedOnce) }
+
+func testOutageIsNamedOnce(t *testing.T) {
 	c, _ := filledCluster(t)
 	left := c.servers[0]
 	writable := func() (n int) {

@@ -26,7 +26,9 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -98,13 +100,11 @@ func (c *placedCluster) background(args ...string) *process {
 // wantExit waits until a process has ended by itself, with exit code 0.
 func wantExit(t *testing.T, p *process) {
 	t.Helper()
-	cmd, exited := p.running()
-	select {
-	case <-exited:
-	case <-time.After(maxWait):
+	e := p.last()
+	if !e.wait() {
 		t.Fatalf("goddard %s does not exit", strings.Join(p.args[1:], " "))
 	}
-	if code := cmd.ProcessState.ExitCode(); code != 0 {
+	if code := e.code; code != 0 {
 		t.Fatalf("goddard %s: exit code %d", strings.Join(p.args[1:], " "), code)
 	}
 }
@@ -112,7 +112,7 @@ func wantExit(t *testing.T, p *process) {
 // await returns the first placement for which reached returns true.
 func (c *placedCluster) await(what string, reached func(*protocol.Placement) bool) *protocol.Placement {
 	c.t.Helper()
-	a, err := admin.New(admin.Config{NameServers: strings.Split(c.clients().nameServer, ";"), Timeout: 5 * time.Second})
+	a, err := admin.New(admin.Config{NameServers: strings.Split(c.clients().nameServer, ";"), Timeout: 5 * time.Second, Dial: testport.Dialer(c.t)})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -284,8 +284,9 @@ func (l *traffic) consume(at *server, group string, removed ...string) (check fu
 }
 
 // Each of six servers stores half of the messages, in groups that span the racks, and is the master of one.
-func TestSixServersWithThreeReplicas(t *testing.T) {
-	t.Parallel()
+func TestSixServersWithThreeReplicas(t *testing.T) { virtual.Test(t, testSixServersWithThreeReplicas) }
+
+func testSixServersWithThreeReplicas(t *testing.T) {
 	c := newPlacedCluster(t, 6, "--replicas", "3")
 	for i, s := range c.servers {
 		s.args = append(s.args, "--rack", fmt.Sprint("rack", i/2))
@@ -338,8 +339,9 @@ func TestSixServersWithThreeReplicas(t *testing.T) {
 }
 
 // A cluster grows from three servers to six and shrinks again. Meanwhile messages are sent and consumed, and servers are killed during moves.
-func TestClusterGrowsAndShrinks(t *testing.T) {
-	t.Parallel()
+func TestClusterGrowsAndShrinks(t *testing.T) { virtual.Test(t, testClusterGrowsAndShrinks) }
+
+func testClusterGrowsAndShrinks(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "3")
 	c.startAll()
 	c.settled(3, 3)
@@ -460,8 +462,9 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 }
 
 // A server that loses its disk, or only the files of its controller, gets its groups back. Those of a server that is gone go to others.
-func TestPlacedServersFail(t *testing.T) {
-	t.Parallel()
+func TestPlacedServersFail(t *testing.T) { virtual.Test(t, testPlacedServersFail) }
+
+func testPlacedServersFail(t *testing.T) {
 	c := newPlacedCluster(t, 4, "--replicas", "2")
 	c.startAll()
 	before := c.settled(4, 2)
@@ -490,8 +493,9 @@ func TestPlacedServersFail(t *testing.T) {
 }
 
 // Two of four servers are in one rack. They get one of the three votes, so masters are elected when the rack fails.
-func TestRackFails(t *testing.T) {
-	t.Parallel()
+func TestRackFails(t *testing.T) { virtual.Test(t, testRackFails) }
+
+func testRackFails(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "2")
 	for i, s := range c.servers {
 		s.args = append(s.args, "--rack", []string{"a", "a", "b"}[i])
@@ -502,7 +506,7 @@ func TestRackFails(t *testing.T) {
 	load.fill(1)
 	c.flags = append(c.flags, "--rack", "c")
 	added := c.grow(1)[0]
-	a, err := admin.New(admin.Config{NameServers: []string{added.nameServer}})
+	a, err := admin.New(admin.Config{NameServers: []string{added.nameServer}, Dial: testport.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -525,8 +529,9 @@ func TestRackFails(t *testing.T) {
 }
 
 // A cluster without --replicas keeps every group on every server, whatever its servers are started with later, until a rebalance.
-func TestClusterGetsAPlacement(t *testing.T) {
-	t.Parallel()
+func TestClusterGetsAPlacement(t *testing.T) { virtual.Test(t, testClusterGetsAPlacement) }
+
+func testClusterGetsAPlacement(t *testing.T) {
 	c := newPlacedCluster(t, 3)
 	c.startAll()
 	c.settled(3, 3)
@@ -593,8 +598,9 @@ func wantGRPCSend(t *testing.T, s *server, topic string) {
 }
 
 // After cluster recover, the other servers join with new ids and keep their groups, also those that the recovered server does not have.
-func TestPlacementOutlastsRecovery(t *testing.T) {
-	t.Parallel()
+func TestPlacementOutlastsRecovery(t *testing.T) { virtual.Test(t, testPlacementOutlastsRecovery) }
+
+func testPlacementOutlastsRecovery(t *testing.T) {
 	c := newPlacedCluster(t, 3, "--replicas", "1")
 	c.startAll()
 	before := c.settled(3, 1)

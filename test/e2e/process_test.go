@@ -5,8 +5,10 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +21,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // maxWait limits every wait. It is long because the machine may be busy.
@@ -56,6 +59,9 @@ var binaryPath = sync.OnceValues(func() (string, error) {
 
 func goddard(t testing.TB) string {
 	t.Helper()
+	if virtual.Active(t) {
+		return "/goddard-in-virtual-time" // launch runs no program
+	}
 	path, err := binaryPath()
 	if err != nil {
 		t.Fatal(err)
@@ -82,9 +88,49 @@ type process struct {
 	args []string
 	log  lockedBuffer
 
-	mu     sync.Mutex
-	cmd    *exec.Cmd
+	mu         sync.Mutex
+	*execution // the last one
+}
+
+// execution is one run of a command line.
+type execution struct {
+	cmd    *exec.Cmd // nil in virtual time
+	signal func(syscall.Signal) error
 	exited chan struct{} // closed when the process has ended
+	code   int           // valid from then on
+}
+
+// launch starts a command line. args begins with the program, and env has further variables.
+func launch(t testing.TB, env, args []string, in io.Reader, out, errOut io.Writer) (*execution, error) {
+	if virtual.Active(t) {
+		if len(env) > 0 {
+			return nil, errors.New("in virtual time, a command cannot have its own environment variables")
+		}
+		return launchVirtual(t, args[1:], cmp.Or[io.Reader](in, strings.NewReader("")), out, errOut), nil
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env, cmd.SysProcAttr = append(environ(), env...), killWithParent()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errOut
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	e := &execution{cmd: cmd, signal: func(s syscall.Signal) error { return cmd.Process.Signal(s) }, exited: make(chan struct{})}
+	go func() {
+		_ = cmd.Wait()
+		e.code = cmd.ProcessState.ExitCode()
+		close(e.exited)
+	}()
+	return e, nil
+}
+
+// wait waits for the end of the process, and reports whether it came within maxWait.
+func (e *execution) wait() bool {
+	select {
+	case <-e.exited:
+		return true
+	case <-time.After(maxWait):
+		return false
+	}
 }
 
 // newProcess prepares a process without starting it. It is killed when the test ends.
@@ -109,50 +155,46 @@ var crashed = regexp.MustCompile(`(?m)^(panic:|fatal error:|unexpected fault add
 func (p *process) start() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cmd := exec.Command(p.args[0], p.args[1:]...)
-	cmd.Env = append(environ(), p.env...)
-	cmd.Stdout, cmd.Stderr = &p.log, &p.log
-	cmd.SysProcAttr = killWithParent()
-	if err := cmd.Start(); err != nil {
-		return err
+	e, err := launch(p.t, p.env, p.args, nil, &p.log, &p.log)
+	if err == nil {
+		p.execution = e
 	}
-	exited := make(chan struct{})
-	go func() {
-		_ = cmd.Wait()
-		close(exited)
-	}()
-	p.cmd, p.exited = cmd, exited
-	return nil
+	return err
+}
+
+// last returns the last execution, or nil before the first start.
+func (p *process) last() *execution {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.execution
 }
 
 func (p *process) running() (*exec.Cmd, <-chan struct{}) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.cmd, p.exited
+	if e := p.last(); e != nil {
+		return e.cmd, e.exited
+	}
+	return nil, nil
 }
 
 // kill ends the process with SIGKILL if it is running.
 func (p *process) kill() {
-	if cmd, exited := p.running(); cmd != nil {
-		_ = cmd.Process.Kill()
-		<-exited
+	if e := p.last(); e != nil {
+		_ = e.signal(syscall.SIGKILL)
+		<-e.exited
 	}
 }
 
 // terminate sends SIGTERM and waits for the process to exit. It returns how long that took and the exit code.
 func (p *process) terminate() (time.Duration, int) {
 	p.t.Helper()
-	cmd, exited := p.running()
-	began := time.Now()
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	e, began := p.last(), time.Now()
+	if err := e.signal(syscall.SIGTERM); err != nil {
 		p.t.Fatalf("SIGTERM: %v", err)
 	}
-	select {
-	case <-exited:
-	case <-time.After(maxWait):
+	if !e.wait() {
 		p.t.Fatal("the process does not exit after SIGTERM")
 	}
-	return time.Since(began), cmd.ProcessState.ExitCode()
+	return time.Since(began), e.code
 }
 
 // stop sends SIGTERM and waits for the process to exit. The exit code must be 0.
@@ -224,8 +266,8 @@ func tail(s string, n int) string {
 // eventually polls until reached returns true. The test fails after maxWait.
 func eventually(t testing.TB, what string, reached func() bool) {
 	t.Helper()
-	for end := time.Now().Add(maxWait); !reached(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
+	for began := time.Now(); !reached(); testrun.Pause(began) {
+		if time.Since(began) > maxWait {
 			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}

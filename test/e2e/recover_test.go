@@ -9,12 +9,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // Two of three servers are lost. The third one continues alone. Then the others return with their old data, although they were the
 // majority: they must not run a second cluster. They join the first one, and replace the messages that it does not have.
-func TestClusterRecover(t *testing.T) {
-	t.Parallel()
+func TestClusterRecover(t *testing.T) { virtual.Test(t, testClusterRecover) }
+
+func testClusterRecover(t *testing.T) {
 	c := startCluster(t, 3)
 	c.master()
 	first, others := c.servers[0], c.servers[1:]
@@ -75,7 +78,7 @@ func (s *server) isReady() bool {
 	if all == nil {
 		return false
 	}
-	resp, err := http.Get("http://" + all[len(all)-1][1] + "/readyz")
+	resp, err := httpClient(s.t).Get("http://" + all[len(all)-1][1] + "/readyz")
 	if err != nil {
 		return false
 	}

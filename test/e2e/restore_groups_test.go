@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -94,14 +95,17 @@ func TestRestoreGivesTheGroupsOfTheBackup(t *testing.T) {
 
 // The store of another cluster has the same names, broker id and first epoch as a replica, and a longer log.
 func TestStoreOfAnotherClusterIsLeftAsItIs(t *testing.T) {
-	t.Parallel()
-	other := startCluster(t, 1).master()
+	virtual.Test(t, testStoreOfAnotherClusterIsLeftAsItIs)
+}
+
+func testStoreOfAnotherClusterIsLeftAsItIs(t *testing.T) {
+	other := startCluster(t, 1, smallLogFiles).master()
 	w := dial(t, other.broker)
 	w.createTopic("t", 1)
 	bodies := w.sendNumbered("t", "m", 50)
 	other.stop()
 
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, smallLogFiles)
 	victim := c.other()
 	victim.stop()
 	own, foreign := filepath.Join(victim.data, "store"), filepath.Join(other.data, "store")

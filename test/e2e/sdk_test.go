@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // sdkProducer returns a producer that is closed when the test ends.
 func sdkProducer(t testing.TB, s *server, options ...client.ProducerOption) *client.Producer {
 	t.Helper()
-	p, err := client.NewProducer(append([]client.ProducerOption{client.NameServers(s.nameServer), client.SendTimeout(maxWait)}, options...)...)
+	p, err := client.NewProducer(append([]client.ProducerOption{client.NameServers(s.nameServer), client.Dialer(testport.Dialer(t)), client.SendTimeout(maxWait)}, options...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +79,7 @@ func (i *inbox) wantExactly(t testing.TB, what string, bodies ...string) {
 func sdkConsumer(t testing.TB, s *server, group string, options ...client.ConsumerOption) *client.Consumer {
 	t.Helper()
 	c, err := client.NewConsumer(group, append([]client.ConsumerOption{
-		client.NameServers(s.nameServer), client.StartAt(client.Beginning()), client.CommitInterval(50 * time.Millisecond),
+		client.NameServers(s.nameServer), client.Dialer(testport.Dialer(t)), client.StartAt(client.Beginning()), client.CommitInterval(50 * time.Millisecond),
 		client.RouteRefresh(200 * time.Millisecond), client.RebalanceInterval(300 * time.Millisecond), client.CallTimeout(maxWait),
 	}, options...)...)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // masters returns for each server how many of its brokers are masters, and the number of brokers that are in sync.
@@ -44,8 +45,9 @@ func (s *server) address(group string) string {
 
 // Three servers have three groups by default. One of them is killed, and producers continue at the masters of the others. It comes back with the same
 // groups, its settings and its messages.
-func TestServersWithSeveralGroups(t *testing.T) {
-	t.Parallel()
+func TestServersWithSeveralGroups(t *testing.T) { virtual.Test(t, testServersWithSeveralGroups) }
+
+func testServersWithSeveralGroups(t *testing.T) {
 	groups := []string{brokerName, "broker-b", "broker-c"}
 	c := newCluster(t, 3, setup{})
 	c.startAll()
@@ -105,8 +107,9 @@ func TestServersWithSeveralGroups(t *testing.T) {
 }
 
 // Servers with more groups join a single one, which then starts the brokers of these groups, too. It repeats that if it fails.
-func TestGroupsAreAdded(t *testing.T) {
-	t.Parallel()
+func TestGroupsAreAdded(t *testing.T) { virtual.Test(t, testGroupsAreAdded) }
+
+func testGroupsAreAdded(t *testing.T) {
 	first := start(t, setup{command: "server"})
 	obstacle := filepath.Join(first.data, "store-broker-b")
 	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {

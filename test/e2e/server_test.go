@@ -20,6 +20,9 @@ import (
 // brokerName is the name of brokers for which a test sets no other one.
 const brokerName = "broker-a"
 
+// smallLogFiles is a setting for tests that read whole log files, which have 1 GiB by default.
+const smallLogFiles = "mappedFileSizeCommitLog=8388608"
+
 // server is a process with one or both roles. The address of a role that it does not have is empty.
 type server struct {
 	*process
@@ -129,7 +132,7 @@ func (s *server) tryStartReady() error {
 // answers waits until the server responds to the request, with any code.
 func (s *server) answers(addr string, req *remoting.Command) error {
 	_, exited := s.running()
-	client := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	client := remoting.NewClient(nil, testport.Dialer(s.t), remoting.DefaultConfig())
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
@@ -143,7 +146,7 @@ func (s *server) answers(addr string, req *remoting.Command) error {
 			return fmt.Errorf("the process exited before it answered requests: %s", tail(s.log.String(), 2000))
 		case <-ctx.Done():
 			return fmt.Errorf("no response from %s: %w", addr, err)
-		case <-time.After(3 * time.Millisecond):
+		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 )
@@ -49,7 +50,7 @@ func tryDial(t testing.TB, addr string, f form) (*wire, error) {
 	w := &wire{t: t, notifications: make(chan *remoting.Command, 1024)}
 	cfg := remoting.DefaultConfig()
 	cfg.Serializer, cfg.Language = f, remoting.LanguageGo
-	client := remoting.NewClient(w, nil, cfg)
+	client := remoting.NewClient(w, testport.Dialer(t), cfg)
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	var err error
