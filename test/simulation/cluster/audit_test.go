@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,8 +51,8 @@ func (w *world) audit() {
 	for _, name := range slices.Sorted(maps.Keys(w.model.facts)) {
 		w.verify(name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(w.model.topics)) {
-		w.eventually("topic "+name+" has its messages", func() error { return w.auditTopic(w.model.topics[name]) })
+	for _, t := range w.allTopics() {
+		w.eventually("topic "+t.name+" has its attributes and messages", func() error { return errors.Join(w.checkAttributes(t), w.auditTopic(t)) })
 	}
 }
 
@@ -69,27 +70,43 @@ func (w *world) readTopic(ctx context.Context, name string) (all []*messageadmin
 	return all, err
 }
 
-// auditTopic checks that each message is at the place that its producer was told, and in some topics nowhere else.
-func (w *world) auditTopic(t *topic) error {
-	began := time.Now()
+// auditTopic checks that each message is at the place that its producer was told, and elsewhere only for a reason.
+func (w *world) auditTopic(t *topic) error { return w.auditBefore(t, time.Now()) }
+
+// auditBefore is auditTopic for the messages that were acknowledged and due before a time.
+func (w *world) auditBefore(t *topic, before time.Time) error {
 	all, err := w.readTopic(w.ctx, t.name)
 	if err != nil {
 		return err
 	}
 	places := map[*message][]topicadmin.Place{}
 	for _, stored := range all {
-		m := w.model.seen("the audit", t, stored.Body)
-		places[m] = append(places[m], stored.Place())
+		if len(stored.Body) > 0 || !t.compacted() {
+			m := w.model.seen(nil, t, stored.Body)
+			places[m] = append(places[m], stored.Place())
+		}
 	}
 	var problems []string
 	w.model.each(func(m *message) {
-		if m.topic != t || m.removed || !m.owed() || !m.acked.Before(began) || w.model.expiredLocked(m) {
+		if m.topic != t || m.tombstone() {
+			return
+		}
+		if copies, why := w.model.copiesLocked(m); len(places[m]) > copies {
+			problems = append(problems, fmt.Sprintf("%s is stored at %v, and no rule allows more than %d", m, places[m], copies))
+		} else if len(places[m]) > 1 {
+			w.model.allowsLocked(why, m)
+		}
+		if m.acked.IsZero() || m.banned != "" || !m.acked.Before(before) || !m.due.Before(before) {
 			return
 		}
 		found := slices.ContainsFunc(places[m], func(p topicadmin.Place) bool {
 			return m.queue == client.Queue{} || p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
 		})
-		if !found || len(places[m]) > 1 && t.once {
+		why := cmp.Or(m.excused, w.model.expiryLocked(m))
+		if m.removed {
+			why = ruleQueueRemoved
+		}
+		if !found && !w.model.allowsLocked(why, m) {
 			problems = append(problems, fmt.Sprintf("%s is stored at %v", m, places[m]))
 		}
 	})
@@ -99,7 +116,7 @@ func (w *world) auditTopic(t *topic) error {
 // leaveWithQueues records that queues were removed, which is allowed only when their messages are consumed.
 func (w *world) leaveWithQueues(removed func(*message) bool) {
 	w.model.each(func(m *message) {
-		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return !g.received[m] }) {
+		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.receipts[m] == nil && w.model.lacksLocked(g, m) }) {
 			m.removed = true
 		}
 	})

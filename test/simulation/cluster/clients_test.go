@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -38,6 +39,7 @@ func (w *world) client(program func(context.Context)) { w.programs = append(w.pr
 func (w *world) startClients() {
 	ctx, quit := context.WithCancel(w.ctx)
 	w.process, w.quit = w.network.Process(applicationHost), quit
+	w.model.note(&w.model.restarts)
 	for _, program := range w.programs {
 		w.running.Go(func() { program(ctx) })
 	}
@@ -67,8 +69,7 @@ func (t *topic) config() *protocol.TopicConfig {
 // createTopic creates a topic in the cluster and in the model.
 func (w *world) createTopic(t topic) *topic {
 	w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
-	w.model.topics[t.name] = &t
-	return &t
+	return w.model.addTopic(t)
 }
 
 // createGroup creates a consumer group, which must get all messages of a topic.
@@ -79,8 +80,8 @@ func (w *world) createGroup(name string, t *topic, changes ...func(*protocol.Sub
 		change(c)
 	}
 	w.eventually("create group "+name, func() error { return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, c)) })
-	g := &group{name: name, topic: t, ordered: c.ConsumeMessageOrderly, received: map[*message]bool{}, handled: map[*message]time.Time{}, newest: map[[2]string]*message{}}
-	t.groups = append(t.groups, g)
+	g := t.addGroup(name)
+	g.ordered = c.ConsumeMessageOrderly
 	return g
 }
 
@@ -117,12 +118,45 @@ type sendFunc func(context.Context, *client.Producer, *rand.Rand) error
 // produce adds a producer.
 func (w *world) produce(name string, interval time.Duration, send sendFunc, options ...client.ProducerOption) {
 	w.client(func(ctx context.Context) {
-		p, err := client.NewProducer(append([]client.ProducerOption{w.clientOptions()}, options...)...)
+		p, err := client.NewProducer(append([]client.ProducerOption{w.clientOptions(), client.Dialer(w.dialAsProducer)}, options...)...)
 		w.must(err)
 		defer func() { _ = p.Close() }()
 		w.keepSending(ctx, name, interval, func(rng *rand.Rand) error { return send(ctx, p, rng) })
 		<-ctx.Done() // brokers may still ask about transactions
 	})
+}
+
+// produceTo adds a producer that sends nothing while its topic is paused.
+func (w *world) produceTo(t *topic, interval time.Duration, send sendFunc, options ...client.ProducerOption) {
+	w.produce(fmt.Sprint(t.name, " ", len(w.programs)), interval, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+		if w.paused(t) {
+			return nil
+		}
+		return send(ctx, p, rng)
+	}, options...)
+}
+
+// producerConn counts the requests with each message, because a client does not report its retries.
+type producerConn struct {
+	net.Conn
+	model *model
+}
+
+func (w *world) dialAsProducer(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := w.process.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return producerConn{c, w.model}, nil
+}
+
+func (c producerConn) Write(data []byte) (int, error) {
+	c.model.locked(func() {
+		for _, m := range c.model.findLocked(data) {
+			m.requests, m.lastRequest = m.requests+1, time.Now()
+		}
+	})
+	return c.Conn.Write(data)
 }
 
 func (m *message) forSDK() *client.Message {
@@ -145,9 +179,6 @@ func (w *world) sendAs(ctx context.Context, p *client.Producer, m *message, out 
 // plain returns a sendFunc for normal messages.
 func (w *world) plain(t *topic) sendFunc {
 	return func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
-		if w.paused(t) {
-			return nil
-		}
 		return w.send(ctx, p, w.model.newMessage(t, "", 0))
 	}
 }
@@ -162,24 +193,42 @@ func failSome(n int) handler {
 	return func(m *message, attempt int) bool { return attempt > 1 || m.id%n != 0 }
 }
 
-// deliver passes a message to the model and to a handler, and reports whether the consumer shall acknowledge it.
-func (w *world) deliver(g *group, handle handler, body []byte, queue string, attempt int) bool {
-	m := w.model.seen("group "+g.name, g.topic, body)
-	w.model.locked(func() { g.received[m] = true })
-	if m == nil || !handle(m, attempt) {
-		return false
+// deliver passes a message to the model and to a handler, and reports whether the consumer shall acknowledge it. A tombstone has no body, so
+// the model does not follow it, and m is nil.
+func (w *world) deliver(g *group, handle handler, body []byte, d delivery) (m *message, ok bool) {
+	if len(body) == 0 && g.topic.compacted() {
+		return nil, true
 	}
-	w.model.handled(g, m, queue)
-	return true
+	if m = w.model.seen(g, g.topic, body); m != nil {
+		ok = handle(m, d.attempt)
+		w.model.delivered(g, m, d, ok)
+	}
+	return m, ok
+}
+
+// deliverPopped is deliver for a simple consumer. It returns nil, or a function that acknowledges the message and reports success.
+func (w *world) deliverPopped(ctx context.Context, c *client.SimpleConsumer, g *group, handle handler, r *client.Received, asked time.Time) (ack func() bool) {
+	m, ok := w.deliver(g, handle, r.Body, delivery{r.Queue.String(), r.Attempt, asked})
+	if !ok {
+		return nil
+	}
+	return func() bool {
+		err := c.Ack(ctx, r)
+		if m != nil {
+			w.model.acked(g, m, err, ctx.Err() != nil)
+		}
+		return err == nil
+	}
 }
 
 // pull adds a member to a group that pulls.
 func (w *world) pull(g *group, handle handler) {
+	g.pulls, g.members = true, g.members+1
 	w.client(func(ctx context.Context) {
 		options := []client.ConsumerOption{
 			w.clientOptions(), client.StartAt(client.Beginning()), client.Concurrency(2),
 			client.Subscribe(g.topic.name, client.Tags("*"), func(_ context.Context, r *client.Received) error {
-				if !w.deliver(g, handle, r.Body, r.Queue.String(), r.Attempt) {
+				if _, ok := w.deliver(g, handle, r.Body, delivery{queue: r.Queue.String(), attempt: r.Attempt}); !ok {
 					return errors.New("the simulated handler has failed")
 				}
 				return nil
@@ -213,17 +262,18 @@ func (w *world) pop(g *group, handle handler, pause time.Duration) {
 			if i%6 == 0 {
 				sleep.For(ctx, pause)
 			}
+			asked := time.Now()
 			batch, _ := c.Receive(ctx, 32, invisibleTime)
-			var done []*client.Received
+			var acks []func() bool
 			for _, r := range batch {
-				if w.deliver(g, handle, r.Body, r.Queue.String(), r.Attempt) {
-					done = append(done, r)
+				if ack := w.deliverPopped(ctx, c, g, handle, r, asked); ack != nil {
+					acks = append(acks, ack)
 				} else if g.ordered {
 					break
 				}
 			}
-			for _, r := range done {
-				if c.Ack(ctx, r) != nil {
+			for _, ack := range acks {
+				if !ack() {
 					break // the rest is delivered again
 				}
 			}

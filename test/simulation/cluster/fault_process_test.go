@@ -42,7 +42,9 @@ func (w *world) outage(rng *rand.Rand, victims []*server, end func(*server)) {
 
 // losePower takes from machines what they have not synced. Their peers get no response, not even the end of a connection.
 func losePower(w *world, rng *rand.Rand) {
-	w.outage(rng, w.victims(rng), func(s *server) {
+	victims := w.victims(rng)
+	w.powerFails(victims)
+	w.outage(rng, victims, func(s *server) {
 		w.logf("%s loses power", s)
 		s.LosePower(rng.Uint64())
 		s.cancel()

@@ -5,7 +5,9 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,11 +16,14 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // model knows what clients and the operator were told, and judges what they see later. It knows nothing about the insides of servers.
 type model struct {
 	failf func(format string, args ...any)
+	// timersRepeat is set if a crash can lose the progress of timed messages. Replicas find it in their logs.
+	timersRepeat bool
 
 	mu            sync.Mutex // guards the model with its topics, groups and messages
 	topics        map[string]*topic
@@ -26,44 +31,67 @@ type model struct {
 	ends          map[client.Queue]*message // the acknowledged message with the highest offset
 	facts         map[string]fact
 	expiredBefore time.Time // retention may have removed older messages
+	cleanedAt     time.Time // of the last forced cleaning that was allowed
 	notices       []string  // that the last command has given
-	faults        []period
-	rollBacks     atomic.Int32 // calls of rollBack
+	applied       map[*rule]map[*message]bool
+	events
+	rollBacks atomic.Int32 // calls of rollBack
 }
-
-type period struct{ from, to time.Time } // to is zero until it has ended
 
 type topic struct {
 	name       string
-	queues     int32 // in each broker group, at the start; 0: 1
+	queues     int32 // in each broker group, at its creation; 0: 1
 	attributes map[string]string
-	once       bool // no message may be stored twice
-	recreated  bool // the operator deletes it and creates it again, so its offsets start again
 	paused     bool // producers send nothing
 	groups     []*group
+	latest     map[string]*message // by key: the last one that was acknowledged with its place
+	changes    periods             // in which the operator has changed its queues, or has deleted and created it
+	deleting   periods             // in which the operator has deleted and created it, so that its offsets start again
+	deletions  periods             // commands that have reported success
+	keptAt     time.Time           // when a master has last logged that it learned of a deletion late
 }
+
+func (t *topic) tiered() bool    { return t.attributes["tiered.local.time"] != "" }
+func (t *topic) compacted() bool { return protocol.IsCompacted(t.attributes) }
 
 // group is a consumer group in one topic.
 type group struct {
-	name     string
-	topic    *topic
-	ordered  bool
-	received map[*message]bool      // also if the handler has failed
-	handled  map[*message]time.Time // when last
-	newest   map[[2]string]*message // that was handled, by key and queue
+	name        string
+	topic       *topic
+	ordered     bool
+	pulls       bool
+	members     int  // that pull
+	startsAtEnd bool // of a queue in which it has no offset
+	receipts    map[*message]*receipt
+	handled     map[*message]time.Time         // when last. A reset removes the entries
+	newest      map[string]map[string]*message // that was handled, by key and queue
+	resets      periods                        // one for each attempt
 }
+
+// kind is the way of a message to its queue.
+type kind int
+
+const (
+	direct kind = iota
+	timed
+	transactional
+)
 
 type message struct {
 	id          int
 	topic       *topic
+	kind        kind
 	key         string // ordered groups handle the messages of a key in the order of their ids
 	sent, acked time.Time
 	due         time.Time    // before which no consumer may see it
 	queue       client.Queue // zero: not known
 	offset      int64
+	requests    int // how often producers have written it to a connection
+	lastRequest time.Time
 	oldRoute    bool   // its producer never asks for the route again
+	resent      bool   // it becomes a dead letter, which the operator resends
 	removed     bool   // with its queue, after all groups had received it. Retries are still owed
-	excused     string // the documented rule by which it may be missing
+	excused     *rule  // by which it may be missing
 	banned      string // why it must not be seen
 	bannedAt    time.Time
 }
@@ -75,7 +103,32 @@ type fact struct {
 }
 
 func newModel(failf func(string, ...any)) *model {
-	return &model{failf: failf, topics: map[string]*topic{}, ends: map[client.Queue]*message{}, facts: map[string]fact{}}
+	return &model{failf: failf, topics: map[string]*topic{}, ends: map[client.Queue]*message{}, facts: map[string]fact{}, applied: map[*rule]map[*message]bool{}}
+}
+
+func (o *model) addTopic(t topic) *topic {
+	t.latest = map[string]*message{}
+	o.locked(func() { o.topics[t.name] = &t })
+	return &t
+}
+
+// addGroup adds a group that must get all messages of the topic. No client may run.
+func (t *topic) addGroup(name string) *group {
+	g := &group{name: name, topic: t, receipts: map[*message]*receipt{}, handled: map[*message]time.Time{}, newest: map[string]map[string]*message{}}
+	t.groups = append(t.groups, g)
+	return g
+}
+
+// allowsLocked reports whether there is a rule, and records for the summary that a message has needed it.
+func (o *model) allowsLocked(r *rule, m *message) bool {
+	if r == nil {
+		return false
+	}
+	if o.applied[r] == nil {
+		o.applied[r] = map[*message]bool{}
+	}
+	o.applied[r][m] = true
+	return true
 }
 
 func (m *message) String() string {
@@ -84,10 +137,24 @@ func (m *message) String() string {
 }
 
 // body returns the id, followed by text that depends on it.
-func (m *message) body() []byte { return bytes.Repeat(fmt.Append(nil, m.id, " "), 50) }
+func (m *message) body() []byte {
+	return fmt.Appendf(nil, "<message %d>%s", m.id, bytes.Repeat(fmt.Append(nil, m.id, " "), 47))
+}
+
+var bodyStart = regexp.MustCompile(`<message (\d+)>`)
+
+// findLocked returns the messages whose bodies begin somewhere in data.
+func (o *model) findLocked(data []byte) (found []*message) {
+	for _, match := range bodyStart.FindAllSubmatch(data, -1) {
+		if id, err := strconv.Atoi(string(match[1])); err == nil && id < len(o.messages) {
+			found = append(found, o.messages[id])
+		}
+	}
+	return found
+}
 
 // owed reports whether the cluster has promised to deliver the message.
-func (m *message) owed() bool { return !m.acked.IsZero() && m.excused == "" && m.banned == "" }
+func (m *message) owed() bool { return !m.acked.IsZero() && m.excused == nil && m.banned == "" }
 
 // ban records that no consumer may see the message from now on.
 func (m *message) ban(reason string) { m.banned, m.bannedAt = reason, time.Now() }
@@ -120,61 +187,105 @@ func (o *model) newMessage(t *topic, key string, delay time.Duration) *message {
 // acknowledged records a successful send whose place is not known.
 func (o *model) acknowledged(m *message) { o.locked(func() { m.acked = time.Now() }) }
 
-// stored records a successful send. Rule: the offsets of a queue never go back.
+// stored records a successful send. Rules: the offsets of a queue never go back, and a key stays in its queue.
 func (o *model) stored(m *message, q client.Queue, offset int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	m.acked, m.queue, m.offset = time.Now(), q, offset
+	if m.excused != nil { // its queue was deleted or cut while the response was on its way
+		return
+	}
 	switch last := o.ends[q]; {
-	case last == nil || offset > last.offset:
+	case last == nil || offset > last.offset || m.topic.deleting.overlap(last.sent, m.acked):
 		o.ends[q] = m
-	case !m.topic.recreated && (offset == last.offset || last.acked.Before(m.sent)):
+	case offset == last.offset || last.acked.Before(m.sent):
 		o.failf("offsets went back: %s follows %s", m, last)
 	}
+	if last := m.topic.latest[m.key]; m.key != "" && last != nil && last.queue != q {
+		o.checkMoveLocked(last, m)
+	}
+	m.topic.latest[m.key] = m
 }
 
-// seen returns the message with a body that was read from a topic, or nil after a failure. Rules: a message is unchanged, in its own
-// topic and not early, and nothing returns that was deleted, recalled or rolled back.
-func (o *model) seen(reader string, t *topic, body []byte) *message {
+// seen returns the message with a body that a group, or with nil the operator, has read from a topic. It returns nil after a failure. Rules:
+// a message is unchanged, in its own topic and not early, and nothing returns that was deleted, recalled or rolled back.
+func (o *model) seen(g *group, t *topic, body []byte) *message {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	number, _, _ := strings.Cut(string(body), " ")
-	id, err := strconv.ParseUint(number, 10, 31)
-	if err != nil || int(id) >= len(o.messages) || !bytes.Equal(body, o.messages[id].body()) {
+	reader, found := "the operator", o.findLocked(body)
+	if g != nil {
+		reader = "group " + g.name
+	}
+	if len(found) != 1 || !bytes.Equal(body, found[0].body()) {
 		o.failf("%s got a message that nobody has sent: %.40q", reader, body)
 		return nil
 	}
-	switch m := o.messages[id]; {
+	m := found[0]
+	switch deletion, returned := o.returnedLocked(m, g); {
 	case m.topic != t:
 		o.failf("%s reads topic %s, and got %s", reader, t.name, m)
 	case time.Now().Before(m.due):
 		o.failf("%s got %s too early", reader, m)
-	case m.banned != "" && passed(m.bannedAt):
+	case m.banned != "":
 		o.failf("%s got %s, which was %s", reader, m, m.banned)
+	case returned:
+		o.failf("%s got %s, which was deleted from %s to %s, and no rule allows that", reader, m, clock(deletion.from), clock(deletion.to))
 	default:
 		return m
 	}
 	return nil
 }
 
-// handled records that a group has processed a message. Rule: an ordered group gets the messages of a key and queue in order. It may get
-// messages again.
-func (o *model) handled(g *group, m *message, queue string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	_, again := g.handled[m]
-	g.handled[m] = time.Now()
-	switch line := [2]string{m.key, queue}; {
-	case g.newest[line] == nil || g.newest[line].id < m.id:
-		g.newest[line] = m
-	case g.ordered && !again && m.owed():
-		o.failf("group %s got %s after %s", g.name, m, g.newest[line])
+// leftLogLocked returns the rule by which the log file of a message may have been removed, or nil.
+func (o *model) leftLogLocked(m *message) *rule {
+	switch {
+	case m.due.Before(o.expiredBefore):
+		return ruleAge
+	case m.sent.Before(o.cleanedAt):
+		return ruleFullDisk
 	}
+	return nil
 }
 
-// expiredLocked reports whether retention may have removed a message.
-func (o *model) expiredLocked(m *message) bool {
-	return m.due.Before(o.expiredBefore) && m.topic.attributes["tiered.local.time"] == ""
+// expiryLocked returns the rule by which retention may have removed a message from its topic, or nil.
+func (o *model) expiryLocked(m *message) *rule {
+	switch why := o.leftLogLocked(m); {
+	case why == nil || m.topic.tiered():
+		return nil
+	case !m.topic.compacted():
+		return why
+	case m.tombstone() || slices.ContainsFunc(o.messages[m.id+1:], func(later *message) bool { return later.topic == m.topic && later.key == m.key }):
+		return ruleReplaced
+	}
+	return nil
+}
+
+func (o *model) expiredLocked(m *message) bool { return o.expiryLocked(m) != nil }
+
+// skippedLocked returns ruleSkipped if a group may have been ahead of the end of a queue when a message or its retry arrived, or nil.
+func (o *model) skippedLocked(g *group, m *message) *rule {
+	last := m.due
+	if r := g.receipts[m]; r != nil {
+		last = r.last
+	}
+	for _, l := range o.losses {
+		if fault, _ := o.faults.around(l.to, l.to); g.pulls && l.rule == ruleUnsynced && last.After(l.from.Add(-fetchedTime)) && m.due.Before(fault.to.Add(aftermath)) {
+			return ruleSkipped
+		}
+	}
+	return nil
+}
+
+// lacksLocked reports whether the cluster still has to deliver a message to a group.
+func (o *model) lacksLocked(g *group, m *message) bool {
+	if _, handled := g.handled[m]; handled || m.acked.IsZero() || m.banned != "" || m.tombstone() {
+		return false
+	}
+	why := cmp.Or(m.excused, o.expiryLocked(m), o.skippedLocked(g, m))
+	if why == nil && g.receipts[m] != nil && !g.ordered { // retry topics are neither tiered nor compacted
+		why = o.leftLogLocked(m)
+	}
+	return !o.allowsLocked(why, m)
 }
 
 // unconsumed returns an error if a group lacks messages that were due before a time. Rule: each acknowledged message reaches each group.
@@ -182,7 +293,7 @@ func (o *model) unconsumed(before time.Time) error {
 	var missing []string
 	o.each(func(m *message) {
 		for _, g := range m.topic.groups {
-			if _, handled := g.handled[m]; !handled && m.owed() && m.due.Before(before) && !o.expiredLocked(m) {
+			if m.due.Before(before) && o.lacksLocked(g, m) {
 				missing = append(missing, fmt.Sprintf("group %s lacks %s", g.name, m))
 			}
 		}
@@ -197,37 +308,7 @@ func listed(problems []string) error {
 	return fmt.Errorf("%d in all, from: %s; to: %s", len(problems), problems[0], problems[len(problems)-1])
 }
 
-// rollBack records that the cluster has returned to its state at some moment of a period. No client may run.
-func (o *model) rollBack(moment period, reason string) {
-	o.rollBacks.Add(1)
-	o.locked(func() { clear(o.ends) })
-	o.each(func(m *message) {
-		if !m.acked.Before(moment.from) || !m.bannedAt.Before(moment.from) {
-			m.excused, m.banned = reason, ""
-		} else if last := o.ends[m.queue]; m.owed() && (last == nil || last.offset < m.offset) {
-			o.ends[m.queue] = m
-		}
-		for _, g := range m.topic.groups {
-			clear(g.newest)
-			if m.due.After(moment.to) { // it was still waiting, and has to be delivered again
-				delete(g.handled, m)
-			}
-		}
-	})
-}
-
-// disturbed runs a fault, and records its period.
-func (o *model) disturbed(fault func()) {
-	o.locked(func() { o.faults = append(o.faults, period{from: time.Now()}) })
-	fault()
-	o.locked(func() { o.faults[len(o.faults)-1].to = time.Now() })
-}
-
-// calmLocked reports whether there was no fault in a period.
-func (o *model) calmLocked(from, to time.Time) bool {
-	return !slices.ContainsFunc(o.faults, func(f period) bool { return f.from.Before(to) && (f.to.IsZero() || f.to.After(from)) })
-}
-
+// summary returns the numbers of messages, also of those that each rule was applied to.
 func (o *model) summary() string {
 	acked, owed := 0, 0
 	o.each(func(m *message) {
@@ -238,5 +319,13 @@ func (o *model) summary() string {
 			owed++
 		}
 	})
-	return fmt.Sprintf("%d messages acknowledged, %d of them owed", acked, owed)
+	parts := []string{fmt.Sprintf("%d messages acknowledged, %d of them owed", acked, owed)}
+	o.locked(func() {
+		for _, r := range rules {
+			if n := len(o.applied[r]); n > 0 {
+				parts = append(parts, fmt.Sprintf("%s (docs/%s): %d", r.name, r.page, n))
+			}
+		}
+	})
+	return strings.Join(parts, "; ")
 }

@@ -82,7 +82,7 @@ func restore(w *world, rng *rand.Rand) {
 	for _, s := range w.servers() {
 		w.dropServer(s)
 	}
-	w.model.rollBack(taken, "newer than the backup")
+	w.model.rollBack(taken, ruleBackup)
 	m, err := backup.Find(w.ctx, w.archive(backupURL), "")
 	w.must(err)
 	w.shape.groups, w.shape.replicas, w.restored = len(m.Groups), 0, true

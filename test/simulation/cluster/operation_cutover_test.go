@@ -181,7 +181,7 @@ func drill(w *world, rng *rand.Rand) {
 		for _, g := range site.Groups {
 			complete = min(complete, g.CompleteUntil)
 		}
-		w.model.rollBack(period{time.UnixMilli(complete), lost}, "newer than the mirror")
+		w.model.rollBack(period{time.UnixMilli(complete), lost}, ruleMirror)
 		return errors.Join(site.Force(ctx), errOf(site.QueueEnds(ctx)))
 	}))
 	stop := w.balanceToMirror()

@@ -60,17 +60,22 @@ func changeSettings(w *world, rng *rand.Rand) {
 	})
 }
 
+func (t *topic) retentionFact() string { return "the retention time of topic " + t.name }
+
 // changeDefinitions changes the retention time of a topic, and creates or deletes a consumer group.
 func changeDefinitions(w *world, rng *rand.Rand) {
 	hours := strconv.Itoa(1 + rng.IntN(1000))
-	t := topic{name: "defined", attributes: map[string]string{"reserve.time": hours}}
-	w.set("the retention time of topic defined", hours, func() error {
+	t := w.model.topics["defined"]
+	if !w.has("expiry") && w.quit != nil { // a long retention time of a topic with messages would keep all log files
+		t = w.anyTopic(rng)
+	}
+	w.set(t.retentionFact(), hours, func() error {
 		configs, err := topicadmin.TopicConfigsToChange(w.ctx, w.admin(), everywhere, t.name)
 		if err != nil {
 			return err
 		}
-		for group := range configs {
-			configs[group] = t.config()
+		for _, c := range configs {
+			c.Attributes = map[string]string{"+reserve.time": hours}
 		}
 		return errOf(topicadmin.UpdateTopic(w.ctx, w.admin(), everywhere, configs))
 	}, w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))

@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ import (
 
 // withMirror leaves out the features that remove log files or groups, since a source never waits for its mirror, and other disasters.
 var withMirror = []string{
-	"normal", "pop", "ordered", "idle", "dedup", "dead-letters", "grpc", "lite", "by-key", "timed", "transactions", "packed",
+	"normal", "pop", "ordered", "idle", "dedup", "dead-letters", "grpc", "lite", "by-key", "timed", "transactions", "packed", "shared-topic", "created-by-use",
 	"settings", "definitions", "users", "elect", "recreate", "resize", "reset", "kill", "restart", "power-loss", "crash-point", "cut", "one-way-cut", "lost-disk",
 }
 
@@ -176,7 +177,7 @@ func loseSite(w *world, rng *rand.Rand) {
 	for _, g := range status.Groups {
 		complete = min(complete, g.CompleteUntil)
 	}
-	w.model.rollBack(period{time.UnixMilli(complete), time.Now()}, "newer than the mirror")
+	w.model.rollBack(period{time.UnixMilli(complete), time.Now()}, ruleMirror)
 	w.promoteMirror(rng, status.Groups, true)
 	w.useMirror(rng)
 }
@@ -196,9 +197,9 @@ func (w *world) checkMirrorRefuses() {
 	c, ctx := w.dialGRPCAt(s), asClient(w.ctx, "stray")
 	defer c.close()
 	refuses("a gRPC producer", statusError(c.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{
-		{Topic: resource("grpc"), Body: []byte("refused"), SystemProperties: &pb.SystemProperties{MessageId: fmt.Sprintf("01%032X", 0)}},
+		{Topic: resource(cmp.Or(w.model.topics["grpc"], w.model.topics["shared"]).name), Body: []byte("refused"), SystemProperties: &pb.SystemProperties{MessageId: fmt.Sprintf("01%032X", 0)}},
 	}})))
-	g := w.model.topics["grpc"].groups[0]
+	g := w.model.topics["grpc-fifo"].groups[0]
 	queues, err := c.subscribe(ctx, g)
 	w.must(err)
 	stream, err := c.ReceiveMessage(ctx, &pb.ReceiveMessageRequest{Group: resource(g.name), MessageQueue: queues[0], BatchSize: 1, AutoRenew: true})

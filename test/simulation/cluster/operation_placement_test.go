@@ -15,10 +15,13 @@ import (
 )
 
 var _ = register(
-	feature{name: "elect", share: 0.3, fits: replicated, operation: func(w *world, rng *rand.Rand) { w.promote(pick(rng, w.servers())) }},
+	feature{name: "elect", share: 0.3, fits: replicated, operation: func(w *world, rng *rand.Rand) {
+		w.model.disturbed(func() { w.promote(pick(rng, w.servers())) })
+	}},
 	feature{name: "rebalance", share: 0.35, fits: placed, operation: func(w *world, rng *rand.Rand) {
 		w.moving.Lock()
 		defer w.moving.Unlock()
+		defer w.model.begin(&w.model.faults)()
 		if len(w.servers()) == w.shape.servers {
 			w.grow(w.shape.groups + rng.IntN(2))
 		} else {
@@ -69,6 +72,7 @@ func (w *world) grow(groups int) {
 		return w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementRebalance, Groups: int32(max(groups, len(p.Groups)))})
 	}))
 	w.do("move the replicas", w.healthy)
+	defer w.model.begin(&w.model.growths)()
 	w.do("expand the topics", w.withPlacement(func(p *protocol.Placement) error {
 		expansion, err := clusteradmin.PlanExpansion(w.ctx, w.admin(), p, nil)
 		if err == nil {
@@ -118,8 +122,8 @@ func drain(w *world, rng *rand.Rand) {
 			return use(clusteradmin.MasterOf(p.Group(name)))
 		})
 	}
-	w.awaitConsumers()       // a drain waits only for groups that have offsets
-	w.sleep(6 * time.Second) // they commit every 5 s
+	w.awaitOffsets()
+	defer w.model.begin(&w.model.drains)()
 	began := time.Now()
 	w.do("drain "+name, atMaster(func(master admin.Broker) error {
 		if err := clusteradmin.SetBrokerWritable(w.ctx, w.admin(), master, false); err != nil {
@@ -136,7 +140,7 @@ func drain(w *world, rng *rand.Rand) {
 	}))
 	w.model.each(func(m *message) {
 		for _, g := range m.topic.groups {
-			if m.queue.Broker == name && m.owed() && m.acked.Before(began) && !g.received[m] && !m.topic.recreated && !w.model.expiredLocked(m) {
+			if m.queue.Broker == name && m.acked.Before(began) && g.receipts[m] == nil && w.model.lacksLocked(g, m) {
 				w.failf("%s is drained, but group %s lacks %s", name, g.name, m)
 			}
 		}

@@ -33,7 +33,7 @@ func recoverCluster(w *world, rng *rand.Rand) {
 	w.must(err)
 	w.logf("recovered on %s: %+v", stale, brokers)
 	if slices.ContainsFunc(brokers, func(b node.RecoveredBroker) bool { return b.InSync && hostOf(b.Addr) == stale.Host }) {
-		w.model.rollBack(missed, "missed by the server on which the cluster was recovered")
+		w.model.rollBack(missed, ruleRecovery)
 	}
 	stale.start()
 	w.sleep(upTo(rng, faultTime))

@@ -6,7 +6,9 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -19,19 +21,19 @@ import (
 
 var _ = register(
 	feature{name: "recreate", share: 0.35, operation: recreation("recreated"), start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "recreated", recreated: true})
-		w.produce(t.name, pace, w.plain(t))
+		t := w.createTopic(topic{name: "recreated"})
+		w.produceTo(t, pace, w.plain(t))
 		w.produceWithOldRoute(t)
 		w.pop(w.createGroup("survivors", t), failSome(5), pace)
 	}},
 	feature{name: "recreate-lite", share: 0.15, configure: serveGRPC, settings: liteSettings, operation: recreation("recreated-lite"),
-		start: func(w *world, _ *rand.Rand) { w.liteTraffic(topic{name: "recreated-lite", recreated: true}, succeed) },
+		start: func(w *world, _ *rand.Rand) { w.liteTraffic(topic{name: "recreated-lite"}, succeed) },
 	},
 	// For all three groups, RocketMQ's name of the retry topic is %RETRY%shop_order_paid.
 	feature{name: "colliding-names", share: 0.2, operation: recreation("order_paid"), start: func(w *world, rng *rand.Rand) {
-		kept, deleted := w.createTopic(topic{name: "paid"}), w.createTopic(topic{name: "order_paid", recreated: true})
-		w.produce(kept.name, pace, w.plain(kept))
-		w.produce(deleted.name, 2*pace, w.plain(deleted))
+		kept, deleted := w.createTopic(topic{name: "paid"}), w.createTopic(topic{name: "order_paid"})
+		w.produceTo(kept, pace, w.plain(kept))
+		w.produceTo(deleted, 2*pace, w.plain(deleted))
 		w.pop(w.createGroup("shop_order", kept), failSome(2), 4*time.Second)
 		w.pop(w.createGroup("shop", deleted), pick(rng, []handler{succeed, failSome(2)}), pace)
 		if rng.IntN(3) == 0 {
@@ -64,10 +66,14 @@ func (w *world) produceWithOldRoute(t *topic) {
 }
 
 // recreation returns an operation that deletes a topic and creates it again: during any faults, or with a fault that aims at it.
+// The named topic has traffic that is made for this, and is the first one. Any topic may follow.
 func recreation(name string) func(*world, *rand.Rand) {
 	return func(w *world, rng *rand.Rand) {
-		t := w.model.topics[name]
-		w.eventually("topic "+name+" has its messages", func() error { return w.auditTopic(t) }) // the deletion would hide a loss
+		t, now := w.model.topics[name], time.Now()
+		if len(t.deletions) > 0 {
+			t = w.anyTopic(rng)
+		}
+		w.eventually("topic "+t.name+" has its messages", func() error { return w.auditBefore(t, now) }) // the deletion would hide a loss
 		switch aimed := rng.IntN(3); {
 		case aimed == 0 && w.has("crash-point"):
 			w.inject(func() { w.recreateWithCrash(t, rng) })
@@ -85,10 +91,19 @@ func (w *world) paused(t *topic) (paused bool) {
 	return paused
 }
 
-func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
+// pause stops the producers of a topic, and waits for their last sends.
+func (w *world) pause(t *topic) (resume func()) {
+	if w.paused(t) {
+		return func() {}
+	}
 	w.model.locked(func() { t.paused = true })
-	w.awaitHealth()
 	w.sleep(3 * time.Second)
+	return func() { w.model.locked(func() { t.paused = false }) }
+}
+
+func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
+	defer w.pause(t)()
+	w.awaitHealth()
 	armed, restarted := make(chan struct{}), make(chan struct{})
 	together(func() {
 		defer close(restarted)
@@ -97,7 +112,6 @@ func (w *world) recreateWithCrash(t *topic, rng *rand.Rand) {
 		<-armed
 		w.recreate(t, func() { <-restarted; w.awaitHealth() })
 	})
-	w.model.locked(func() { t.paused = false })
 }
 
 // recreateWithout recreates a topic while only applications reach a server.
@@ -116,8 +130,38 @@ func (w *world) recreateWithout(t *topic, s *server) {
 	w.awaitHealth()
 }
 
-// recreate deletes a topic, calls between, and creates the topic again.
+// recreate deletes a topic, calls between, and creates the topic again. A send in between creates the topic by use, without attributes and
+// without offsets. So the operator stops the producers if the topic or its groups need these.
 func (w *world) recreate(t *topic, between func()) {
+	if len(t.attributes) > 0 && !t.lite() || slices.ContainsFunc(t.groups, func(g *group) bool { return g.startsAtEnd }) {
+		defer w.pause(t)()
+	}
+	defer w.model.begin(&t.changes)()
+	defer w.model.begin(&t.deleting)()
+	w.model.locked(func() {
+		delete(w.model.facts, t.queuesFact())
+		delete(w.model.facts, t.retentionFact())
+	})
+	w.eventually("topic "+t.name+" has its attributes", func() error {
+		w.deleteTopic(t)
+		between()
+		w.do("create topic "+t.name, func() error {
+			_, err := topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())
+			if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists { // by use, from an attempt that has failed in part, or at a late group
+				return errors.Join(w.healthy(), errOf(topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, t.name)))
+			}
+			return err
+		})
+		return w.checkAttributes(t) // a cut may have held back a send
+	})
+	for _, g := range t.groups {
+		if g.startsAtEnd {
+			w.resetOffsets(g)
+		}
+	}
+}
+
+func (w *world) deleteTopic(t *topic) {
 	began := time.Now()
 	w.do("delete topic "+t.name, func() error {
 		if _, err := topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
@@ -125,25 +169,18 @@ func (w *world) recreate(t *topic, between func()) {
 		}
 		return w.healthy() // otherwise the answer may only mean that no broker has registered
 	})
-	between()
-	w.do("create topic "+t.name, func() error {
-		_, err := topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())
-		if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists { // from an attempt that has failed in part, or at a late group
-			return w.healthy()
-		}
-		return err
-	})
-	w.model.each(func(m *message) {
-		if m.topic != t || m.banned != "" {
-			return
-		}
-		// A group that learns of the deletion late, and has acknowledged messages meanwhile, keeps the topic.
-		late := clustered(w.shape) && !t.paused && !w.model.calmLocked(began.Add(-faultTime), time.Now())
-		if m.excused = "deleted"; !m.acked.IsZero() && m.acked.Before(began) && !late {
-			m.ban("deleted at " + clock(began))
-			if !t.paused && !w.model.calmLocked(began, time.Now()) {
-				m.bannedAt = m.bannedAt.Add(2 * faultTime) // a cut may hold back a response from before the deletion
+	w.model.deleted(t, began)
+}
+
+// checkAttributes returns an error if a master that responds has a topic without one of its attributes.
+func (w *world) checkAttributes(t *topic) error {
+	configs, _ := topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, t.name)
+	for group, c := range configs {
+		for key, value := range t.attributes {
+			if c.Attributes[key] != value {
+				return fmt.Errorf("topic %s lacks %s=%s at %s", t.name, key, value, group)
 			}
 		}
-	})
+	}
+	return nil
 }

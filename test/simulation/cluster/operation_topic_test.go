@@ -4,12 +4,14 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -17,58 +19,91 @@ import (
 )
 
 var _ = register(
-	feature{name: "resize", share: 0.25, operation: resize, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "resized", queues: 2})
-		w.produce(t.name, pace, w.plain(t))
-		w.pull(w.createGroup("resized-pullers", t), succeed)
-		w.pop(w.createGroup("resized-poppers", t), failSome(10), pace)
-		for _, g := range t.groups { // a removal waits only for groups that brokers know as consumers
-			w.startAtFirst(g)
-		}
-	}},
-	feature{name: "reset", share: 0.25, operation: reset, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "replayed"})
-		w.produce(t.name, 2*pace, w.plain(t))
-		w.pull(w.createGroup("replaying-pullers", t), succeed)
-		w.pop(w.createGroup("replaying-poppers", t), succeed, pace)
-	}},
+	feature{name: "resize", share: 0.3, needs: []string{"normal"}, operation: func(w *world, rng *rand.Rand) { w.resize(w.anyTopic(rng), rng.IntN(2) == 0) }},
+	feature{name: "reset", share: 0.3, needs: []string{"pop"}, operation: func(w *world, rng *rand.Rand) { w.reset(w.anyGroup(rng)) }},
 )
 
 // settleTime is how long a queue must get no messages before it is removed.
 const settleTime = 3 * time.Second
 
-// resize is 'goddard topic expand' or 'goddard topic shrink'.
-func resize(w *world, rng *rand.Rand) {
-	t, a := w.model.topics["resized"], w.admin()
-	const name = "the number of queues of topic resized"
-	w.verify(name)
-	if t.queues == 1 || rng.IntN(2) == 0 {
-		t.queues++
-		w.do(fmt.Sprint("expand to ", t.queues, " queues"), func() error {
-			changes, _, err := clusteradmin.PlanExpand(w.ctx, a, everywhere, t.name, t.queues)
-			if err != nil {
-				return unlessDone(err)
-			}
-			return errOf(clusteradmin.Expand(w.ctx, a, t.name, changes))
-		})
-	} else {
-		t.queues--
-		w.do(fmt.Sprint("shrink to ", t.queues, " queues"), func() error { return w.shrink(t) })
-		w.leaveWithQueues(func(m *message) bool { return m.topic == t && m.queue.ID >= int(t.queues) })
+func (t *topic) queuesFact() string { return "the number of queues of topic " + t.name }
+
+// resize is 'goddard topic expand' or 'goddard topic shrink'. A topic with one queue is expanded first.
+func (w *world) resize(t *topic, shrink bool) {
+	w.verify(t.queuesFact())
+	var least, most int32 // creation by use and late deletions let the broker groups differ
+	w.eventually("read topic "+t.name, func() error {
+		configs, err := topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, t.name)
+		least, most = protocol.MaxQueues, 0
+		for _, c := range configs {
+			least, most = min(least, c.WriteQueueNums), max(most, c.ReadQueueNums)
+		}
+		return errors.Join(err, w.admin().NeedAllQueues(w.ctx, everywhere, t.name))
+	})
+	queues := least
+	if least == 1 || !shrink {
+		queues = most + 1
+		w.expand(t, queues)
 	}
-	w.establish(name, fmt.Sprint(t.queues, t.queues), w.topicValues(t.name, func(c *protocol.TopicConfig) string { return fmt.Sprint(c.ReadQueueNums, c.WriteQueueNums) }))
+	if shrink && t.compacted() {
+		w.do("try to shrink topic "+t.name, func() error {
+			if _, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, queues-1); !errors.Is(err, admin.ErrInvalid) {
+				return errors.Join(errors.New("the command is not refused"), err)
+			}
+			return nil
+		})
+	} else if shrink {
+		w.shrink(t, queues-1)
+	}
 }
 
-func (w *world) shrink(t *topic) error {
-	changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, t.queues)
-	if err == nil {
-		err = clusteradmin.StopWrites(w.ctx, w.admin(), t.name, changes)
-	}
-	if err != nil {
-		return unlessDone(err)
-	}
-	w.sleep(settleTime)
-	return clusteradmin.RemoveQueues(w.ctx, w.admin(), t.name, changes, settleTime)
+// changeQueues runs a command that gives a topic a number of queues, and establishes that number.
+func (w *world) changeQueues(t *topic, queues int32, command func() error) {
+	defer w.model.begin(&t.changes)()
+	w.set(t.queuesFact(), fmt.Sprint(queues, queues), command,
+		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return fmt.Sprint(c.ReadQueueNums, c.WriteQueueNums) }))
+}
+
+func (w *world) expand(t *topic, queues int32) {
+	w.changeQueues(t, queues, func() error {
+		changes, _, err := clusteradmin.PlanExpand(w.ctx, w.admin(), everywhere, t.name, queues)
+		if err != nil {
+			return unlessDone(err)
+		}
+		return errOf(clusteradmin.Expand(w.ctx, w.admin(), t.name, changes))
+	})
+}
+
+func (w *world) shrink(t *topic, queues int32) {
+	w.awaitOffsets()
+	leaving := map[*message]bool{} // not all producers learn the queue of their message
+	w.changeQueues(t, queues, func() error {
+		changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, queues)
+		if err == nil {
+			err = clusteradmin.StopWrites(w.ctx, w.admin(), t.name, changes)
+		}
+		if err != nil {
+			return unlessDone(err)
+		}
+		w.sleep(settleTime)
+		all, err := w.readTopic(w.ctx, t.name)
+		if err != nil {
+			return err
+		}
+		for _, stored := range all {
+			if stored.Place().QueueID >= queues {
+				leaving[w.model.seen(nil, t, stored.Body)] = true
+			}
+		}
+		return clusteradmin.RemoveQueues(w.ctx, w.admin(), t.name, changes, settleTime)
+	})
+	w.leaveWithQueues(func(m *message) bool { return leaving[m] || m.topic == t && m.queue.ID >= int(queues) })
+}
+
+// awaitOffsets waits until all groups have offsets. Removals of queues and drains wait only for such groups.
+func (w *world) awaitOffsets() {
+	w.awaitConsumers()
+	w.sleep(6 * time.Second) // they commit every 5 s
 }
 
 // unlessDone drops the error that says that an earlier attempt has changed the number of queues.
@@ -91,18 +126,16 @@ func (w *world) topicValues(name string, value func(*protocol.TopicConfig) strin
 }
 
 // reset moves a running group back to the first messages, which it then has to get again.
-func reset(w *world, rng *rand.Rand) {
-	groups := w.model.topics["replayed"].groups
-	if rng.IntN(2) == 0 {
-		w.replay(groups[1])
+func (w *world) reset(g *group) {
+	if !g.pulls || !knownFaults.resetIsToldOnce {
+		w.replay(g)
 		return
 	}
-	// As in RocketMQ, a member that pulls is told of a reset once. If that response is lost, the member continues where it was.
 	w.inject(func() {
 		w.awaitHealth()
 		w.sleep(2 * time.Second)
 		w.awaitConsumers()
-		w.replay(groups[0])
+		w.replay(g)
 		w.awaitConsumers()
 	})
 }
@@ -110,7 +143,9 @@ func reset(w *world, rng *rand.Rand) {
 func (w *world) replay(g *group) {
 	began := time.Now()
 	w.resetOffsets(g)
-	w.model.locked(func() { maps.DeleteFunc(g.handled, func(_ *message, at time.Time) bool { return at.Before(began) }) })
+	w.model.locked(func() {
+		maps.DeleteFunc(g.handled, func(m *message, at time.Time) bool { return at.Before(began) && !m.removed })
+	})
 }
 
 func (w *world) resetOffsets(g *group) {
@@ -119,6 +154,7 @@ func (w *world) resetOffsets(g *group) {
 		if err != nil {
 			return err
 		}
+		defer w.model.begin(&g.resets)()
 		return errOf(groupadmin.SetOffsets(w.ctx, w.admin(), plan))
 	})
 }

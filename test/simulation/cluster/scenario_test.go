@@ -50,7 +50,7 @@ func TestReplicaLosesItsFirstLogFile(t *testing.T) {
 // The offsets are saved between a delivery and the kill, so the next start skips the record with the progress.
 func TestMasterIsKilledAfterItsFirstDelayedMessage(t *testing.T) {
 	scenario(t, "single,pop", func(w *world) {
-		delayed, s := w.createTopic(topic{name: "delayed", once: true}), w.servers()[0]
+		delayed, s := w.createTopic(topic{name: "delayed"}), w.servers()[0]
 		p, err := client.NewProducer(w.clientOptions())
 		w.must(err)
 		defer func() { _ = p.Close() }()
@@ -80,7 +80,7 @@ func TestRepeatedDeletionRemovesRetries(t *testing.T) {
 		retries, err := w.readTopic(w.ctx, "%RETRY%survivors_recreated")
 		w.must(err)
 		for _, stored := range retries {
-			w.model.seen("the audit", recreated, stored.Body)
+			w.model.seen(nil, recreated, stored.Body)
 		}
 	})
 }
@@ -117,8 +117,7 @@ func TestTopicIsRecreatedWhileADiskIsFull(t *testing.T) {
 	scenario(t, "one-replica,recreate", func(w *world) {
 		recreated, disk := w.model.topics["recreated"], w.servers()[2].Disk
 		w.sleep(3 * time.Second)
-		w.model.locked(func() { recreated.paused = true })
-		w.sleep(3 * time.Second)
+		w.pause(recreated)
 		disk.SetCapacity(disk.UsedBytes() + 8192)
 		time.AfterFunc(faultTime, func() { disk.SetCapacity(w.diskBytes) })
 		w.sleep(2 * time.Second)

@@ -143,6 +143,7 @@ func (s *server) start() {
 		}
 	}
 	w.logf("%s starts", s)
+	w.model.serverStarts()
 	go func() {
 		defer close(exited)
 		if err == nil {

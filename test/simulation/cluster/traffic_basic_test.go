@@ -8,21 +8,22 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/goddard-mq/goddard/client"
 )
 
 var _ = register(
 	feature{name: "normal", share: 0.8, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "normal", queues: 2})
-		w.produce(t.name, pace/2, w.plain(t))
+		t := w.openTopic(topic{name: "normal", queues: 2})
+		w.produceTo(t, pace/2, w.plain(t))
 		g := w.createGroup("pullers", t)
 		w.pull(g, failSome(10))
 		w.pull(g, failSome(10))
 	}},
 	feature{name: "pop", share: 0.4, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "popped", queues: 2})
-		w.produce(t.name, pace, w.plain(t))
+		t := w.openTopic(topic{name: "popped", queues: 2})
+		w.produceTo(t, pace, w.plain(t))
 		g := w.createGroup("poppers", t)
 		w.pop(g, failSome(5), pace)
 		w.pop(g, failSome(5), 5*pace)
@@ -35,7 +36,7 @@ var _ = register(
 // orderedTraffic has an orderly group that pulls, and a FIFO group that pops.
 func orderedTraffic(w *world, _ *rand.Rand) {
 	t := w.createTopic(topic{name: "ordered", queues: 2, attributes: map[string]string{"message.type": "FIFO"}})
-	w.produce(t.name, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+	w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		return w.send(ctx, p, w.model.newMessage(t, fmt.Sprint("key", rng.IntN(4)), 0))
 	})
 	pulling, popping := w.createGroup("orderly", t, orderly), w.createGroup("fifo", t, orderly)
@@ -48,7 +49,7 @@ func orderedTraffic(w *world, _ *rand.Rand) {
 // idleTraffic has queues that get messages only at the start and at the end. In between, all their messages can expire.
 func idleTraffic(w *world, _ *rand.Rand) {
 	t, sent := w.createTopic(topic{name: "idle"}), false
-	w.produce(t.name, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) (err error) {
+	w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) (err error) {
 		if !sent || w.finishing.Load() {
 			for range 6 {
 				err = errors.Join(err, w.plain(t)(ctx, p, rng))
@@ -60,11 +61,14 @@ func idleTraffic(w *world, _ *rand.Rand) {
 	w.pull(w.createGroup("idlers", t), succeed)
 }
 
+var dedupAttributes = map[string]string{"dedup.window": "1h", "dedup.by": "key"}
+
 // repeatedTraffic sends messages again, at once and much later, to a topic with a deduplication window.
 func repeatedTraffic(w *world, _ *rand.Rand) {
-	t := w.createTopic(topic{name: "dedup", queues: 2, once: true, attributes: map[string]string{"dedup.window": "1h", "dedup.by": "key"}})
+	t := w.openTopic(topic{name: "dedup", queues: 2, attributes: dedupAttributes})
 	var sent []*message
-	w.produce(t.name, 2*pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+	w.produceTo(t, 2*pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+		w.model.locked(func() { sent = slices.DeleteFunc(sent, func(m *message) bool { return m.excused == ruleDeleted }) })
 		m := w.model.newMessage(t, "", 0)
 		if sent = append(sent, m); w.send(ctx, p, m) != nil {
 			return w.send(ctx, p, m)

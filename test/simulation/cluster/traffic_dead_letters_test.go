@@ -19,8 +19,8 @@ import (
 var _ = register(feature{name: "dead-letters", share: 0.25, start: func(w *world, rng *rand.Rand) {
 	few := func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 1 }
 	pulled, popped := w.createTopic(topic{name: "poison"}), w.createTopic(topic{name: "popped-poison"})
-	w.produce(pulled.name, 2*pace, w.plain(pulled))
-	w.produce(popped.name, 2*pace, w.plain(popped))
+	w.produceTo(pulled, 2*pace, w.plain(pulled))
+	w.produceTo(popped, 2*pace, w.plain(popped))
 	pulling, popping := w.createGroup("poisoned", pulled, few), w.createGroup("poisoned-poppers", popped, few)
 	w.pull(pulling, w.failUntilResent(pulling, false))
 	w.pop(popping, w.failUntilResent(popping, rng.IntN(3) == 0), pace)
@@ -43,7 +43,12 @@ func (w *world) failUntilResent(g *group, toTopic bool) handler {
 			}
 			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p topicadmin.Place) bool { return resent[p] }}
 			_, _ = messageadmin.Resend(ctx, w.admin(), job, func(r messageadmin.Resent) error {
-				cured.Store(w.model.seen("the dead letters of "+g.name, g.topic, r.Body), true)
+				w.model.locked(func() {
+					for _, m := range w.model.findLocked(r.Body) { // faults make dead letters of other messages, too
+						m.resent = true
+					}
+				})
+				cured.Store(w.model.seen(nil, g.topic, r.Body), true)
 				resent[r.Place()] = r.Err == nil && r.Code == protocol.Success
 				return nil
 			})
@@ -51,6 +56,7 @@ func (w *world) failUntilResent(g *group, toTopic bool) handler {
 	})
 	return func(m *message, _ int) bool {
 		_, isCured := cured.Load(m)
+		w.model.locked(func() { m.resent = m.resent || m.id%5 == 0 })
 		return m.id%5 != 0 || isCured
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -27,7 +28,7 @@ import (
 
 var _ = register(
 	feature{name: "grpc", share: 0.25, configure: serveGRPC, start: func(w *world, _ *rand.Rand) {
-		normal := w.createTopic(topic{name: "grpc", attributes: map[string]string{"message.type": "NORMAL"}})
+		normal := w.openTopic(topic{name: "grpc", attributes: map[string]string{"message.type": "NORMAL"}})
 		w.produceGRPC(normal, 0)
 		w.receiveGRPC(w.startAtFirst(w.createGroup("receivers", normal)), failSome(10))
 		fifo := w.createTopic(topic{name: "grpc-fifo", attributes: map[string]string{"message.type": "FIFO"}})
@@ -62,6 +63,7 @@ func serveGRPC(s *server, c *node.Config) {
 
 // startAtFirst gives a new group offsets. Over gRPC it would begin at the end of each queue.
 func (w *world) startAtFirst(g *group) *group {
+	g.startsAtEnd = true
 	w.resetOffsets(g)
 	return g
 }
@@ -178,6 +180,8 @@ func (c *grpcClient) subscribe(ctx context.Context, g *group) ([]*pb.MessageQueu
 }
 
 func (w *world) receiveOnce(ctx context.Context, c grpcClient, g *group, queue *pb.MessageQueue, handle handler) error {
+	asked := time.Now()
+	var handled []*message
 	stream, err := c.ReceiveMessage(ctx, &pb.ReceiveMessageRequest{
 		Group: resource(g.name), MessageQueue: queue, BatchSize: 32, InvisibleDuration: durationpb.New(invisibleTime), LongPollingTimeout: durationpb.New(time.Second),
 	})
@@ -189,15 +193,26 @@ func (w *world) receiveOnce(ctx context.Context, c grpcClient, g *group, queue *
 		}
 		p := part.GetMessage().GetSystemProperties()
 		brokerAndQueue := strings.Join(strings.Fields(p.GetReceiptHandle())[5:7], "/")
-		if failed = !w.deliver(g, handle, part.GetMessage().Body, brokerAndQueue, int(p.GetDeliveryAttempt())); !failed {
+		m, ok := w.deliver(g, handle, part.GetMessage().Body, delivery{brokerAndQueue, int(p.GetDeliveryAttempt()), asked})
+		if failed = !ok; ok {
+			handled = append(handled, m)
 			ack.Entries = append(ack.Entries, &pb.AckMessageEntry{MessageId: p.MessageId, ReceiptHandle: p.GetReceiptHandle()})
 		}
 	}
-	switch {
-	case err != io.EOF:
-		return err
-	case len(ack.Entries) == 0:
+	if err == io.EOF && len(handled) == 0 {
 		return nil
 	}
-	return errOf(c.AckMessage(ctx, ack))
+	var response *pb.AckMessageResponse
+	if err == io.EOF {
+		response, err = c.AckMessage(ctx, ack)
+	}
+	result := statusError(response, err)
+	if time.Since(asked) >= invisibleTime {
+		result = client.ErrInvisibleTimeEnded
+	}
+	deadline, _ := ctx.Deadline()
+	for _, m := range handled {
+		w.model.acked(g, m, result, ctx.Err() != nil || passed(deadline))
+	}
+	return err
 }

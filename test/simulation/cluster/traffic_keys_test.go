@@ -20,7 +20,7 @@ var _ = register(feature{name: "by-key", share: 0.3, start: keyedTraffic})
 func keyedTraffic(w *world, _ *rand.Rand) {
 	const failing = "key0"
 	t := w.createTopic(topic{name: "keyed", attributes: map[string]string{"message.type": "FIFO"}})
-	w.produce(t.name, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+	w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		return w.send(ctx, p, w.model.newMessage(t, fmt.Sprint("key", rng.IntN(6)), 0))
 	})
 	g := w.createGroup("by-key", t, orderly, func(c *protocol.SubscriptionGroupConfig) {
@@ -33,7 +33,7 @@ func keyedTraffic(w *world, _ *rand.Rand) {
 			ok = ok && time.Since(m.sent) > 5*time.Second
 			w.model.each(func(other *message) {
 				if other.topic == t && other.key != failing && other.owed() && other.sent.Sub(m.sent) < 5*time.Second && !w.model.expiredLocked(other) {
-					ok = ok && g.received[other]
+					ok = ok && g.receipts[other] != nil
 				}
 			})
 		}
@@ -50,11 +50,14 @@ func (w *world) popByKey(ctx context.Context, g *group, handle handler) {
 	w.must(err)
 	defer func() { _ = c.Close() }()
 	for sleep.For(ctx, pace) {
+		asked := time.Now()
 		batch, _ := c.Receive(ctx, 8, invisibleTime)
 		failed := map[string]bool{}
 		for _, r := range batch {
-			key := r.ShardingKey()
-			failed[key] = failed[key] || !w.deliver(g, handle, r.Body, r.Queue.String(), r.Attempt) || c.Ack(ctx, r) != nil
+			if key := r.ShardingKey(); !failed[key] {
+				ack := w.deliverPopped(ctx, c, g, handle, r, asked)
+				failed[key] = ack == nil || !ack()
+			}
 		}
 	}
 }

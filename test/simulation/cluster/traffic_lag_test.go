@@ -21,7 +21,7 @@ const stuckKey = "stuck"
 
 func startLagging(w *world, _ *rand.Rand) {
 	t := w.createTopic(topic{name: "lagging"})
-	w.produce(t.name, 2*pace, w.plain(t))
+	w.produceTo(t, 2*pace, w.plain(t))
 	handle := func(m *message, _ int) bool { return m.key != stuckKey }
 	w.pop(w.createGroup("lagging-poppers", t), handle, pace)
 	w.pop(w.createGroup("lagging-fifo", t, orderly), handle, pace)
@@ -40,8 +40,8 @@ func checkLag(w *world) {
 	var sent []*message
 	for _, key := range []string{"free", stuckKey, "free", "free", stuckKey, "free", "free"} {
 		m := w.model.newMessage(t, key, 0)
+		w.model.locked(func() { m.excused = ruleBlocked })
 		w.must(w.sendAs(w.ctx, p, m, &client.Message{Topic: t.name, Body: m.body()}))
-		w.model.locked(func() { m.excused = "it may stay behind a stuck message" })
 		sent = append(sent, m)
 	}
 	w.sleep(2 * invisibleTime)

@@ -24,7 +24,7 @@ var _ = register(feature{
 // limitedTraffic has a group of each kind with a rate.
 func limitedTraffic(w *world, _ *rand.Rand) {
 	t := w.createTopic(topic{name: "limited", queues: 2})
-	w.produce(t.name, pace*3/4, w.plain(t))
+	w.produceTo(t, pace*3/4, w.plain(t))
 	w.pull(w.createGroup("limited-pull", t), succeed)
 	w.pop(w.createGroup("limited-pop", t), succeed, 0)
 	w.receiveGRPC(w.startAtFirst(w.createGroup("limited-grpc", t)), succeed)

@@ -9,19 +9,19 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/node"
 )
 
 const tierURL = "s3://simulated/tier"
+
+var tieredAttributes = map[string]string{"tiered.local.time": "0"}
 
 var _ = register(
 	feature{
 		name: "tiered", share: 0.3,
 		settings: map[string]string{"tieredStoreURL": tierURL, "tieredUploadDelay": "3000", "tieredObjectBytes": "65536", "cleanResourceInterval": "1000"},
 		start: func(w *world, _ *rand.Rand) {
-			t := w.createTiered("tiered")
-			w.produce(t.name, pace, w.plain(t))
+			t := w.openTopic(topic{name: "tiered", attributes: tieredAttributes})
+			w.produceTo(t, pace, w.plain(t))
 			w.pull(w.createGroup("archivists", t), succeed)
 			w.pop(w.createGroup("late-archivists", t), succeed, 5*pace)
 		},
@@ -38,13 +38,12 @@ var _ = register(
 	feature{
 		name: "small-disk", share: 0.08, needs: []string{"tiered"}, only: []string{"kill", "restart", "power-loss", "crash-point", "cut", "elect", "lost-disk"},
 		fits: func(s shape) bool { return s.groups == 1 }, settings: transactionSettings,
-		configure: func(_ *server, c *node.Config) { _, _ = config.Set(c.Broker, "cleanFileForciblyEnable", "true") },
-		start:     smallDisk,
+		start: smallDisk,
 	},
 )
 
 func (w *world) createTiered(name string) *topic {
-	return w.createTopic(topic{name: name, attributes: map[string]string{"tiered.local.time": "0"}})
+	return w.createTopic(topic{name: name, attributes: tieredAttributes})
 }
 
 // smallDisk sends much more than the disks hold, while timed messages and transactions wait.
@@ -54,7 +53,7 @@ func smallDisk(w *world, _ *rand.Rand) {
 		s.Disk.SetCapacity(w.diskBytes)
 	}
 	t := w.createTiered("bulk")
-	w.produce(t.name, pace/4, func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
+	w.produceTo(t, pace/4, func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
 		m := w.model.newMessage(t, "", 0)
 		out := m.forSDK()
 		out.Properties = map[string]string{"padding": strings.Repeat("x", 10000)}

@@ -20,12 +20,12 @@ var transactionSettings = map[string]string{"transactionTimeOut": "2000", "trans
 
 var _ = register(
 	feature{name: "timed", share: 0.4, settings: map[string]string{"recallMessageEnable": "true"}, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "timed", once: replicated(w.shape) && !w.has("lost-file") && !w.has("stale-file")})
+		t := w.openTopic(topic{name: "timed"})
 		w.produceTimed(t, 2*pace)
 		w.pull(w.createGroup("punctual", t), succeed)
 	}},
 	feature{name: "transactions", share: 0.4, settings: transactionSettings, start: func(w *world, _ *rand.Rand) {
-		t := w.createTopic(topic{name: "transactions", once: true})
+		t := w.openTopic(topic{name: "transactions"})
 		w.produceTransactions(t, 2*pace, 8*time.Second)
 		w.pull(w.createGroup("committed", t), succeed)
 	}},
@@ -39,7 +39,7 @@ func (w *world) produceTimed(t *topic, interval time.Duration) {
 	}
 	var waiting []recallable
 	end := time.Now().Add(busyTime + 10*time.Second)
-	w.produce("timed "+t.name, interval, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+	w.produceTo(t, interval, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		waiting = slices.DeleteFunc(waiting, func(r recallable) bool { return passed(r.due) })
 		if len(waiting) > 0 && w.has("timed") && rng.IntN(6) == 0 {
 			w.recall(ctx, p, waiting[0].message, waiting[0].handle)
@@ -51,6 +51,7 @@ func (w *world) produceTimed(t *topic, interval time.Duration) {
 			delay, delivery = time.Duration(level)*time.Second, client.Level(level)
 		}
 		m := w.model.newMessage(t, "", delay)
+		w.model.locked(func() { m.kind = timed })
 		out := m.forSDK()
 		out.Delivery = delivery
 		r, err := p.Send(ctx, out)
@@ -67,7 +68,7 @@ func (w *world) produceTimed(t *topic, interval time.Duration) {
 func (w *world) recall(ctx context.Context, p *client.Producer, m *message, handle string) {
 	err := p.Recall(ctx, handle)
 	w.model.locked(func() {
-		if m.excused = "perhaps recalled"; err == nil {
+		if m.excused = ruleRecalled; err == nil {
 			m.ban("recalled at " + clock(time.Now()))
 		}
 	})
@@ -80,10 +81,14 @@ func (w *world) produceTransactions(t *topic, interval, longest time.Duration) {
 		if !passed(m.due) {
 			return false, client.ErrUndecided
 		}
-		return m.id%4 != 0, nil
+		// A commit to a deleted topic is refused, and the transaction stays pending. The application tries it for some time.
+		var hopeless bool
+		w.model.locked(func() { hopeless = t.deletions.overlap(m.sent, time.Now().Add(-aftermath)) })
+		return m.id%4 != 0 && !hopeless, nil
 	}
-	w.produce("transactions "+t.name, interval, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+	w.produceTo(t, interval, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		m, stored := w.model.newMessage(t, "", max(upTo(rng, 2*longest)-longest, 0)), false
+		w.model.locked(func() { m.kind = transactional })
 		byBody.Store(string(m.body()), m)
 		if m.id%4 == 0 {
 			w.model.locked(func() { m.ban("rolled back") })
@@ -113,7 +118,7 @@ func (w *world) produceTransactions(t *topic, interval, longest time.Duration) {
 			givenUp, _ := w.readTopic(ctx, "TRANS_CHECK_MAX_TIME_TOPIC")
 			for _, stored := range givenUp {
 				if m, ok := byBody.Load(string(stored.Body)); ok && stored.StoredAt().Sub(m.(*message).sent) >= retentionTime-time.Second {
-					w.model.locked(func() { m.(*message).excused = "given up" })
+					w.model.locked(func() { m.(*message).excused = ruleGivenUp })
 				}
 			}
 		}

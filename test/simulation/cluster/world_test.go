@@ -77,12 +77,13 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 		settings: map[string]string{ // small files, so that a minute of traffic fills many
 			"mappedFileSizeCommitLog": "65536", "maxMessageSize": "16384", "mappedFileSizeConsumeQueue": "2000", "mappedFileSizeTimerLog": "52000",
 			"maxHashSlotNum": "100", "maxIndexNum": "1000", "preallocateBytes": "4096", "tailCacheBytes": "65536",
-			"cleanFileForciblyEnable": "false", "autoCreateTopicEnable": "false", "messageDelayLevel": "1s 2s 3s 4s 5s 20s",
-			"deleteWhen": time.Now().Add(12 * time.Hour).Format("15"),
+			"messageDelayLevel": "1s 2s 3s 4s 5s 20s",
+			"deleteWhen":        time.Now().Add(12 * time.Hour).Format("15"),
 		},
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.model, w.operator = newModel(w.failf), w.network.Process(operatorHost)
+	w.model.timersRepeat, h.reader = !replicated(p.shape) || p.has("lost-file") || p.has("stale-file"), w.readLog
 	for _, f := range p.features {
 		maps.Copy(w.settings, f.settings)
 	}

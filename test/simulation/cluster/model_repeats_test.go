@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	// commitTime is how long the progress of a group that pulls takes to the disk: 5 s in the client, and 5 s in the broker.
+	commitTime = 11 * time.Second
+	// rebalanceTime is how long the members of a group take to divide other queues among them.
+	rebalanceTime = routeRefresh + 20*time.Second
+)
+
+// delivery is one arrival of a message at a consumer.
+type delivery struct {
+	queue   string    // broker and queue id
+	attempt int       // 1 at first
+	asked   time.Time // when a consumer that pops began to wait for it; zero if the consumer pulls
+}
+
+// receipt is what a group has done with a message. A reset does not change it.
+type receipt struct {
+	first, last time.Time   // of the deliveries, also of those whose handler has failed
+	handled     int         // how often
+	acks        []time.Time // when acks have succeeded
+	abandoned   bool        // the consumer has ended its session without waiting for an ack
+}
+
+// copiesLocked returns how often a topic may store a message, and the rule if that is more than once.
+func (o *model) copiesLocked(m *message) (int, *rule) {
+	const unlimited = 1000
+	now, window := time.Now(), m.topic.attributes["dedup.window"] != ""
+	switch {
+	case m.resent:
+		return unlimited, ruleResent
+	case window && m.requests > 1 && (m.excused != nil || o.expiredLocked(m)):
+		return m.requests, cmp.Or(m.excused, ruleForgotten)
+	case m.kind == timed && o.timersRepeat && o.starts.overlap(m.due, now) && o.faults.overlap(m.due.Add(-healingTime), m.due.Add(commitTime)):
+		return 1 + o.starts.count(m.due, now), ruleTimerCrash
+	case !window && m.requests > 1 && o.faults.overlap(m.sent.Add(-aftermath), cmp.Or(m.acked, now)):
+		return m.requests, ruleRepeatedSend
+	}
+	return 1, nil
+}
+
+// repeatLocked returns the rule by which a group may get a message that it has handled before, or nil.
+func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
+	now, r, pops := time.Now(), g.receipts[m], !d.asked.IsZero()
+	copies, copied := o.copiesLocked(m)
+	expected := copies * (1 + g.resets.count(m.sent, now))
+	switch {
+	case r.handled < copies:
+		return copied
+	case r.handled < expected:
+		return ruleReset
+	}
+	if pops { // no fault excuses a delivery after an ack, unless the ack is lost with the log
+		acks := 0
+		for _, at := range r.acks {
+			if !at.After(d.asked) {
+				acks++
+			}
+		}
+		from, to := r.first.Add(-aftermath), r.last.Add(invisibleTime)
+		if acks < expected && (r.abandoned || o.faults.overlap(from, to) || m.topic.changes.overlap(from, to) || g.resets.overlap(r.first, to)) {
+			return ruleNoAck
+		}
+		return o.lossLocked(r.first, to)
+	}
+	saved := r.last.Add(commitTime)
+	switch {
+	case o.faults.overlap(r.first.Add(-aftermath), saved):
+		return ruleNoCommit
+	case g.members > 1 && !g.ordered:
+		for _, list := range []periods{o.restarts, o.growths, o.faults, m.topic.changes} {
+			if list.overlap(r.first.Add(-rebalanceTime), saved) {
+				return ruleQueueMoved
+			}
+		}
+	}
+	return o.lossLocked(r.first, saved)
+}
+
+// delivered records a delivery, and whether the handler has succeeded. Rules: a message that was handled comes again only for a reason, and an
+// ordered group gets the messages of a key in order.
+func (o *model) delivered(g *group, m *message, d delivery, handled bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if g.receipts[m] == nil {
+		g.receipts[m] = &receipt{first: time.Now()}
+	}
+	r := g.receipts[m]
+	if r.handled > 0 && !o.allowsLocked(o.repeatLocked(g, m, d), m) {
+		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. It got the message from %s to %s, and has handled it %d times and acknowledged it %d times",
+			g.name, m, d.attempt, d.queue, clock(r.first), clock(r.last), r.handled, len(r.acks))
+	}
+	if r.last = time.Now(); !handled {
+		return
+	}
+	g.handled[m] = r.last
+	if r.handled++; r.handled == 1 && g.ordered && m.owed() {
+		o.checkOrderLocked(g, m, d.queue)
+	}
+}
+
+// acked records the result of an ack of a consumer that pops. abandoned reports whether the consumer has ended its session meanwhile.
+func (o *model) acked(g *group, m *message, err error, abandoned bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if r := g.receipts[m]; err == nil {
+		r.acks = append(r.acks, time.Now())
+	} else if abandoned {
+		r.abandoned = true
+	}
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// rule is a statement of the manual that allows a loss, a repetition or a change of order. The model accepts none of these without a rule.
+type rule struct {
+	name  string
+	page  string // below docs
+	quote string
+}
+
+var rules []*rule
+
+func newRule(name, page, quote string) *rule {
+	rules = append(rules, &rule{name, page, quote})
+	return rules[len(rules)-1]
+}
+
+// Why a message may be missing.
+var (
+	ruleAge          = newRule("age", "operate/retention.md", "the newest message of the file is older than")
+	ruleFullDisk     = newRule("forced cleaning", "operate/retention.md", "removing messages can bring it below")
+	ruleGivenUp      = newRule("transaction given up", "operate/retention.md", "A transaction that is still pending after `fileReservedTime` is given up")
+	ruleReplaced     = newRule("compaction", "develop/compacted-topics.md", "a message replaces the older ones of its key")
+	ruleRecalled     = newRule("recall", "develop/timed-messages.md", "Clients may cancel messages")
+	ruleDeleted      = newRule("deletion", "operate/metadata.md", "Deleting a topic removes its messages")
+	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every group has consumed them")
+	ruleBlocked      = newRule("blocked queue", "develop/pop.md", "An ordered pop locks its queue until all its messages are acknowledged")
+	ruleUnsynced     = newRule("async flush", "operate/durability.md", "messages since the last sync are lost")
+	ruleSkipped      = newRule("skip after a power cut", "operate/durability.md", "it skips the new messages before its old offset")
+	ruleBackup       = newRule("newer than the backup", "operate/backup.md", "Each broker group is copied as it was at one moment")
+	ruleMirror       = newRule("newer than the mirror", "operate/disaster-drill.md", "those that were not copied yet are missing")
+	ruleRecovery     = newRule("recovery on a stale server", "operate/replication.md", "What the first one does not have is")
+)
+
+// Why a message may be stored or delivered again.
+var (
+	ruleRepeatedSend = newRule("repeated send", "develop/duplicates.md", "the response is lost or late, and the client repeats the request")
+	ruleTimerCrash   = newRule("crash during a timed delivery", "develop/duplicates.md", "a broker crashes while it delivers delayed or timed messages")
+	ruleForgotten    = newRule("first message removed", "develop/duplicates.md", "A message that retention has removed")
+	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")
+	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
+	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "what was done since the last commit")
+	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
+	ruleReset        = newRule("reset", "develop/pop.md", "also acknowledged messages")
+)
+
+// Why a message of a deleted topic may be seen.
+var (
+	ruleNotApplied   = newRule("deletion not applied yet", "operate/metadata.md", "clients with an old route can read a deleted topic")
+	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only what it had stored before the last answer")
+	ruleLateRest     = newRule("rest of a late deletion", "operate/metadata.md", "Timed messages, open transactions and retries of the old topic stay")
+	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "Dead letters, the retries of groups that pull, and messages that clients have fetched stay")
+)
+
+// Why the messages of a key may be in several queues.
+var (
+	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Other numbers of queues move keys")
+	ruleDrained     = newRule("drain", "operate/outages.md", "takes the queues of a group away on purpose")
+	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "A name server that starts during such an outage lacks these queues")
+)
+
+func TestRulesAreInTheManual(t *testing.T) {
+	t.Parallel()
+	for _, r := range rules {
+		page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", r.page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.Join(strings.Fields(string(page)), " "), r.quote) {
+			t.Errorf("docs/%s no longer says %q: quote the new wording in the rule %q, or remove the rule if the behavior is no longer allowed", r.page, r.quote, r.name)
+		}
+	}
+}
