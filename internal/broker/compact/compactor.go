@@ -64,6 +64,7 @@ type Compactor struct {
 	heldUntil    atomic.Pointer[time.Time]                // see hold
 	notKept      atomic.Pointer[map[store.QueueName]bool] // the queues whose last fetch has ended with errNotKept
 	starts       sync.Map                                 // physical offsets by topic, see RemoveBefore
+	shortage     atomic.Pointer[shortage]                 // the last one
 	requests     chan *request
 	wake         chan struct{}
 	fault        atomic.Pointer[error] // of the last round

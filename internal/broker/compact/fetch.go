@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -36,7 +37,7 @@ var errNotKept = errors.New("the master has not kept them: upgrade it, or elect 
 
 // Fetch replaces the segments of the queues that lack messages by the messages of the master. It returns when they are durable.
 // A queue whose old messages the master lacks, too, keeps its segments and stays Incomplete.
-func (c *Compactor) Fetch(ctx context.Context, m Master) error {
+func (c *Compactor) Fetch(ctx context.Context, m Master) (err error) {
 	var names []store.QueueName
 	begin, logEnd := c.store.Load().LogRange()
 	for name := range c.queues() {
@@ -45,13 +46,25 @@ func (c *Compactor) Fetch(ctx context.Context, m Master) error {
 			names = append(names, name)
 		}
 	}
-	from, notKept := &source{master: m}, map[store.QueueName]bool{}
+	var existing map[string]bool
+	if len(names) > 0 {
+		if err = c.lacksSpace(); err != nil {
+			return err
+		}
+		if existing, err = c.segmentFiles(); err != nil {
+			return err
+		}
+	}
+	from, notKept, began := &source{master: m}, map[store.QueueName]bool{}, time.Now()
 	for _, name := range names {
-		if err := c.fetchQueue(ctx, from, name); errors.Is(err, errNotKept) {
+		if err := c.fetchQueue(ctx, from, name, existing); errors.Is(err, errNotKept) {
 			notKept[name] = true
 		} else if err != nil && !errors.Is(err, errDeleted) {
 			if protocol.HasCode(err, protocol.TopicNotExist) { // the replica does not know of the deletion yet
 				c.d.CopyAgain()
+			}
+			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+				c.noteShortage(err, time.Since(began))
 			}
 			return fmt.Errorf("fetch queue %d of topic %s: %w", name.QueueID, name.Topic, err)
 		}
@@ -64,7 +77,8 @@ func (c *Compactor) Fetch(ctx context.Context, m Master) error {
 	return c.Flush()
 }
 
-func (c *Compactor) fetchQueue(ctx context.Context, from *source, name store.QueueName) error {
+// fetchQueue fetches one queue. If that fails, it leaves no segments besides the existing ones.
+func (c *Compactor) fetchQueue(ctx context.Context, from *source, name store.QueueName, existing map[string]bool) error {
 	c.working.Lock()
 	defer c.working.Unlock()
 	low, end := c.local(name)
@@ -74,6 +88,7 @@ func (c *Compactor) fetchQueue(ctx context.Context, from *source, name store.Que
 	}
 	w := c.newWriter(name, 0)
 	w.reset(logBegin(c.store.Load()))
+	defer w.discard(existing)
 	count, next, err := from.each(ctx, h, w.add)
 	if err != nil {
 		return err
