@@ -95,6 +95,7 @@ type Controller struct {
 	self   bool             // this server is the leader
 	led    time.Time        // of the last message of the leader
 	next   *Handover        // see Liveness.Spread
+	waited time.Duration    // since the last step of consensus, see noteWaitLocked
 	addr   string           // of this server
 	listed map[string]int64 // ids of the servers in cfg.Join that have answered, by address
 
@@ -219,6 +220,7 @@ func (c *Controller) detectPauses() {
 		case <-ticker.C:
 			c.mu.Lock()
 			c.live.Check(time.Now(), tick)
+			c.noteWaitLocked()
 			c.mu.Unlock()
 		}
 	}
@@ -504,6 +506,9 @@ func (c *Controller) Masters() (addrs map[string]string, known bool) {
 func (c *Controller) Unready() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.stalledLocked() {
+		return []string{fmt.Sprintf("has waited %s for its disk", c.waited.Truncate(time.Second))}
+	}
 	if c.leader == 0 && c.lost.Load() { // with a leader, only this machine cannot use the address
 		return []string{fmt.Sprintf("no leader: the other servers use the address %s for this one, but it does not answer there. If it has a new one, start it with that in --join or --advertise", c.addr)}
 	}

@@ -115,6 +115,7 @@ func (c *Controller) leads(leader uint64, self bool) {
 
 // tick implements machine: the leader elects masters and chooses the voters.
 func (c *Controller) tick(now time.Time) {
+	c.endWait()
 	c.mu.Lock()
 	c.live.Check(now, tick)
 	c.live.Place(c.state.Placement)

@@ -14,6 +14,8 @@ import (
 
 // health stores, for each role of the process, why it does not serve yet.
 type health struct {
+	disk *diskWatch // may be nil
+
 	mu    vsync.Mutex
 	roles []string
 	// check returns the reasons of a role, none if it serves. A role that is still starting returns what it is doing.
@@ -53,6 +55,9 @@ func (h *health) remove(role string) {
 
 // reasons returns the reasons of all roles as "role: reason"; none if the node is ready.
 func (h *health) reasons() []string {
+	if err := h.disk.hangs(unreadyAfterHang); err != nil {
+		return []string{err.Error()} // the checks of the roles could wait for the disk
+	}
 	h.mu.Lock()
 	roles := slices.Clone(h.roles)
 	checks := make([]func() []string, len(roles))
@@ -69,8 +74,12 @@ func (h *health) reasons() []string {
 	return slices.Clip(out)
 }
 
-// serveLive answers that the process runs.
-func serveLive(w http.ResponseWriter, _ *http.Request) {
+// serveLive answers 200, or 503 if a disk has hung for so long that the process should be started elsewhere.
+func (h *health) serveLive(w http.ResponseWriter, _ *http.Request) {
+	if err := h.disk.hangs(unhealthyAfterHang); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
 	_, _ = fmt.Fprintln(w, "ok")
 }
 

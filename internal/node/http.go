@@ -26,7 +26,7 @@ import (
 // and cost CPU time, so they are served to this machine only, unless remotePprof is set.
 func newHTTP(h *health, registry prometheus.Gatherer, remotePprof bool, logger *slog.Logger) *http.Server {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", serveLive)
+	mux.HandleFunc("GET /healthz", h.serveLive)
 	mux.HandleFunc("GET /readyz", h.serveReady)
 	mux.Handle("GET /metrics", metrics.Handler(registry, logger))
 	for path, serve := range map[string]http.HandlerFunc{

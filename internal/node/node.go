@@ -277,6 +277,7 @@ func newNode(cfg Config) *node {
 		names = append(names, RoleConsole)
 	}
 	n.health = newHealth(names...)
+	n.health.disk = n.newDiskWatch()
 	return n
 }
 
