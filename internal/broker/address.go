@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/registration"
-	"github.com/goddard-mq/goddard/internal/transport/resolve"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
 // advertise completes the addresses that the broker registers for clients and slaves: missing ones are set to an address of this
 // machine. It returns the IP address for message ids. warning is why clients may not be able to connect, or "".
-func (c *IdentityConfig) advertise(inspect func() (machine, error)) (ip netip.Addr, warning string, err error) {
+func (c *IdentityConfig) advertise(key *clusterkey.Key, inspect func() (machine, error)) (ip netip.Addr, warning string, err error) {
 	bind, _ := netip.ParseAddr(c.Bind) // invalid for a host name or "": then it is treated like 0.0.0.0
 	if c.IP == "" && bind.IsValid() && !bind.IsUnspecified() {
 		c.IP = bind.Unmap().String()
@@ -39,7 +39,7 @@ func (c *IdentityConfig) advertise(inspect func() (machine, error)) (ip netip.Ad
 	if c.HAPort == 0 {
 		c.HAPort = c.Port + 1
 	}
-	if ip, err = addressOf(c.IP); err != nil {
+	if ip, err = addressOf(key, c.IP); err != nil {
 		// Clients may be able to resolve the name although this machine cannot. The address is needed only for message ids.
 		ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		if m, err := inspect(); err == nil {
@@ -65,13 +65,13 @@ func (c *IdentityConfig) advertise(inspect func() (machine, error)) (ip netip.Ad
 const resolveWait = 5 * time.Second
 
 // addressOf returns the address of a host name or parses an IP address.
-func addressOf(host string) (netip.Addr, error) {
+func addressOf(key *clusterkey.Key, host string) (netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap(), nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), resolveWait)
 	defer cancel()
-	ips, err := resolve.System.Lookup(ctx, host)
+	ips, err := key.Lookup(ctx, host)
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -191,6 +191,6 @@ func (c *IdentityConfig) registered() registration.Broker {
 // Advertised returns the address that a broker with these settings registers for clients. warning is why clients may not be able to
 // connect to it, or "".
 func Advertised(c IdentityConfig) (addr, warning string, err error) {
-	_, warning, err = c.advertise(thisMachine)
+	_, warning, err = c.advertise(nil, thisMachine)
 	return c.addr(), warning, err
 }

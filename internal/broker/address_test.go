@@ -52,7 +52,7 @@ func TestAdvertisedAddress(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.situation, func(t *testing.T) {
 			c := tt.given
-			ip, warning, err := c.advertise(func() (machine, error) { return tt.machine, nil })
+			ip, warning, err := c.advertise(nil, func() (machine, error) { return tt.machine, nil })
 			if err != nil {
 				t.Fatal(err)
 			}

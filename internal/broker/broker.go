@@ -170,6 +170,7 @@ type Broker struct {
 	ports *ports
 
 	background *background.Group
+	stall      stallWatch
 	stopping   vsync.Once
 	stopped    error // result of Shutdown
 }
@@ -188,7 +189,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	b.gate.Key = d.Key
 	var warning string
 	var err error
-	if b.ip, warning, err = cfg.Identity.advertise(thisMachine); err != nil {
+	if b.ip, warning, err = cfg.Identity.advertise(d.Key, thisMachine); err != nil {
 		return nil, err
 	}
 	if cfg.Replication.Controller { // until the controller decides

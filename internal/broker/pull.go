@@ -19,6 +19,7 @@ import (
 
 func (b *Broker) newPullHandler() *pullHandler {
 	return &pullHandler{consume.New(consume.Deps{
+		Refusal:  b.stall.refusal.Load,
 		Settings: derived(b.cfg, pullSettings), Role: b.role, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
 		PendingPulls: b.pendingPulls, Filters: b.newReadFilters(), Stats: b.stats, Rates: b.rates, Broadcast: b.broadcast, KeepStart: b.state.KeepStart,
 	})}

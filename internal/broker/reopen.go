@@ -133,7 +133,7 @@ func (s *Server) Serve(main, fast net.Listener) error {
 		if err := b.Serve(held, heldFast); err != nil {
 			return err
 		}
-		<-changed
+		awaitReopening(s.ctx, changed, main, fast)
 		if s.ctx.Err() != nil {
 			return nil
 		}
@@ -151,6 +151,9 @@ func (s *Server) Run(ctx context.Context) error {
 			cancel()
 		}
 		s.mu.Unlock()
+		if b.Config().Replication.Controller {
+			go b.stall.run(b)
+		}
 		err := b.Run(run)
 		cancel()
 		s.mu.Lock()

@@ -39,6 +39,11 @@ func refusalOf(err *protocol.Error) *pullRefusal {
 
 // admit returns a refusal if an attempt is not allowed, or nil. It sets the topic, group, filter and read request of p.
 func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
+	if h.d.Refusal != nil {
+		if err := h.d.Refusal(); err != nil {
+			return &pullRefusal{Error: *err}
+		}
+	}
 	if p.held == nil {
 		refusal = h.check(p)
 	} else {

@@ -69,6 +69,8 @@ type Deps struct {
 	Broadcast    *offset.Broadcast
 	// KeepStart is called at a slave when a group has pulled at the start of a topic that was created again.
 	KeepStart func(topic, group []byte, queueID int32)
+	// Refusal, if set, returns why no pull is served at present, or nil.
+	Refusal func() *protocol.Error
 }
 
 // Reader serves pulls. Its methods may be called concurrently.

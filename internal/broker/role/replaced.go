@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package role
+
+// Replaced reports whether another broker has taken over from this master, which now has to be opened again.
+func (r *Role) Replaced() bool {
+	f, ok := r.mode.(*failover)
+	if !ok {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.led && f.changed && !f.leaving
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/node"
+)
+
+var _ = register(feature{name: "http", configure: func(s *server, c *node.Config) { c.HTTP = s.Host + ":8080" }})
+
+// expectStatus checks the response to a health check. It needs the feature http.
+func (w *world) expectStatus(s *server, path string, want int) {
+	c := http.Client{Transport: &http.Transport{DialContext: w.operator.DialContext, DisableKeepAlives: true}, Timeout: time.Second}
+	resp, err := c.Get("http://" + s.Host + ":8080" + path)
+	w.must(err)
+	if _ = resp.Body.Close(); resp.StatusCode != want {
+		w.must(fmt.Errorf("%s of %s has the status %d, want %d", path, s, resp.StatusCode, want))
+	}
+}
+
+func TestDiskOfTheLeaderAndMasterHangs(t *testing.T) {
+	scenario(t, "one-group,http", func(w *world) {
+		s := w.serverIn("leader")
+		w.promote(s)
+		w.awaitHealth()
+		p := w.startProbes()
+		defer p.stop()
+		w.sleep(3 * time.Second)
+		repair, began := hungDisk(s, nil), time.Now()
+		w.sleep(12 * time.Second)
+		w.must(p.normal(began.Add(9*time.Second), began.Add(11*time.Second)))
+		if w.controllerOf(s).IsLeader {
+			w.failf("%s still calls itself the leader", s)
+		}
+		w.expectStatus(s, "/readyz", http.StatusServiceUnavailable)
+		repair()
+		w.awaitHealth()
+		w.expectStatus(s, "/readyz", http.StatusOK)
+	})
+}
+
+func TestDiskOfAnIdleServerHangs(t *testing.T) {
+	scenario(t, "single,http", func(w *world) {
+		s := w.servers()[0]
+		repair := hungDisk(s, nil)
+		for range 6 {
+			w.expectStatus(s, "/healthz", http.StatusOK)
+			w.sleep(10 * time.Second)
+			w.expectStatus(s, "/readyz", http.StatusServiceUnavailable)
+		}
+		w.expectStatus(s, "/healthz", http.StatusServiceUnavailable)
+		repair()
+		w.sleep(time.Second)
+		w.expectStatus(s, "/healthz", http.StatusOK)
+		w.expectStatus(s, "/readyz", http.StatusOK)
+	})
+}
+
+func TestFullFollowerHoldsUpNeitherRetentionNorCompaction(t *testing.T) {
+	for _, percent := range []int{88, 100} {
+		scenario(t, "one-group,compacted,timed", func(w *world) {
+			master, full := w.serverIn("master"), w.serverIn("follower")
+			logFiles := func() []string { return filesBelow(master.Disk, filepath.Join(dataDir, "store", "commitlog")) }
+			w.setBrokers("deleteWhen", time.Now().Format("15"))
+			w.sleep(5 * time.Second)
+			w.inject(func() {
+				full.Disk.Fill(10*full.Disk.UsedBytes(), percent)
+				w.sleep(5 * time.Second)
+				written := logFiles()
+				w.sleep(2 * retentionTime)
+				size, err := topicadmin.Size(w.ctx, w.admin(), everywhere, compactedTopic)
+				w.must(err)
+				if first := logFiles()[0]; first <= written[len(written)-1] || size.RemovedMessages == 0 {
+					w.failf("the log begins with %s, and compaction has removed %d messages", first, size.RemovedMessages)
+				}
+				full.Disk.SetCapacity(w.diskBytes)
+				w.awaitHealth()
+				w.promote(full)
+			})
+			w.finishProducers()
+			w.eventually("each key has its last value", w.auditCompacted)
+		})
+	}
+}
