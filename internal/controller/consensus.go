@@ -64,6 +64,9 @@ type consensus struct {
 	contradicted faultlog.Fault
 	paused       bool // the disk was full, see stored
 
+	ledTerm uint64 // the last term in which this server knew a leader
+	ticks   uint64
+
 	reading  []func(leads bool)            // of confirm, not sent yet
 	reads    map[uint64][]func(leads bool) // likewise, sent to the other voters
 	lastRead uint64
@@ -183,13 +186,29 @@ func (c *consensus) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
-			c.node.Tick()
+			c.tickRaft()
 		case f := <-c.calls:
 			f()
 			for range len(c.calls) { // share the sync
 				(<-c.calls)()
 			}
 		}
+	}
+}
+
+// maxElectionBackoff is how often the time that a candidate waits for votes is doubled.
+const maxElectionBackoff = 3
+
+// tickRaft advances the clock of raft. It runs slower for a candidate after each election without a result: a voter with a slow disk
+// needs longer to store its vote than the first timeout allows, and may be needed for the majority.
+func (c *consensus) tickRaft() {
+	status := c.node.BasicStatus()
+	if status.Lead != 0 || c.ledTerm == 0 {
+		c.ledTerm = status.GetTerm()
+	}
+	failed := max(status.GetTerm(), c.ledTerm+1) - (c.ledTerm + 1)
+	if c.ticks++; status.RaftState != raft.StateCandidate || c.ticks%(1<<min(failed, maxElectionBackoff)) == 0 {
+		c.node.Tick()
 	}
 }
 

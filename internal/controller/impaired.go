@@ -78,12 +78,16 @@ func (c *Controller) checkLead(now time.Time) (trust bool) {
 		return trust
 	}
 	var next, longest uint64
+	others := 0
 	c.consensus.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if id != c.storage.nodeID && !p.IsLearner && p.RecentActive && p.Match > longest && c.takesLeadLocked(now, nodeName(id)) {
+		if id == c.storage.nodeID || p.IsLearner || !p.RecentActive {
+			return
+		}
+		if others++; p.Match > longest && c.takesLeadLocked(now, nodeName(id)) {
 			next, longest = id, p.Match
 		}
 	})
-	if next != 0 {
+	if next != 0 && others > len(c.voters)/2 { // otherwise the election, and each event after it, would wait for this server anyway
 		c.transferred = now
 		c.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to", c.addrOf(next))
 		c.consensus.node.TransferLeader(next)
