@@ -44,6 +44,16 @@ groups:
           summary: "Broker group {{ $labels.node_id }} has no master, and accepts no messages"
           description: "goddard cluster describe names the server to start."
 
+      - alert: GoddardServerImpaired
+        # Over some minutes, because a server may be impaired again and again for a short time.
+        expr: max by (cluster, server, cause) (last_over_time(goddard_controller_server_impaired[2m]))
+        for: 3m
+        keep_firing_for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Server {{ $labels.server }} is impaired: {{ $labels.cause }}, measured {{ $value }}"
+          description: "The other servers do its work, possibly with one copy less. goddard cluster describe has the remedy."
+
       - alert: GoddardRefusesMessages
         # Not while one of the two rules above names the cause.
         expr: >

@@ -73,6 +73,18 @@ tests:
           - {labels: 'ALERTS{alertname="GoddardNoMaster", alertstate="firing", severity="critical", cluster="C", node_id="g"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardRefusesMessages", alertstate="firing", severity="critical", cluster="C", node_id="h"}', value: 1}
 
+  - name: an impaired server is named, also after a change of the leader, but not for one short fault
+    interval: 1m
+    input_series:
+      - {series: 'goddard_controller_server_impaired{cluster="C", server="s:9876", cause="slow_disk", instance="a"}', values: 200x1 stale}
+      - {series: 'goddard_controller_server_impaired{cluster="C", server="s:9876", cause="slow_disk", instance="b"}', values: _x2 200x9}
+      - {series: 'goddard_controller_server_impaired{cluster="D", server="t:9876", cause="hung_disk"}', values: _ 2000 stale}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardServerImpaired", alertstate="firing", severity="warning", cluster="C", server="s:9876", cause="slow_disk"}', value: 1}
+
   - name: dead slaves are missed for hours, also after a change of the leader, but not after their removal
     interval: 1m
     input_series:

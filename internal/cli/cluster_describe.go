@@ -52,6 +52,8 @@ type nodeLine struct {
 	FinishedFormat int `json:"finishedDataFormat,omitempty"`
 	// Access is the mode of access control: on, log or off.
 	Access string `json:"accessControl,omitempty"`
+	// Impaired is set if the server of the broker runs, but works much worse than the others.
+	Impaired *protocol.Impairment `json:"impaired,omitempty"`
 }
 
 func newClusterDescribe() *cobra.Command {
@@ -74,9 +76,11 @@ func newClusterDescribe() *cobra.Command {
 				defer cancel()
 				var servers, controllers string
 				var outage *clusteradmin.Outage
+				var impaired []protocol.Impairment
 				var whole bool // the target is the cluster of the outage
 				asking.Go(func() {
 					if state, err := clusteradmin.State(ctx, a); err == nil {
+						impaired = state.Impairments()
 						outage, whole = state.Outage(), f.target.Broker == "" && cmp.Or(f.target.Cluster, state.Cluster) == state.Cluster
 					}
 				})
@@ -105,7 +109,7 @@ func newClusterDescribe() *cobra.Command {
 				if outage != nil && (err == nil || outage.Cause == clusteradmin.ServersDown) {
 					head = outage.Error() + "\n\n" + head
 				}
-				return errors.Join(printNodes(cmd, f.output.value, head, infos, inSync), causeOf(outage, err))
+				return errors.Join(printNodes(cmd, f.output.value, head, infos, inSync, impaired), causeOf(outage, err))
 			})
 		},
 	}
@@ -283,7 +287,14 @@ func formatsLine(infos []clusteradmin.NodeInfo) (lowest int, line string) {
 	return lowest, fmt.Sprintf("Data format:  %d in use; %s\n", inUse, line)
 }
 
-func printNodes(cmd *cobra.Command, format, head string, infos []clusteradmin.NodeInfo, inSync map[string]bool) error {
+func printNodes(cmd *cobra.Command, format, head string, infos []clusteradmin.NodeInfo, inSync map[string]bool, impaired []protocol.Impairment) error {
+	impairmentAt := map[string]*protocol.Impairment{} // by address of the broker
+	for _, i := range impaired {
+		head += "Health:       " + clusteradmin.DescribeImpairment(&i, fmt.Sprintf) + "\n"
+		for _, addr := range i.Brokers {
+			impairmentAt[addr] = &i
+		}
+	}
 	masters := map[string]*clusteradmin.NodeInfo{}
 	for i := range infos {
 		if infos[i].ID == protocol.MasterID {
@@ -298,7 +309,7 @@ func printNodes(cmd *cobra.Command, format, head string, infos []clusteradmin.No
 	rows := table{head: []string{"CLUSTER", "BROKER", "ROLE", "ADDRESS", "VERSION", "IN/S", "OUT/S", "DISK", "LOG", "OLDEST MESSAGE", "BEHIND", "UP"}}
 	for i := range infos {
 		line := nodeLineOf(&infos[i], masters)
-		line.LowestFormat = lowest
+		line.LowestFormat, line.Impaired = lowest, impairmentAt[line.Addr]
 		if inSync != nil {
 			in := inSync[line.Addr]
 			line.InSync = &in

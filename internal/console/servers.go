@@ -28,6 +28,15 @@ type serverRow struct {
 	Role    string `json:"role" enum:"leader|voter|learner" doc:"of its controller. Leader and voters count for the majority"`
 	Brokers int    `json:"brokers"`
 	Masters int    `json:"masters" doc:"brokers that run as masters"`
+
+	Impaired *impairment `json:"impaired,omitempty" doc:"if the server runs, but works much worse than the others"`
+}
+
+type impairment struct {
+	Cause     string `json:"cause" doc:"as in the metric goddard_controller_server_impaired"`
+	Value     int64  `json:"value" doc:"as measured last, in the unit of the cause"`
+	Probation bool   `json:"probation" doc:"the cause is no longer measured"`
+	Text      string `json:"text"`
 }
 
 type placementRow struct {
@@ -74,6 +83,11 @@ func listServers(_ context.Context, c *call, _ *none) (*serversPage, error) {
 		} else if server.Votes {
 			row.Role = "voter"
 		}
+		for _, i := range s.Impairments() {
+			if i.Server == server.Addr {
+				row.Impaired = &impairment{i.Cause, i.Value, i.Probation, clusteradmin.DescribeImpairment(&i, c.say)}
+			}
+		}
 		p.Servers = append(p.Servers, row)
 	}
 	return p, nil
@@ -103,6 +117,14 @@ func (c *call) outage() *problem {
 		p.Level = levelWarning
 	}
 	return p
+}
+
+// impairedServers returns a warning for each impaired server.
+func (c *call) impairedServers() (warnings []problem) {
+	for _, i := range c.snap.State.Impairments() {
+		warnings = append(warnings, problem{levelWarning, clusteradmin.DescribeImpairment(&i, c.say), "/servers"})
+	}
+	return warnings
 }
 
 // Lines returns the text of a problem: what is wrong, and for an outage the remedy.

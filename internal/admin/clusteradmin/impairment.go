@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/health"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Impairments returns the impaired servers, without those that are down. s may be nil.
+func (s *ClusterState) Impairments() []protocol.Impairment {
+	if s == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Impaired), func(i protocol.Impairment) bool {
+		return s.IsDown(i.Server) && slices.ContainsFunc(s.Servers, func(server protocol.ServerState) bool { return server.Addr == i.Server })
+	})
+}
+
+// DescribeImpairment returns sentences with the server, the cause, the measured value and the remedy. For say, see Outage.Describe.
+func DescribeImpairment(i *protocol.Impairment, say func(format string, args ...any) string) string {
+	if i.Probation {
+		return say("The server %s was impaired, and is on probation. The last finding:", i.Server) + " " + describeCause(i, say)
+	}
+	return say("The server %s is impaired.", i.Server) + " " + describeCause(i, say)
+}
+
+func describeCause(i *protocol.Impairment, say func(format string, args ...any) string) string {
+	took := (time.Duration(i.Value) * time.Millisecond).String()
+	switch health.Cause(i.Cause) {
+	case health.HungDisk:
+		return say("Its disk has not responded for %s. Check the disk and the kernel log.", took)
+	case health.NoDescriptors:
+		return say("It has no file descriptors left. Raise its limit of open files.")
+	case health.FailedWrites:
+		return say("It cannot write its files. Its log has the error.")
+	case health.FailedReads:
+		return say("Failed reads of its files per second: %d. Check the disk and the kernel log.", i.Value)
+	case health.SlowDisk:
+		return say("A sync of its disk takes %s. Check the disk, its throttling, and what else uses it.", took)
+	case health.SlowNetwork:
+		return say("A round trip to the other servers takes %s. Check its network and its processor load.", took)
+	case health.SlowFollower:
+		return say("It needs %s to copy a message. Check its network and its processor load.", took)
+	case health.SlowMaster:
+		return say("Its messages need %s to reach another server. Check its outgoing link and its replication ports.", took)
+	case health.WrongClock:
+		return say("Its clock differs from the others by %s. Check its time synchronization.", took)
+	case health.FullDisk:
+		return say("Its disk is %s full. Free some space.", fmt.Sprint(i.Value, " %"))
+	}
+	return fmt.Sprintf("%s: %d.", i.Cause, i.Value) // of a later release
+}
