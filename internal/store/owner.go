@@ -59,6 +59,8 @@ type Group interface {
 	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired, because the disk is
 	// full or the store too large. It can take some time.
 	MayRemoveEarly() int64
+	// HasSuccessor reports whether this broker is the master, and another one could be elected. It does not block.
+	HasSuccessor() bool
 	// Damaged is called by Open when it finds that records are missing from a physical offset on that had been on disk: see Store.Damage.
 	// The log is not changed before it returns.
 	Damaged(offset int64) error
@@ -114,6 +116,7 @@ func (NoState) Cleaned()                 {}
 type NoGroup struct{}
 
 func (NoGroup) Refusal() error         { return nil }
+func (NoGroup) HasSuccessor() bool     { return false }
 func (NoGroup) MayRemoveEarly() int64  { return math.MaxInt64 }
 func (NoGroup) Damaged(int64) error    { return nil }
 func (NoGroup) KnownDamage(int64) bool { return false }

@@ -103,6 +103,7 @@ func newStore(cfg Config, d Deps) *Store {
 	s.cfg.Store(&cfg)
 	s.damage = damageLog{logger: s.logger, path: func(physical int64) string { return s.log.Files().Path(physical) }}
 	s.handles = segment.NewHandles(d.FS, int(cfg.Files.OpenFiles))
+	s.handles.DoubtLosses(s.doubtLoss)
 	s.sets[consumequeue.Simple] = consumequeue.NewSet(s.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes)
 	s.sets[consumequeue.Simple].EnableExt(cfg.extDir(), cfg.Ext.FileBytes, cfg.Ext.Enable)
 	s.sets[consumequeue.Batch] = consumequeue.NewSet(s.handles, consumequeue.Batch, cfg.batchQueueDir(), cfg.BatchFileBytes)

@@ -11,3 +11,10 @@ func (g storeGroup) MayRemoveEarly() int64         { return g.f.mayRemoveEarly()
 func (g storeGroup) Damaged(offset int64) error    { return g.f.damaged(offset) }
 func (g storeGroup) KnownDamage(offset int64) bool { return g.f.lostLog.Contains(offset) }
 func (g storeGroup) Repair(offset int64) error     { return g.f.repair(offset) }
+
+func (g storeGroup) HasSuccessor() bool {
+	f := g.f
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.led && (f.changed || len(f.replica.Decision().InSync) > 1)
+}

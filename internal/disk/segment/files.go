@@ -324,13 +324,13 @@ func (f *Files) ReadAt(p []byte, off int64) (n int, err error) {
 	defer f.handles.release(h)
 	at := off - h.key.start
 	if rest := f.size - at; int64(len(p)) > rest {
-		n, err = f.handles.read(h.file, p[:rest], at)
+		n, err = f.read(h.file, p[:rest], at)
 		if err == nil {
 			err = io.EOF
 		}
 		return n, err
 	}
-	return f.handles.read(h.file, p, at)
+	return f.read(h.file, p, at)
 }
 
 // WriteAt writes p at off. All bytes must belong to one existing file.

@@ -26,6 +26,7 @@ type Handles struct {
 	limit       int
 	sharedLimit int64 // of idleFiles
 	failedReads atomic.Int64
+	doubt       func(dir string) error // see DoubtLosses; may be nil
 
 	mu     vsync.Mutex
 	closed bool

@@ -5,6 +5,7 @@ package segment
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -21,6 +22,22 @@ func (h *Handles) read(file vfs.File, p []byte, at int64) (int, error) {
 		h.failedReads.Add(1)
 	}
 	return n, err
+}
+
+// DoubtLosses sets a function that is called when the disk cannot read a part of a file in a directory. If it returns a reason, the read
+// fails with an error that is temporary, and not vfs.DataLost. Call it before the first read.
+func (h *Handles) DoubtLosses(doubt func(dir string) (reason error)) { h.doubt = doubt }
+
+func (f *Files) read(file vfs.File, p []byte, at int64) (int, error) {
+	h := f.handles
+	n, err := h.read(file, p, at)
+	if err == nil || h.doubt == nil || errors.Is(err, io.EOF) || !vfs.DataLost(err) {
+		return n, err
+	}
+	if reason := h.doubt(f.dirs[0]); reason != nil {
+		return n, fmt.Errorf("%v; %w", err, reason)
+	}
+	return file.ReadAt(p, at) // the disk may have recovered just before doubt has tested it
 }
 
 // Probe opens the file that contains off with a new descriptor, and reads that byte. A missing file is no error.

@@ -6,6 +6,7 @@ package cluster
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -114,10 +115,13 @@ func hungDisk(s *server, _ *rand.Rand) func() {
 	return s.resetDiskDelay
 }
 
-func failingReads(s *server, _ *rand.Rand) func() {
-	s.w.logf("%s cannot read its files", s)
+func failingReads(s *server, _ *rand.Rand) func() { return s.failReads(dataDir) }
+
+// failReads lets all reads of the files below a directory fail.
+func (s *server) failReads(dir string) (repair func()) {
+	s.w.logf("%s cannot read its files in %s", s, dir)
 	s.Disk.FailReads(func(op faultfs.Op) error {
-		if op.Kind == faultfs.OpRead {
+		if op.Kind == faultfs.OpRead && strings.HasPrefix(op.Path, dir) {
 			return syscall.EIO
 		}
 		return nil

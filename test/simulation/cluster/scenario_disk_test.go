@@ -64,6 +64,29 @@ func TestDiskOfAnIdleServerHangs(t *testing.T) {
 	})
 }
 
+// A reader that is behind must wait for the disk or for the next master.
+func TestFailedReadsSkipNoMessage(t *testing.T) {
+	for _, c := range []struct{ shape, dir string }{{"single", ""}, {"one-group", "store/consumequeue"}, {"one-group", "store/commitlog"}} {
+		t.Run(c.shape+"/"+c.dir, func(t *testing.T) {
+			scenario(t, c.shape, func(w *world) {
+				p, s := w.startProbes(), w.servers()[0]
+				for range 300 {
+					p.send()
+				}
+				p.stop()
+				w.sleep(15 * time.Second) // until the queues are in their files
+				if clustered(w.shape) {
+					s = w.serverIn("master")
+				}
+				if repair := s.failReads(filepath.Join(dataDir, c.dir)); !clustered(w.shape) {
+					time.AfterFunc(faultTime, repair)
+				}
+				w.must(p.stored())
+			})
+		})
+	}
+}
+
 func TestFullFollowerHoldsUpNeitherRetentionNorCompaction(t *testing.T) {
 	for _, percent := range []int{88, 100} {
 		scenario(t, "one-group,compacted,timed", func(w *world) {

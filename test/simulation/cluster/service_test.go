@@ -25,7 +25,7 @@ const (
 	normalDelivery = 500 * time.Millisecond // from the start of the send
 )
 
-var _ = register(feature{name: "impaired-server", share: 0.15, fits: threeCopies, settings: map[string]string{"cleanFileForciblyEnable": "true"}, disaster: func(w *world, rng *rand.Rand) {
+var _ = register(feature{name: "impaired-server", share: 0.15, fits: threeCopies, disaster: func(w *world, rng *rand.Rand) {
 	possible := slices.DeleteFunc(slices.Clone(impairments), func(i impairment) bool { return switchedOff(i.name) })
 	if len(possible) > 0 && len(w.standby) == 0 { // with a mirror, clients may use a site with one server
 		w.judgeService(pick(rng, w.servers()), pick(rng, possible), rng, rng.IntN(3) == 0)
@@ -109,7 +109,7 @@ func TestServiceWithOneImpairedServer(t *testing.T) {
 				t.Skip("needs -all-faults")
 			}
 			i := impairments[slices.IndexFunc(impairments, func(i impairment) bool { return i.name == c.impairment })]
-			scenario(t, c.features+",latency,impaired-server", func(w *world) {
+			scenario(t, c.features+",latency", func(w *world) {
 				w.inject(func() { w.judgeService(w.serverIn(c.role), i, w.random(t.Name()), c.dies) })
 			})
 		})

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+)
+
+// Reasons why readers do not skip a message that the disk cannot read.
+var (
+	errDiskUnreadable    = errors.New("the disk cannot read other files either, so no message is skipped")
+	errReadableElsewhere = errors.New("no message is skipped, because another broker can become the master; 'goddard verify --rebuild' repairs the queue")
+)
+
+// doubtLoss returns why an I/O error in a directory does not mean that messages are lost, or nil. See segment.Handles.DoubtLosses.
+func (s *Store) doubtLoss(dir string) error {
+	cfg := s.config()
+	ofQueue := strings.HasPrefix(dir, cfg.queueDir()) || strings.HasPrefix(dir, cfg.batchQueueDir())
+	switch {
+	case !s.canRead(cfg.checkpointPath()):
+		return errDiskUnreadable
+	case ofQueue && s.deps.Group.HasSuccessor(): // records of the log are repaired instead
+		return errReadableElsewhere
+	}
+	return nil
+}
+
+// canRead reports whether the start of a file can be read from the disk, or the file is missing.
+func (s *Store) canRead(path string) bool {
+	file, err := s.fs.Open(path, os.O_RDONLY)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	defer file.Close()
+	file.Evict(0, int64(os.Getpagesize()))
+	_, err = file.ReadAt(make([]byte, 1), 0)
+	return err == nil || errors.Is(err, io.EOF)
+}
