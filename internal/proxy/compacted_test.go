@@ -46,11 +46,11 @@ func TestKeysChooseTheQueueOfACompactedTopic(t *testing.T) {
 	bothWays(t, options{}, func(t *testing.T, r *rig) {
 		r.topic("T", 4, "NORMAL,+cleanup.policy=COMPACTION")
 		c := r.connect()
-		for _, body := range []string{"1", "2", "3", ""} {
-			c.send(newMessage("T", body, func(p *pb.SystemProperties) { p.Keys = []string{"kept-0"} }))
-		}
-		if got := strings.Join(bodies(c.pull("T", 3).messages), ","); got != "1,2,3," { // as RocketMQ's proxy for that message group
-			t.Errorf("the queue of the key has %q", got)
+		for i, body := range []string{"1", "2", "3", ""} {
+			sent := c.trySend(newMessage("T", body, func(p *pb.SystemProperties) { p.Keys = []string{"a"} }))
+			if expect(t, pb.Code_OK, sent); sent.Entries[0].Offset != int64(i) {
+				t.Errorf("message %d of the key has the offset %d, so it is in another queue", i, sent.Entries[0].Offset)
+			}
 		}
 	})
 }

@@ -56,7 +56,10 @@ func (o *outgoing) read(m *pb.Message, from caller, limits MessageLimits, now ti
 	}
 	if p.BodyEncoding == pb.Encoding_GZIP && len(m.Body) > 0 {
 		h.SysFlag |= message.FlagCompressed
-		if o.expanded = expandedSize(m.Body, limits.BodyBytes); o.expanded > int(limits.BodyBytes) {
+		if o.expanded, err = expandedSize(m.Body, limits.BodyBytes); err != nil {
+			return refuse(pb.Code_MESSAGE_CORRUPTED, "the GZIP body is truncated or damaged, so no consumer could read it: compress it again (%v)", err)
+		}
+		if o.expanded > int(limits.BodyBytes) {
 			return refuse(pb.Code_MESSAGE_BODY_TOO_LARGE, "message body cannot exceed the max %d, also after it is decompressed", limits.BodyBytes)
 		}
 	}
@@ -142,17 +145,17 @@ func expand(body []byte) (io.Reader, error) {
 
 func isGzip(body []byte) bool { return bytes.HasPrefix(body, []byte{0x1F, 0x8B}) }
 
-// expandedSize returns the size of a body with the label GZIP after decompression, up to limit+1, or 0 if it cannot be decompressed.
-func expandedSize(body []byte, limit int32) int {
+// expandedSize returns the size of a body with the label GZIP after decompression, up to limit+1. It returns 0 for a body that does not begin
+// like compressed data, and an error for a body that begins so and cannot be decompressed.
+func expandedSize(body []byte, limit int32) (int, error) {
 	r, err := expand(body)
-	if err != nil {
-		return 0
+	if err != nil && isGzip(body) {
+		return 0, err
+	} else if err != nil {
+		return 0, nil
 	}
 	size, err := io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
-	if err != nil {
-		return 0
-	}
-	return int(size)
+	return int(size), err
 }
 
 // storedBody returns the body to store. Clients of the remoting protocol cannot read gzip, so such a body is decompressed. A body

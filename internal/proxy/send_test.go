@@ -157,6 +157,9 @@ func TestOldAndNewClientsReadEachOthersBodies(t *testing.T) {
 	_, _ = w.Write([]byte("new"))
 	must(t, w.Close())
 	labelled := func(p *pb.SystemProperties) { p.BodyEncoding = pb.Encoding_GZIP }
+	for size := 2; size < zipped.Len(); size++ {
+		expect(t, pb.Code_MESSAGE_CORRUPTED, c.trySend(newMessage("T", zipped.String()[:size], labelled)))
+	}
 	c.send(newMessage("T", zipped.String(), labelled), newMessage("T", "not gzip", labelled))
 
 	var got []string
