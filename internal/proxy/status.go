@@ -12,6 +12,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -82,7 +83,7 @@ func statusOf(err error) *pb.Status {
 	if code == pb.Code_INVALID_RECEIPT_HANDLE { // applications search the text of the exception for this name
 		text = code.String() + ": " + text
 	}
-	return &pb.Status{Code: code, Message: validText(text)}
+	return &pb.Status{Code: code, Message: validText(remoting.ShortenError(text))}
 }
 
 // commonStatus returns the status of a response with at least one entry.

@@ -127,7 +127,7 @@ func (r ReplyTo) answer(resp *Command, flush bool) {
 		language:   c.cfg.Language,
 		serializer: r.serial,
 	}
-	if err := c.write(resp, m, flush); err != nil {
+	if err := c.write(withShortError(resp), m, flush); err != nil {
 		c.answerInstead(err, resp, m, flush)
 	}
 }
