@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -37,6 +38,8 @@ type Config struct {
 	Credentials signing.Credentials
 	// Users are those of the cluster. nil: the console has its own, in Dir.
 	Users *auth.Directory
+	// Quotas are those of the process. nil: users have none.
+	Quotas *quota.Limiter
 	// UsersFixed, if set, returns why Users must not be changed now, or nil.
 	UsersFixed func() error
 	// Notices say which protection the server lacks. They are shown with the problems of the cluster.

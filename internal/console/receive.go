@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
@@ -212,6 +213,9 @@ func receiveMessages(ctx context.Context, c *call, in *receiveInput) (*received,
 	if in.Max != 0 {
 		limit = min(max(in.Max, 1), maxUnacknowledged)
 	}
+	if err := c.withinQuota((*quota.Pass).Read); err != nil {
+		return nil, err
+	}
 	route, err := c.admin.TopicRoute(ctx, in.Topic)
 	if err == nil && c.snap != nil && c.snap.Mirror != nil { // a member would wait until the promotion
 		err = groupadmin.MayConsume(ctx, c.admin, route, in.Topic, in.Group)
@@ -237,6 +241,7 @@ func receiveMessages(ctx context.Context, c *call, in *receiveInput) (*received,
 		r.mu.Unlock()
 		out.Messages = append(out.Messages, messageOf(d))
 		size += len(d.message.Body)
+		c.countDelivered(len(d.message.Body))
 		timeout.Reset(5 * time.Millisecond) // others that are ready
 	}
 	return out, nil

@@ -61,6 +61,9 @@ func sendMessage(ctx context.Context, c *call, in *sendInput) (*sentMessage, err
 	case in.Delay > 0:
 		m.Delivery = client.After(time.Duration(in.Delay) * time.Second)
 	}
+	if err := c.countSend(m); err != nil {
+		return nil, err
+	}
 	r, err := sendByKey(ctx, c, m)
 	if err != nil && !errors.Is(err, client.ErrNotDurable) {
 		if errors.Is(err, client.ErrNotWritable) {
