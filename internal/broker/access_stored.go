@@ -129,6 +129,21 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
+// withRightToParent refuses a request about a lite group unless the caller may see the group's parent topic: the response has the names of
+// its lite topics.
+func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
+	return func(x *remoting.Exchange) (*remoting.Command, error) {
+		var req protocol.LiteInfoHeader
+		if err := header.Decode(x.Request.Fields, &req); err != nil {
+			return nil, err
+		}
+		if g := b.groups.Get(req.Group); g != nil && g.LiteParent() != "" && !b.gate.Guard.May(auth.Caller(b.gate.Caller(x)), auth.Get|auth.Sub, auth.Topic, g.LiteParent()) {
+			return nil, protocol.Errorf(protocol.NoPermission, "the lite topics of group %s need the right Get or Sub on the group's parent topic", g.GroupName)
+		}
+		return handle(x)
+	}
+}
+
 // mayCheck reports whether a producer may get the half messages of a topic. Any user can join any producer group.
 func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	p, remote := producer.(connPeer)

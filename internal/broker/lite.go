@@ -61,8 +61,8 @@ func (b *Broker) liteRoutes() []router.Route {
 		{Code: protocol.GetBrokerLiteInfo, Name: "lite topics of broker", Access: router.List.On(router.Topic), Handle: liteInfo(s.BrokerInfo), Lane: l.stats},
 		{Code: protocol.GetParentTopicInfo, Name: "parent topic", Access: ofTopic, Handle: liteInfo(s.ParentInfo), Lane: l.stats},
 		{Code: protocol.GetLiteTopicInfo, Name: "lite topic", Access: ofTopic, Handle: liteInfo(h.topicInfo), Lane: l.rebalance},
-		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: liteInfo(s.ClientInfo), Lane: l.stats},
-		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: liteInfo(s.GroupInfo), Lane: l.stats},
+		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.ClientInfo)), Lane: l.stats},
+		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.GroupInfo)), Lane: l.stats},
 		{Code: protocol.TriggerLiteDispatch, Name: "lite dispatch", Access: router.Update.On(router.Group).AtMaster(), Handle: h.dispatch, Lane: l.stats},
 	}
 }

@@ -84,6 +84,13 @@ func (f *entryFlags) implied() (entries []auth.Entry) {
 	return append(entries, auth.Entry{Resource: auth.Resource{Kind: auth.Topic, Name: protocol.TopicTrace}, Actions: auth.Pub, Sources: f.sources})
 }
 
+// showsTraces reports whether an entry names the trace topic, or a prefix of it, for reading.
+func showsTraces(e auth.Entry) bool {
+	r := e.Resource
+	named := r.Name == protocol.TopicTrace || r.Prefix && r.Name != "" && strings.HasPrefix(protocol.TopicTrace, r.Name)
+	return named && r.Kind == auth.Topic && !e.Deny && e.Actions&auth.Sub != 0
+}
+
 func entryLines(entries []auth.Entry) (text string) {
 	for _, e := range entries {
 		text += "\n  " + e.String()
@@ -112,6 +119,9 @@ func newACLGrant() *cobra.Command {
 			for _, e := range entries {
 				if err := asUsage(e.Resource.CheckName()); err != nil {
 					return err
+				}
+				if showsTraces(e) {
+					cmd.PrintErrf("goddard: whoever may read %s sees the keys and tags of all traced topics, also of denied ones\n", protocol.TopicTrace)
 				}
 			}
 			command := auth.Command{Op: auth.OpGrant, Name: args[0], Entries: append(entries, f.implied()...)}

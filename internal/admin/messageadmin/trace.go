@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
@@ -83,8 +85,23 @@ func Trace(ctx context.Context, a *admin.Conn, t admin.Target, q TraceQuery) (*T
 		}
 		events = append(events, reported...)
 	}
-	traces.Messages = byMessage(events, q)
+	traces.Messages = byMessage(permittedEvents(ctx, a, t, q, events), q)
 	return traces, err
+}
+
+// permittedEvents removes the events of the topics to which the user has no right. The trace topic has the keys of all topics.
+func permittedEvents(ctx context.Context, a *admin.Conn, t admin.Target, q TraceQuery, events []ClientEvent) []ClientEvent {
+	brokers, _ := a.MastersOfTopic(ctx, t, cmp.Or(q.Topic, protocol.TopicTrace)) // they have just returned the events
+	denied := map[string]bool{"": false}                                         // by topic
+	hidden := map[string]bool{}                                                  // by message id: the events of consumers name no topic
+	for _, e := range events {
+		if _, known := denied[e.Topic]; !known && len(brokers) > 0 {
+			_, err := a.Ask(ctx, brokers[0].Addr, &remoting.Command{Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: e.Topic})})
+			denied[e.Topic] = admin.IsCode(err, protocol.NoPermission)
+		}
+		hidden[e.MessageID] = hidden[e.MessageID] || denied[e.Topic]
+	}
+	return slices.DeleteFunc(events, func(e ClientEvent) bool { return hidden[e.MessageID] })
 }
 
 // maxTraceBytes limits the size of a trace message. Clients send at most some hundred KiB, and decoded events need more memory
