@@ -184,7 +184,7 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	c.complete = false
 	c.group = Group{
 		Name: c.master.Name, Origin: s.Origin, Version: s.Version, Format: s.Format, Settings: s.Settings, Changed: s.Changed,
-		LogBegin: s.LogBegin, LogEnd: s.LogEnd, FileBytes: s.FileBytes,
+		LogBegin: s.LogBegin, LogEnd: s.LogEnd, FileBytes: s.FileBytes, AccessControl: s.AccessControl,
 	}
 	if err := c.group.check(); err != nil {
 		return err

@@ -49,7 +49,8 @@ type Group struct {
 	Compacted []archive.Ref     `json:"compacted,omitempty"` // the segments of compacted topics
 	Lost      []string          `json:"lost,omitempty"`      // describes what was damaged at the broker, and is missing
 
-	Origin protocol.BackupOrigin `json:"origin,omitzero"` // of its master
+	Origin        protocol.BackupOrigin `json:"origin,omitzero"`         // of its master
+	AccessControl *bool                 `json:"accessControl,omitempty"` // see protocol.BackupSnapshot
 }
 
 // Chunk is an object with the records that begin between two physical offsets, in one file of the log.

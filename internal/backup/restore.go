@@ -259,6 +259,12 @@ func (o *RestoreOptions) stage(ctx context.Context, staging string, groups []Gro
 			names = append(names, nameServerDir)
 		}
 	}
+	if access := o.Manifest.Access(); access != AccessOff {
+		if err := vfs.ReplaceFile(vfs.OS, filepath.Join(staging, AccessFile), []byte(access)); err != nil {
+			return nil, err
+		}
+		names = append(names, AccessFile)
+	}
 	text := "# Written by 'goddard backup restore'. These values replace the defaults of the server.\n" + config.FormatProperties(settings)
 	return append(names, SettingsFile), vfs.ReplaceFile(vfs.OS, filepath.Join(staging, SettingsFile), []byte(text))
 }

@@ -31,6 +31,7 @@ func (b *Broker) backupRoutes(d *Deps) []router.Route {
 			for _, key := range protocol.BackupSettings {
 				s.Settings[key], _ = config.Get(cfg, key)
 			}
+			s.AccessControl = new(b.gate.Guard != nil && !b.gate.Guard.LogOnly())
 			s.Changed, err = b.sharing.settings.Unshared()
 			return err
 		},

@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -105,12 +106,16 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file, or give each user a new key")
 	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)
-	if m.SecretCount > 0 {
+	if access := o.Manifest.Access(); access != backup.AccessOff {
 		flags := "--auth"
 		if len(o.Manifest.Groups) > 1 {
 			flags += " --cluster-key-file FILE"
 		}
-		text += fmt.Sprintf("If the original had access control, add %s: otherwise the server serves everybody.\n", flags)
+		if access == backup.AccessOn {
+			text += fmt.Sprintf("The original had access control, so add %s: otherwise the server does not start.\n", flags)
+		} else {
+			text += fmt.Sprintf("If the original had access control, add %s: otherwise the server serves everybody.\n", flags)
+		}
 	}
 	defaults, others := node.Defaults(false, true).Broker, ""
 	for _, kv := range settings {
@@ -139,6 +144,20 @@ func restoredLayer(s *settings) (config.Layer, error) {
 	layer, err := config.File(filepath.Join(s.data, backup.SettingsFile))
 	layer.Source, layer.Only = config.FromDefault, s.node.Broker
 	return layer, err
+}
+
+// checkRestoredAccess keeps the restored copy of a secured cluster from serving everybody by mistake. It is called if --auth is not given.
+func (s *settings) checkRestoredAccess() {
+	if s.node.Access != nil || s.node.Broker == nil {
+		return
+	}
+	const remedy = "start with --auth, or with --auth=off to serve everybody"
+	switch backup.RestoredAccess(s.data) {
+	case backup.AccessOn:
+		s.accessFault = cmp.Or(s.accessFault, fmt.Errorf("%s was restored from a cluster with access control: %s", s.data, remedy))
+	case backup.AccessUnknown:
+		s.warnings = append(s.warnings, s.data+" was restored from a backup with users, and access control is off: "+remedy)
+	}
 }
 
 func isRestored(data string) bool {

@@ -43,6 +43,9 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 		if len(unsupported) > 0 && !f.allowUnsupported {
 			return unsupportedError(unsupported)
 		}
+		if !cmd.Flags().Changed("auth") {
+			s.checkRestoredAccess()
+		}
 		if err := errors.Join(s.accessFault, s.checkReach()); err != nil {
 			return err
 		}

@@ -22,6 +22,8 @@ type BackupSnapshot struct {
 	Settings   map[string]string `json:"settings"`          // those in BackupSettings
 	Changed    map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
 	Origin     BackupOrigin      `json:"origin,omitzero"`
+	// AccessControl reports whether the broker enforces access control. Older versions do not say.
+	AccessControl *bool `json:"accessControl,omitempty"`
 }
 
 // BackupOrigin has the ids that tell clusters of the same name apart. A restored cluster has new ids. Older versions have none.
