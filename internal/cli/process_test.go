@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -25,42 +24,19 @@ import (
 // patience bounds every wait of these tests; it is long because the machine may be busy.
 const patience = time.Minute
 
-var binary struct {
-	once sync.Once
-	path string
-	err  error
-	dir  string
-}
-
 func TestMain(m *testing.M) {
 	if os.Getenv(busyEnviron) != "" {
 		busy()
 	}
 	testrun.Parallelize()
-	code := m.Run()
-	if binary.dir != "" {
-		_ = os.RemoveAll(binary.dir)
-	}
-	os.Exit(code)
+	defer testrun.RemoveProgram()
+	m.Run()
 }
 
 // goddard builds the binary once and gives its path.
 func goddard(t *testing.T) string {
 	t.Helper()
-	binary.once.Do(func() {
-		if binary.dir, binary.err = os.MkdirTemp("", "goddard-cli"); binary.err != nil {
-			return
-		}
-		binary.path = filepath.Join(binary.dir, "goddard")
-		out, err := exec.Command("go", "build", "-o", binary.path, "../../cmd/goddard").CombinedOutput()
-		if err != nil {
-			binary.err = errors.New(string(out))
-		}
-	})
-	if binary.err != nil {
-		t.Fatalf("build goddard: %v", binary.err)
-	}
-	return binary.path
+	return testrun.Program(t)
 }
 
 // process is a goddard that runs.

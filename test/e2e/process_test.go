@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -29,44 +28,16 @@ const maxWait = time.Minute
 
 func TestMain(m *testing.M) {
 	testrun.Parallelize()
-	code := m.Run()
-	if buildDir != "" {
-		_ = os.RemoveAll(buildDir)
-	}
-	os.Exit(code)
+	defer testrun.RemoveProgram()
+	m.Run()
 }
-
-var buildDir string
-
-// binaryPath returns the path of the goddard binary and builds it if necessary.
-var binaryPath = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("E2E_BINARY"); path != "" {
-		return filepath.Abs(path)
-	}
-	dir, err := os.MkdirTemp("", "goddard-e2e")
-	if err != nil {
-		return "", err
-	}
-	buildDir = dir
-	path := filepath.Join(dir, "goddard")
-	build := exec.Command("go", "build", "-o", path, "../../cmd/goddard")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build goddard: %w\n%s", err, out)
-	}
-	return path, nil
-})
 
 func goddard(t testing.TB) string {
 	t.Helper()
 	if virtual.Active(t) {
 		return "/goddard-in-virtual-time" // launch runs no program
 	}
-	path, err := binaryPath()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return testrun.Program(t)
 }
 
 // environ returns the environment without the variables that configure goddard.
