@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 
 func open(t *testing.T, nameServers ...string) *admin.Conn {
 	t.Helper()
-	a, err := admin.New(admin.Config{NameServers: nameServers, Timeout: time.Minute})
+	a, err := admin.New(admin.Config{NameServers: nameServers, Timeout: time.Minute, Dial: testport.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,10 +222,7 @@ func serve(t *testing.T, handler func(refusing) remoting.Handler) string {
 
 func serveWith(t *testing.T, cfg remoting.Config, handler func(refusing) remoting.Handler) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	server := remoting.NewServer(handler(refusing{l.Addr().String()}), cfg)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()

@@ -6,7 +6,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -224,7 +223,8 @@ func startServer(t testing.TB, cfg Config, change ...func(*Deps)) *replica {
 	main, slaves := listenAt(t, cfg.Identity.Port), listenAt(t, cfg.Identity.HAPort)
 	cfg.Identity.Port, cfg.Identity.HAPort = int32(main.Addr().(*net.TCPAddr).Port), int32(slaves.Addr().(*net.TCPAddr).Port)
 	r := &replica{running: running{TB: t, cfg: cfg, addr: main.Addr().String(), log: &logText{}}}
-	deps := Deps{Slaves: slaves, Logger: slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelInfo})), Timings: testTimings}
+	deps := r.testDeps()
+	deps.Slaves = slaves
 	for _, f := range change {
 		f(&deps)
 	}
@@ -242,7 +242,7 @@ func startServer(t testing.TB, cfg Config, change ...func(*Deps)) *replica {
 			}
 		})
 	}
-	r.client = remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	r.client = remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	var once sync.Once
 	r.stop = func() {
 		once.Do(func() {

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -100,7 +101,7 @@ func startWith(t testing.TB, cfg Config, change ...func(*Deps)) *running {
 	main, fast := testport.Listen(t), testport.Listen(t)
 	cfg.Identity.Port = int32(main.Addr().(*net.TCPAddr).Port)
 	r := &running{TB: t, cfg: cfg, addr: main.Addr().String(), fast: fast.Addr().String(), log: &logText{}}
-	deps := Deps{Logger: slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelInfo})), Timings: testTimings}
+	deps := r.testDeps()
 	for _, c := range change {
 		c(&deps)
 	}
@@ -122,7 +123,7 @@ func startWith(t testing.TB, cfg Config, change ...func(*Deps)) *running {
 			t.Errorf("run: %v", err)
 		}
 	})
-	r.client = remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	r.client = remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	var once sync.Once
 	r.stop = func() {
 		once.Do(func() {
@@ -139,6 +140,12 @@ func startWith(t testing.TB, cfg Config, change ...func(*Deps)) *running {
 	t.Cleanup(r.stop)
 	t.Cleanup(r.checkLog)
 	return r
+}
+
+// testDeps returns the dependencies of a broker that a test starts.
+func (r *running) testDeps() Deps {
+	env := testenv.Of(r.TB)
+	return Deps{Logger: slog.New(slog.NewTextHandler(r.log, nil)), Timings: testTimings, FS: env.Disk, Boot: env.Boot, Key: testenv.Key(r.TB)}
 }
 
 // checkLog fails the test if a log line has a nil error. If the test has failed, it prints the log.
@@ -215,7 +222,7 @@ func (r *running) callAs(version int32, cmd *remoting.Command) answer {
 	r.Helper()
 	rc := remoting.DefaultConfig()
 	rc.Version = version
-	c := remoting.NewClient(nil, nil, rc)
+	c := remoting.NewClient(nil, testport.Dialer(r), rc)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
@@ -239,7 +246,7 @@ func (r *running) success(code int32, e ext, body ...byte) answer {
 // dial returns a new connection.
 func (r *running) dial(h remoting.Handler) *remoting.Conn {
 	r.Helper()
-	nc, err := net.Dial("tcp", r.addr)
+	nc, err := testport.Dial(r, r.addr)
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -333,16 +340,14 @@ func (r *running) readable(topic string, queueID int32, n int64) {
 
 func (r *running) until(what string, ok func() bool) {
 	r.Helper()
-	for end := time.Now().Add(testTimeout); ; {
-		began := time.Now()
+	for began := time.Now(); ; testrun.Pause(began) {
+		late := time.Since(began) > testTimeout
 		if ok() {
 			return
 		}
-		if began.After(end) {
+		if late {
 			r.Fatalf("did not happen: %s", what)
 		}
-		// A costly condition must not take the processor from what it waits for.
-		time.Sleep(min(2*time.Millisecond+time.Since(began), 50*time.Millisecond))
 	}
 }
 

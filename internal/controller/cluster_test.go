@@ -20,7 +20,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -32,7 +34,7 @@ const patience = 60 * time.Second // for a condition, on a busy machine
 // eventually waits until a condition holds.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < patience; testrun.Pause(began) {
 		if ok() {
 			return
 		}
@@ -58,6 +60,7 @@ func startServer(t *testing.T, dir string, l net.Listener, join []string, change
 	t.Helper()
 	addr, registry := l.Addr().String(), prometheus.NewRegistry()
 	cfg := controller.Config{Dir: dir, Join: join, Addr: addr, Cluster: "C", Group: "broker-a", Logger: logger(addr), Metrics: registry}
+	cfg.FS, cfg.Key = testenv.Of(t).Disk, testenv.Key(t)
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -167,7 +170,7 @@ type client struct {
 }
 
 func newClient(t *testing.T) *client {
-	c := &client{t, remoting.NewClient(nil, nil, remoting.DefaultConfig())}
+	c := &client{t, remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -269,7 +272,7 @@ func startBroker(t *testing.T, c *client, servers []*server, l net.Listener, id 
 	t.Helper()
 	b := &broker{t: t, addr: l.Addr().String()}
 	s := remoting.NewServer(b, remoting.DefaultConfig())
-	heartbeats := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	heartbeats := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Serve(l) })

@@ -120,7 +120,7 @@ func TestRecoverWhileOthersRun(t *testing.T) {
 	c := newClient(t)
 	waitPeers(t, c, servers)
 	servers[0].stop()
-	conns := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	conns := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	defer func() { _ = conns.Close() }()
 	runs := func(addr, self string) bool { return controller.RunsWith(t.Context(), conns, addr, self) }
 	if _, err := controller.Recover(vfs.OS, servers[0].dir, runs); err == nil || !strings.Contains(err.Error(), "runs: if it is to continue") {

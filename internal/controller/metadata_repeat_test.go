@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -28,7 +29,7 @@ func TestRepeatedChangeIsAppendedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conns := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	conns := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	defer conns.Close()
 	for range 2 {
 		var sending sync.WaitGroup

@@ -28,6 +28,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -93,7 +95,7 @@ func bothWays(t *testing.T, o options, test func(*testing.T, *rig)) {
 
 func start(t *testing.T, o options) *rig {
 	t.Helper()
-	r := &rig{t: t, wire: remoting.NewClient(nil, nil, remoting.DefaultConfig())}
+	r := &rig{t: t, wire: remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
 	t.Cleanup(func() { _ = r.wire.Close() })
 	timings := proxy.DefaultConfig().Timings
 	timings.MinInvisible, timings.MinPoll, timings.ErrorPause, timings.Release = time.Millisecond, 0, 0, 0
@@ -101,6 +103,7 @@ func start(t *testing.T, o options) *rig {
 		o.timings(&timings)
 	}
 	cfg := node.Defaults(o.brokers == 0, o.brokers == 0)
+	cfg.Env = testenv.Of(t)
 	cfg.Proxy = &node.ProxyConfig{Listen: "127.0.0.1:0", Timings: &timings}
 	if o.brokers == 0 {
 		oneProcess(t, &cfg, o.broker)
@@ -238,6 +241,7 @@ func connect(t *testing.T, addr string, more ...grpc.DialOption) *client {
 	t.Helper()
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20)),
+		grpc.WithContextDialer(testport.Dialer(t)),
 	}
 	conn, err := grpc.NewClient("passthrough:///"+addr, append(options, more...)...)
 	must(t, err)

@@ -18,8 +18,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
-	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -139,10 +139,7 @@ func (s *Server) Start() {
 	if s.stop != nil {
 		return
 	}
-	l, err := net.Listen("tcp", s.Addr)
-	if err != nil {
-		s.t.Fatalf("%s: %v", s.Name, err)
-	}
+	l := testport.ListenAt(s.t, s.Addr)
 	if addr := l.Addr().String(); addr != s.Addr { // not written by a restart, because clients may read it meanwhile
 		s.Addr = addr
 	}
@@ -189,7 +186,7 @@ func nameServer(s *Server) func(net.Listener) (process, error) {
 	return func(l net.Listener) (process, error) {
 		cfg := nameserver.DefaultConfig()
 		cfg.Listen.Bind, cfg.Files.KV, cfg.Files.Settings = "127.0.0.1", "", ""
-		n, err := nameserver.New(cfg, nameserver.Deps{Logger: s.logger()})
+		n, err := nameserver.New(cfg, nameserver.Deps{Logger: s.logger(), Key: testenv.Key(s.t)})
 		if err != nil {
 			return process{}, err
 		}
@@ -200,7 +197,7 @@ func nameServer(s *Server) func(net.Listener) (process, error) {
 // waitRegistered waits until those of the brokers that run are registered with all running name servers.
 func (c *Cluster) waitRegistered(brokers ...*Server) {
 	c.t.Helper()
-	conns := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	conns := remoting.NewClient(nil, testport.Dialer(c.t), remoting.DefaultConfig())
 	defer func() { _ = conns.Close() }()
 	deadline := time.Now().Add(timeout)
 	for _, n := range c.NameServers {
@@ -250,12 +247,10 @@ func (c *Cluster) broker(s *Server, root string, change func(*broker.Config), sl
 		cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = timeout, timeout
 		change(&cfg)
 		s.Metrics = prometheus.NewRegistry()
-		deps := broker.Deps{Metrics: s.Metrics, Logger: s.logger(), Version: "v0.0.0-test"}
+		env := testenv.Of(c.t)
+		deps := broker.Deps{FS: env.Disk, Boot: env.Boot, Key: testenv.Key(c.t), Metrics: s.Metrics, Logger: s.logger(), Version: "v0.0.0-test"}
 		if slaves {
-			port, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				return process{}, err
-			}
+			port := testport.Listen(c.t)
 			deps.Slaves, cfg.Identity.HAPort = port, int32(port.Addr().(*net.TCPAddr).Port)
 		}
 		b, err := broker.New(context.Background(), cfg, deps)

@@ -5,10 +5,10 @@ package testcluster
 
 import (
 	"context"
-	"net"
 	"sync"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -29,10 +29,7 @@ type Freezer struct {
 // StartFreezer starts a server that ends with the test.
 func StartFreezer(t testing.TB) *Freezer {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	f := &Freezer{Addr: l.Addr().String(), count: map[int32]int{}}
 	s := remoting.NewServer(f, remoting.DefaultConfig())
 	served := make(chan error, 1)
@@ -91,7 +88,7 @@ func (f *Freezer) Register(t testing.TB, nameServer, cluster, name string, topic
 	for _, topic := range topics {
 		body.Topics.TopicConfigTable[topic] = protocol.NewTopicConfig(topic)
 	}
-	conns := remoting.NewClient(nil, nil, remoting.DefaultConfig())
+	conns := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 	t.Cleanup(func() { _ = conns.Close() })
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -7,14 +7,14 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 )
 
 var errKilled = errors.New("the process was killed")
 
-// processFiles is the real file system as a process uses it that can be killed. It skips syncs, which only a power loss would reveal.
+// processFiles is the real file system as a process uses it that can be killed.
 type processFiles struct {
 	vfs.FS
 
@@ -23,7 +23,7 @@ type processFiles struct {
 	locks  []io.Closer
 }
 
-func newProcessFiles() *processFiles { return &processFiles{FS: vfs.OS} }
+func newProcessFiles() *processFiles { return &processFiles{FS: testenv.Unsynced} }
 
 // kill releases the file locks. No file changes after it has returned.
 func (p *processFiles) kill() {
@@ -44,8 +44,6 @@ func (p *processFiles) change(do func() error) error {
 	}
 	return do()
 }
-
-func (p *processFiles) sync() error { return p.change(func() error { return nil }) }
 
 func (p *processFiles) Lock(name string) (io.Closer, error) {
 	p.mu.Lock()
@@ -94,9 +92,6 @@ func (p *processFiles) Link(from, to string) error {
 	return p.change(func() error { return p.FS.Link(from, to) })
 }
 
-func (p *processFiles) SyncDir(string) error { return p.sync() }
-func (p *processFiles) SyncAll(string) error { return p.sync() }
-
 type processFile struct {
 	vfs.File
 	owner *processFiles
@@ -118,7 +113,3 @@ func (f processFile) Allocate(off, n int64) error {
 func (f processFile) Zero(off, n int64) error {
 	return f.owner.change(func() error { return f.File.Zero(off, n) })
 }
-
-func (f processFile) Sync() error                               { return f.owner.sync() }
-func (f processFile) Datasync() error                           { return f.owner.sync() }
-func (f processFile) DatasyncInParts(func(time.Duration)) error { return f.owner.sync() }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
 
@@ -19,6 +20,11 @@ type localhost struct {
 	*Process // of the test itself
 	site     *Site
 	boot     *environ.Boot
+}
+
+// Env returns the environment of the test, see testenv.Of.
+func (l *localhost) Env() environ.Env {
+	return environ.Env{Network: l.Process, Disk: testenv.Unsynced, Boot: l.boot}
 }
 
 // Test runs a test in virtual time, in parallel with others. Package testport gives it a loopback network in memory, so the usual
