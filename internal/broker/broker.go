@@ -225,6 +225,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openStore,
 		b.openCutover,
 		b.openUpgrade,
+		b.addComparisons,
 		b.openAgreements,
 		b.openPop,
 		b.createLite,

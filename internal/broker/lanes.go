@@ -23,6 +23,7 @@ type lanes struct {
 	offset      *router.Lane // searches for offsets
 	backup      *router.Lane
 	mirror      *router.Lane // reads of mirrors
+	takeover    *router.Lane // comparisons with the master
 	rebalance   *router.Lane // queue assignment, which may request a route
 }
 
@@ -50,6 +51,7 @@ func newLanes(c *LaneConfig) *lanes {
 		heartbeat:   lane("heartbeat", heartbeatWorkers, c.HeartbeatCapacity, c.HeartbeatWait, true),
 		offset:      lane("offset", c.OffsetWorkers, c.OffsetCapacity, 0, true),
 		mirror:      lane("mirror", 16, 100, 0, true),
+		takeover:    lane("check takeover", 2, 20, 0, true),
 		backup:      lane("backup", 4, 100, 0, true),
 		rebalance:   lane("load balance", c.BalanceWorkers, c.BalanceCapacity, 0, true),
 	}

@@ -219,6 +219,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{Code: protocol.GetState, Name: "state", Access: router.Internal.On(router.Cluster), Handle: h.replicas.tablePage},
 		{Code: protocol.GetDamagedLog, Name: "damaged log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.damagedLog},
 		{Code: protocol.GetLog, Name: "log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.logPart},
+		{Code: protocol.CheckTakeover, Name: "check takeover", Access: router.Get.On(router.Cluster), Handle: h.replicas.checkTakeover, Lane: b.lanes.takeover},
 		{Code: protocol.ActAsMaster, Name: "act as master", Access: router.Internal.On(router.Cluster), Handle: b.registered(h.replicas.actAsMaster)},
 		{Code: protocol.GetBrokerHAStatus, Name: "replication status", Access: router.Get.On(router.Cluster), Handle: h.replicas.haStatus},
 		{Code: protocol.ExchangeBrokerHAInfo, Name: "replication address", Access: router.Internal.On(router.Cluster), Handle: h.replicas.haInfo},

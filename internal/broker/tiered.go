@@ -29,10 +29,14 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 			return fmt.Errorf("tieredStoreURL: %w", err)
 		}
 	}
-	t, err := tier.Open(tier.Deps{
+	deps := tier.Deps{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
 		Config: func() *tier.Config { return &b.cfg.Load().Tier }, AllowJournal: b.state.AllowJournal,
-	})
+	}
+	if d.Mirror != nil {
+		deps.Site, deps.Mirrored = d.Mirror.ID, d.Mirror.Copied
+	}
+	t, err := tier.Open(deps)
 	if err != nil {
 		return err
 	}
@@ -44,6 +48,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
 		},
 		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
+		LackKind: protocol.LackTiered, Lacks: t.CheckURL, Compare: func(ctx context.Context, _ state.Master) error { return t.CheckArchive(ctx) },
 		Backup: func(to *state.Backup) {
 			if catalog, objects := t.Snapshot(); catalog != nil {
 				to.Files[file], to.Contents.Objects = catalog, append(to.Contents.Objects, objects...)

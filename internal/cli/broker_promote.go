@@ -51,6 +51,7 @@ func newBrokerPromote() *cobra.Command {
 			if err := allowMove(cmd, found, migration.Live, accepted); err != nil {
 				return err
 			}
+			t.Accepted = accepted
 			if err := takeOver(cmd, t, settle); err != nil {
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), 2*f.timeout)
 				defer cancel()

@@ -4,6 +4,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -20,6 +21,7 @@ func newClusterElect() *cobra.Command {
 	var f clusterFlags
 	var confirm confirmation
 	var id int64
+	var accepted []string
 	var lossy, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "elect BROKER [--id ID]",
@@ -65,6 +67,14 @@ func newClusterElect() *cobra.Command {
 			if err := clusteradmin.CheckElection(&state, chosen, lossy); err != nil {
 				return err
 			}
+			// Without a master that answers, any broker that is in sync is better than none.
+			if master := clusteradmin.RunningMaster(&state); master != nil && clusteradmin.Ping(cmd.Context(), a, master.BrokerAddr) == nil {
+				if err := clusteradmin.AwaitTakeover(cmd.Context(), a, chosen.BrokerAddr, accepted); errors.Is(err, clusteradmin.ErrIncomplete) {
+					return err
+				} else if err != nil {
+					cmd.PrintErrf("warning: %v\n", err)
+				}
+			}
 			if lossy {
 				cmd.PrintErrf("\n%s\n", clusteradmin.ElectionLoss(&state, chosen))
 			}
@@ -96,6 +106,7 @@ func newClusterElect() *cobra.Command {
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 5*time.Second, "maximum time to wait for the response of a server")
 	f.output.addTo(cmd, "text", "json")
 	confirm.addTo(cmd)
+	addAcceptFlag(cmd, &accepted)
 	dryRunFlag(cmd, &dryRun)
 	cmd.Flags().Int64Var(&id, "id", 0, "id of the new master in its group")
 	cmd.Flags().BoolVar(&lossy, "lossy", false, "accept that acknowledged messages are lost")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newMigrate() *cobra.Command {
@@ -24,16 +25,17 @@ func newMigrate() *cobra.Command {
 type acceptedLosses []string
 
 func addAcceptFlag(cmd *cobra.Command, accepted *[]string) {
-	cmd.Flags().Var((*acceptedLosses)(accepted), "accept-loss", "continue although 'goddard migrate check' reports these `rules`, separated by commas")
+	cmd.Flags().Var((*acceptedLosses)(accepted), "accept-loss", "continue despite these `rules` of 'goddard migrate check', or differing queues or settings; separated by commas")
 }
 
 func (a *acceptedLosses) Type() string   { return "rules" }
 func (a *acceptedLosses) String() string { return strings.Join(*a, ",") }
 
 func (a *acceptedLosses) Set(text string) error {
+	known := slices.Concat(migration.Losses(), protocol.AcceptableLacks)
 	for name := range strings.SplitSeq(text, ",") {
-		if !slices.Contains(migration.Losses(), name) {
-			return fmt.Errorf("unknown rule %q: want %s", name, strings.Join(migration.Losses(), ", "))
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("unknown rule %q: want %s", name, strings.Join(known, ", "))
 		}
 		*a = append(*a, name)
 	}

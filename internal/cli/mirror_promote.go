@@ -145,6 +145,7 @@ func (f *mirrorPromoteFlags) openSource(cmd *cobra.Command, nameServers []string
 func (f *mirrorPromoteFlags) promotePlanned(cmd *cobra.Command, site *clusteradmin.MirrorSite) (err error) {
 	o, promoted := f.cutover, len(site.Unpromoted()) == 0
 	o.Mirror, o.Report = site, func(text string) { cmd.PrintErrln(text) }
+	o.Accepted = f.accepted
 	o.Allow = func(found migration.Findings) error { return allowMove(cmd, found, migration.Mirror, f.accepted) }
 	var c *clusteradmin.Cutover
 	if o.Source, err = f.openSource(cmd, site.Source); err == nil {
@@ -184,6 +185,9 @@ func (f *mirrorPromoteFlags) promoteForced(cmd *cobra.Command, site *clusteradmi
 		}
 		if g.CompleteUntil <= 0 || !g.HasTables {
 			cmd.PrintErrf("warning: %s: the first copy is not complete. Messages, topics and offsets may be missing\n", g.Name)
+		}
+		for _, l := range g.Lacks {
+			cmd.PrintErrf("warning: %s: %s\n", g.Name, readable(l.Text))
 		}
 		if g.State == protocol.MirrorFollowing || g.State == protocol.MirrorCopying {
 			cmd.PrintErrf("warning: %s: the source at %s still answers, and will go on storing messages. Without --force, it is fenced and nothing is lost\n", g.Name, g.SourceAddr)

@@ -25,7 +25,8 @@ func newMirrorStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show how far a mirror is behind its source",
 		Long: "Show the lag of each broker group at each server of a mirror, in bytes and seconds. The seconds grow while the source does not answer.\n" +
-			"The exit code is 1 if a copy has stopped or cannot read the source, if a server does not respond, or during a cut-over.",
+			"The exit code is 1 if a copy has stopped or cannot read the source, if a server does not respond, during a cut-over,\n" +
+			"and while both sites accept messages.",
 		Example: "  goddard mirror status -n standby1:9876\n  goddard mirror status -n standby1:9876 --max-lag 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if maxLag < 0 {
@@ -44,6 +45,11 @@ func newMirrorStatus() *cobra.Command {
 				return fmt.Errorf("%w: give -n the address of a server that was started with --mirror", err)
 			} else if err != nil {
 				return f.explain(err)
+			}
+			for _, c := range report.Copies {
+				for _, l := range c.Lacks {
+					cmd.PrintErrf("warning: the copy of %s at %s cannot take over: %s\n", c.Name, c.Server, readable(l.Text))
+				}
 			}
 			return errors.Join(printMirrorCopies(cmd.OutOrStdout(), report.Copies, f.output.value), mirrorFaults(report, maxLag))
 		},
@@ -96,6 +102,8 @@ func mirrorFaults(r *clusteradmin.MirrorReport, maxLag time.Duration) error {
 	for _, c := range r.Copies {
 		var what string
 		switch {
+		case c.Conflict != "":
+			what = "is promoted, and " + c.Conflict
 		case c.State == protocol.MirrorStopped:
 			what = "has stopped: " + c.Reason
 		case c.State == protocol.MirrorConnecting:

@@ -5,8 +5,10 @@ package controller
 
 import (
 	"context"
-	"regexp"
 	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -34,8 +36,12 @@ type MirroredGroup struct {
 // MaxMirroredGroups is the highest number of groups of a mirror.
 const MaxMirroredGroups = 64
 
-// mirroredName matches the names that are safe in the name of a directory.
-var mirroredName = regexp.MustCompile(`^[\p{L}\p{N}_.%@+-]{1,127}$`)
+// isMirroredName reports whether the name of a group is safe in the name of a directory.
+func isMirroredName(name string) bool {
+	return name != "" && utf8.RuneCountInString(name) <= 127 && !strings.ContainsFunc(name, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("_.%@+-", r)
+	})
+}
 
 // Group returns the group with a name, or nil. m may be nil.
 func (m *Mirror) Group(name string) *MirroredGroup {
@@ -118,7 +124,7 @@ func (s *State) mirror(e *MirroredGroup) error {
 	next := &Mirror{slices.Clone(s.Mirror.Groups), s.Mirror.Undo}
 	known, g := next.Group(e.Name), s.Group(e.Name)
 	switch {
-	case known == nil && !mirroredName.MatchString(e.Name):
+	case known == nil && !isMirroredName(e.Name):
 		return refusal("the group %.200q cannot be mirrored: want a brokerName of up to 127 letters, digits and _.%%@+-", e.Name)
 	case known == nil && (len(next.Groups) >= MaxMirroredGroups || !next.Follows()):
 		return refusal("group %s is not mirrored: a mirror has up to %d groups, and gets none after its promotion", e.Name, MaxMirroredGroups)
@@ -164,6 +170,7 @@ type MirrorView struct {
 	Leads   bool   // this controller is the leader
 	Leader  string // address of the leader; "": none
 	Number  int    // of this server, from 0 on
+	Site    string // the id with which the cluster was created
 }
 
 // Mirror returns the present MirrorView. Config.Changed is called when its Mirror has changed.
@@ -171,7 +178,11 @@ func (c *Controller) Mirror() MirrorView {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	number := slices.IndexFunc(c.state.Nodes, func(n Node) bool { return n.ID == c.storage.nodeID })
-	return MirrorView{c.state.Mirror, c.self, c.leaderAddrLocked(), number}
+	site := c.state.ID
+	if len(c.state.Former) > 0 {
+		site = c.state.Former[0].ID
+	}
+	return MirrorView{c.state.Mirror, c.self, c.leaderAddrLocked(), number, site}
 }
 
 // ChangeMirror adds a group, or replaces its decision. It works only at the leader, and blocks until the change is decided.

@@ -229,7 +229,7 @@ func (n *node) mirrorFor(cfg *broker.Config) (*mirror.Site, error) {
 		return nil, nil
 	}
 	cfg.Identity.Cluster = g.Cluster
-	return &mirror.Site{Remote: n.mirror.remote, Standing: func() mirror.Standing {
+	return &mirror.Site{ID: c.Mirror().Site, Remote: n.mirror.remote, Standing: func() mirror.Standing {
 		view := c.Mirror()
 		s := mirror.Standing{MirrorDecision: cmp.Or(view.Group(name), g).MirrorDecision, BrokerID: protocol.MasterID}
 		if !view.Leads {

@@ -126,11 +126,15 @@ func (n *node) mirrorStatus() protocol.MirrorStatus {
 	view := c.Mirror()
 	status.Undo = view.Undo
 	for _, g := range view.Copied() {
+		if own, ok := running[g.Name]; ok {
+			status.Groups = append(status.Groups, own)
+			continue
+		}
 		absent := protocol.MirrorGroup{Name: g.Name, Cluster: g.Cluster, State: protocol.MirrorPromoted, Forced: g.Forced}
 		if g.Phase != protocol.MirrorPromoted {
 			absent.State, absent.Reason = protocol.MirrorConnecting, errNoMirrorBroker.Error()
 		}
-		status.Groups = append(status.Groups, cmp.Or(running[g.Name], absent))
+		status.Groups = append(status.Groups, absent)
 	}
 	return status
 }
@@ -298,7 +302,7 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	}
 	rank := map[bool]int{true: 1}
 	first := slices.MaxFunc(candidates, func(a, b finished) int {
-		return cmp.Or(rank[a.HasTables]-rank[b.HasTables], cmp.Compare(a.LogEnd, b.LogEnd), rank[a.Server == self]-rank[b.Server == self])
+		return cmp.Or(rank[a.HasTables]-rank[b.HasTables], cmp.Compare(a.LogEnd, b.LogEnd), len(b.Lacks)-len(a.Lacks), rank[a.Server == self]-rank[b.Server == self])
 	})
 	if first.Server != self && !p.request.Force { // clients are connected to this server, which may lack only some state records
 		again, cancel := context.WithTimeout(ctx, lastServerWait)

@@ -162,6 +162,8 @@ var cases = []tableCase{{
 }, {
 	table: "journals of state files", stateless: "its task raises the data format, without which checkFiles would find no journal",
 }, {
+	table: "ranges of queues", stateless: "it only compares the queues with those of the master",
+}, {
 	table: "held pulls", stateless: "they end with their connections",
 	kept: func(s *subject) {
 		s.wakes(func(d time.Duration) string {

@@ -76,9 +76,10 @@ func TestTablesDeclareWhatTheyNeed(t *testing.T) {
 
 // undeclared has the files of the config directory that belong to no table, with the reason.
 var undeclared = map[string]string{
-	"replica.json": "it is the identity of one broker, and must not be copied",
-	"timercheck":   "the timer index is derived from the log",
-	"timermetrics": "the timer index is derived from the log",
+	"replica.json":     "it is the identity of one broker, and must not be copied",
+	"tieredStore.json": "it repeats a setting of one broker, and each start writes it again",
+	"timercheck":       "the timer index is derived from the log",
+	"timermetrics":     "the timer index is derived from the log",
 }
 
 // stateFiles returns the names of the master's state files, and of those that have a journal.

@@ -5,6 +5,7 @@ package clusteradmin
 
 // The planned cut-over to a mirror. It has the steps of a Takeover, for all groups of a site:
 //
+//	check     each copy can take over. This is repeated before the fence
 //	forward   the mirror accepts clients, and sends to the source what only a master serves
 //	redirect  the name servers of the clients name the mirror
 //	fence     when all clients know that, the source stops storing messages. Forwarded requests wait
@@ -39,9 +40,10 @@ type CutoverOptions struct {
 	ClientNameServers []string
 	Settle            time.Duration // in which all clients request routes again
 	// Stopped has Java controllers and DLedger members that do not run, although they do not refuse connections: their machines are off.
-	Stopped []string
-	Allow   func(migration.Findings) error // decides about what a Java source would lose
-	Report  func(text string)              // gets the steps, warnings, and what the operator has to do. It is not called concurrently
+	Stopped  []string
+	Accepted []string                       // kinds of protocol.AcceptableLacks
+	Allow    func(migration.Findings) error // decides about what a Java source would lose
+	Report   func(text string)              // gets the steps, warnings, and what the operator has to do. It is not called concurrently
 }
 
 // Cutover moves the clients of a cluster to its mirror, without losing a message.
@@ -81,6 +83,7 @@ func (c *Cutover) Run(ctx context.Context) error {
 	if err := c.Mirror.undo.Admits(c.undoID); err != nil {
 		return err
 	}
+	var steps []func(context.Context) error
 	if !c.redirect.Settled {
 		// Storing the present redirect again tests the rights. A missing right must show before the mirror accepts clients.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
@@ -88,15 +91,12 @@ func (c *Cutover) Run(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
-		if err := c.checkSource(ctx); err != nil {
-			return err
-		}
-		if err := c.awaitCopy(ctx); err != nil {
-			return err
-		}
+		steps = append(steps, c.checkSource, c.awaitCopy, c.checkCopies, c.holdTransactions)
 	}
-	if err := c.moveClients(ctx); err != nil {
-		return err
+	for _, step := range append(steps, c.moveClients, c.checkCopies) {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
 	groups := c.Mirror.Groups // also promoted ones, which may lack a master yet
 	failures := make([]error, len(groups))
@@ -152,6 +152,7 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 
 // awaitCopy waits until all servers of the mirror have nearly all messages.
 func (c *Cutover) awaitCopy(ctx context.Context) error {
+	stalls := stalls{}
 	for round := 0; ; round++ {
 		var behind string
 		for _, g := range c.Mirror.copies {
@@ -159,9 +160,11 @@ func (c *Cutover) awaitCopy(ctx context.Context) error {
 			case g.State == protocol.MirrorPromoted:
 			case g.State == protocol.MirrorStopped:
 				return fmt.Errorf("the mirror of %s at %s has stopped: %s", g.Name, g.Addr, g.Reason)
+			case stalls.lasts(g):
+				return fmt.Errorf("the mirror of %s: %w", g.Name, refuseLacks(g.Addr, g.Lacks, c.Accepted))
 			case g.State == protocol.MirrorConnecting:
 				behind = fmt.Sprintf("%s to reach the source of %s: %s", g.Addr, g.Name, g.Reason)
-			case !g.HasTables || g.LagBytes > SmallLag:
+			case !g.HasTables || g.LagBytes > SmallLag || g.State == protocol.MirrorCopying && lacksStorage(g):
 				behind = fmt.Sprintf("%s to copy the tables and %s of %s", g.Addr, textvalue.FormatBytes(g.LagBytes), g.Name)
 			}
 		}
@@ -271,6 +274,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		}
 	}
 	if err := c.unfence(ctx); err != nil { // a fence or redirect of that command may have been on its way
+		return err
+	}
+	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil { // the producers are back
 		return err
 	}
 	return c.setPhase(ctx, protocol.MirrorFollowing)

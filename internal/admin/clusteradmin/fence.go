@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -61,6 +62,32 @@ func fenceJava(ctx context.Context, a *admin.Conn, master admin.Node) error {
 		return err
 	}
 	return awaitQuiet(ctx, a, master)
+}
+
+// holdTransactions keeps the Java brokers of the source from giving up transactions: see migration.CheckLimit.
+func (c *Cutover) holdTransactions(ctx context.Context) error {
+	return changeCheckLimits(ctx, c.Source, migration.ChecksDuringMove)
+}
+
+// changeCheckLimits changes migration.CheckLimit at the Java masters of a site, and at the slaves that respond, since they may be elected.
+func changeCheckLimits(ctx context.Context, a *admin.Conn, change func(string) string) error {
+	groups, err := ownBrokers(ctx, a)
+	for name, g := range groups {
+		for _, id := range admin.SortedKeys(g.BrokerAddrs) {
+			server := admin.NodeSettings(nodeAt(name, g.BrokerAddrs[id]))
+			settings, err := a.SettingsAt(ctx, server)
+			if runsGoddard(settings) && id == protocol.MasterID {
+				break
+			}
+			if old := settings[migration.CheckLimit]; !runsGoddard(settings) && change(old) != old {
+				_, err = changeSettings(ctx, a, []admin.SettingsServer{server}, map[string]string{migration.CheckLimit: change(old)}, nil)
+			}
+			if err != nil && id == protocol.MasterID {
+				return fmt.Errorf("change %s of %s: %w", migration.CheckLimit, name, err)
+			}
+		}
+	}
+	return err
 }
 
 // awaitQuiet returns when the log of a fenced Java master has not grown for quietTime.
@@ -166,7 +193,10 @@ func (c *Cutover) endElections(ctx context.Context, group string) (admin.Node, e
 
 // Unfence makes the source of a cut-over store messages again, and its name servers name its own brokers. The mirror must not lead.
 func Unfence(ctx context.Context, source *admin.Conn, nameServers []string) error {
-	return endFences(ctx, source, nameServers, 0)
+	if err := endFences(ctx, source, nameServers, 0); err != nil {
+		return err
+	}
+	return changeCheckLimits(ctx, source, migration.ChecksBeforeMove)
 }
 
 // endFences is Unfence with a fencing token, see protocol.Site.Token.

@@ -22,6 +22,7 @@ import (
 // Redirect, StopWrites and Finish. Before Finish, Undo restores the roles.
 type Takeover struct {
 	Old, New admin.Node
+	Accepted []string // kinds of protocol.AcceptableLacks
 	admin    *admin.Conn
 	before   map[string]string // settings of Old
 	spareID  int64             // for Old
@@ -152,6 +153,9 @@ func (t *Takeover) Redirect(ctx context.Context) error {
 	if _, known := t.before[keepTimed]; known {
 		values[keepTimed] = "true"
 	}
+	if v, known := t.before[migration.CheckLimit]; known {
+		values[migration.CheckLimit] = migration.ChecksDuringMove(v)
+	}
 	if err := t.setOld(ctx, values); err != nil {
 		return err
 	}
@@ -191,8 +195,12 @@ const (
 // discards them, and counts them as delivered. Versions without this setting always keep them.
 const keepTimed = "timerEnableRetryUntilSuccess"
 
-// StopWrites makes the old master refuse everything that it would have to store, and waits until the slave has all its messages.
+// StopWrites makes the old master refuse everything that it would have to store, and waits until the slave has all its messages. It first
+// checks that the slave can take over.
 func (t *Takeover) StopWrites(ctx context.Context) error {
+	if err := AwaitTakeover(ctx, t.admin, t.New.Addr, t.Accepted); err != nil {
+		return err
+	}
 	if err := t.setOld(ctx, map[string]string{"brokerRole": "SLAVE"}); err != nil {
 		return err
 	}
@@ -243,6 +251,9 @@ func (t *Takeover) Undo(ctx context.Context) error {
 	values := map[string]string{"brokerRole": role, "brokerId": "0"}
 	if v, known := t.before[keepTimed]; known {
 		values[keepTimed] = v
+	}
+	if v, known := t.before[migration.CheckLimit]; known {
+		values[migration.CheckLimit] = migration.ChecksBeforeMove(v)
 	}
 	// Name servers must always have a master. The slave may register as the master between the first two.
 	err := errors.Join(t.setOld(ctx, values), t.act(ctx, false), t.setOld(ctx, values))

@@ -60,10 +60,10 @@ type Follower struct {
 
 	promoted atomic.Bool // saves requests the question to the controller
 
-	mu          vsync.Mutex
-	progress    progress
-	fault       error // why there is no session
-	objectFault error
+	mu       vsync.Mutex
+	progress progress
+	fault    error           // why there is no session
+	compared []protocol.Lack // the result of the last comparison with the source
 }
 
 // New returns a Follower with what an earlier run has saved.
@@ -73,6 +73,7 @@ func New(d Deps) *Follower {
 		f.fault = errNoSource
 	}
 	f.loadProgress()
+	d.State.Add(f.table())
 	return f
 }
 
@@ -98,9 +99,12 @@ func (f *Follower) Run(ctx context.Context) error {
 	if f.Phase() == protocol.MirrorPromoted {
 		return f.endCopy()
 	}
-	err := background.RunAll(ctx, f.awaitPromotion, f.followLog, f.followTables, f.followObjects, f.keepProgress)
+	err := background.RunAll(ctx, f.awaitPromotion, f.followLog, f.followTables, f.followObjects, f.keepProgress, f.keepComparing)
 	if errors.Is(err, errPromoted) {
 		f.d.Logger.Info("the mirror is promoted, and no longer follows its source", "log_end", f.m.Store.LogEnd())
+		if err := f.objects.Missing().Err; err != nil {
+			f.d.Logger.Warn("the promoted mirror lacks tiered objects; the master uploads those again whose messages are in its log", "err", err)
+		}
 		return f.endCopy()
 	}
 	return err
@@ -219,7 +223,7 @@ func (f *Follower) Finish(ctx context.Context) error {
 	for {
 		background.Notify(f.retry)
 		err := f.finishOnce(ctx)
-		if err == nil || stops(err) || errors.Is(err, tier.ErrNoCopies) {
+		if err == nil || stops(err) || errors.Is(err, tier.ErrNoCopies) || errors.Is(err, tier.ErrNotOwner) {
 			return err
 		}
 		if background.Wait(ctx, 100*time.Millisecond, nil); ctx.Err() != nil {
@@ -240,5 +244,5 @@ func (f *Follower) finishOnce(ctx context.Context) error {
 		}
 	}
 	f.locked(func() { f.progress.HasTables = true })
-	return nil
+	return incomplete(f.d.State.Lacks())
 }

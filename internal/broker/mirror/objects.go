@@ -26,11 +26,10 @@ func (f *Follower) followObjects(ctx context.Context) error {
 	var failed faultlog.Fault
 	for ; ctx.Err() == nil; background.Wait(ctx, objectsPause, nil) {
 		s := f.session.Load()
-		if s == nil || !f.d.State.Copied() {
+		if !f.HasTables() && (s == nil || !f.d.State.Copied()) { // later, the status needs the search also without the source
 			continue
 		}
 		err := f.copyObjects(ctx)
-		f.locked(func() { f.objectFault = err })
 		switch {
 		case err != nil && ctx.Err() == nil:
 			failed.FailedBecause(f.d.Logger, slog.LevelError, "the mirror lacks tiered messages, retrying", err)

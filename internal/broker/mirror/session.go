@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -125,7 +126,8 @@ func (s *session) checkSettings() error {
 		return fmt.Errorf("the broker there belongs to group %.100q", settings["brokerName"])
 	case size != strconv.FormatInt(d.FileSize, 10):
 		return fmt.Errorf("%w: its mappedFileSizeCommitLog has changed from %d to %.20s. Start a new mirror", ErrUnsupported, d.FileSize, size)
-	case d.TierURL != "" && settings["tieredStoreURL"] == d.TierURL:
+	// The owner in the archive decides, see package tier. But a source of an earlier release records none, and a new mirror is told at once.
+	case d.TierURL != "" && settings["tieredStoreURL"] == d.TierURL, s.f.SourceAddr() == "" && archive.SameURL(settings["tieredStoreURL"], d.TierURL):
 		return fmt.Errorf("%w: both have the same tieredStoreURL, and would delete each other's objects. Give the mirror another one", ErrUnsupported)
 	}
 	return nil

@@ -3,13 +3,26 @@
 
 package mirror
 
-import "github.com/goddard-mq/goddard/internal/wire/protocol"
+import (
+	"math"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
 
 // Site is what a broker of a mirrored group gets from its server, also after the promotion.
 type Site struct {
+	ID     string  // the same at all servers of the mirror, and at no other cluster
 	Remote *Remote // nil: the server was started without --mirror
 	// Standing returns what the controllers have decided about the group. It does not block.
 	Standing func() Standing
+}
+
+// Copied returns the physical offset below which the log is a copy: math.MaxInt64 until the promotion.
+func (s *Site) Copied() int64 {
+	if now := s.Standing(); now.Phase == protocol.MirrorPromoted {
+		return now.End
+	}
+	return math.MaxInt64
 }
 
 // Standing is the place of a broker in a mirror.

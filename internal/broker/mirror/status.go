@@ -94,6 +94,8 @@ func (f *Follower) Status() protocol.MirrorGroup {
 	if g.LagBytes = max(g.SourceEnd-g.LogEnd, 0); p.CompleteUntil > 0 {
 		g.LagMillis = max(f.m.Store.TimeOfDay().UnixMilli()-p.CompleteUntil, 0)
 	}
+	missing := f.objects.Missing()
+	g.LagBytes, g.LagMillis, g.Lacks = g.LagBytes+missing.Bytes, max(g.LagMillis, missing.For.Milliseconds()), f.lacks()
 	_, fault := f.connected()
 	switch {
 	case stops(fault):
@@ -101,8 +103,7 @@ func (f *Follower) Status() protocol.MirrorGroup {
 	case fault != nil:
 		g.State = protocol.MirrorConnecting
 	default:
-		f.locked(func() { fault = f.objectFault })
-		if fault, g.State = cmp.Or(fault, f.d.State.CopyFault()), protocol.MirrorFollowing; fault != nil || !p.HasTables {
+		if fault, g.State = cmp.Or(incomplete(g.Lacks), f.d.State.CopyFault()), protocol.MirrorFollowing; fault != nil || !p.HasTables {
 			g.State = protocol.MirrorCopying
 		}
 	}

@@ -27,7 +27,7 @@ func (t tables) isFirstCopy() bool { return !t.f.HasTables() && !t.f.d.State.Cop
 
 func (t tables) Copying() bool {
 	s := t.f.session.Load()
-	return s != nil && (!s.goddard || t.isFirstCopy() || t.f.Status().LagBytes < nearBytes)
+	return s != nil && (!s.goddard || t.isFirstCopy() || t.f.current().SourceEnd-t.f.m.Store.LogEnd() < nearBytes)
 }
 
 func (t tables) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {

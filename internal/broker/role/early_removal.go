@@ -17,6 +17,9 @@ const handOverWait = 5 * time.Second
 // master decides that. If another broker of the group removed them, and became the master later, consumers would miss messages that the
 // others still have. The cleaner of the store calls it.
 func (f *failover) mayRemoveEarly() int64 {
+	if f.mirroring.Load() { // a mirror has no master. A planned cut-over names the messages that only the source has
+		return math.MaxInt64
+	}
 	if !f.Leads() {
 		ctx, cancel := context.WithTimeout(context.Background(), controllerTimeout)
 		defer cancel()

@@ -46,6 +46,8 @@ type copier struct {
 	copied    atomic.Bool // at least once
 	completed atomic.Bool // and the log has reached the copy
 
+	deletions javaDeletions
+
 	fault atomic.Pointer[error] // see CopyFault
 
 	wake   chan struct{} // has an element if the tables must be copied now
@@ -132,7 +134,7 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 			return nil
 		}
 		if m.Copying() {
-			err := s.updateTables(ctx, m)
+			err := s.updateTables(ctx, m, false)
 			if ctx.Err() == nil {
 				s.copier.fault.Store(&err)
 			}
@@ -149,12 +151,15 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 	}
 }
 
-// updateTables copies the tables, unless all changes since the last time come with the log.
-func (s *State) updateTables(ctx context.Context, m Master) error {
+// updateTables copies the tables, unless all changes since the last time come with the log. last is true if the master is fenced.
+func (s *State) updateTables(ctx context.Context, m Master, last bool) error {
 	c := &s.copier
 	s.applier.Hold() // what is applied already must be in the tables that are requested from now on
 	stale := c.stale.Swap(false)
 	from, copied, err := s.copyState(ctx, m, stale)
+	if err == nil && c.java.Load() {
+		err = s.removeJavaDeletions(ctx, m, last)
+	}
 	if err == nil && copied {
 		s.applier.ClearFailure()
 	}
@@ -280,7 +285,11 @@ func (s *State) CopyLast(ctx context.Context, m Master) {
 	if !s.copier.java.Load() {
 		return
 	}
-	if err := s.copyJavaTables(ctx, m); err != nil {
+	err := s.copyJavaTables(ctx, m)
+	if err == nil {
+		err = s.removeJavaDeletions(ctx, m, true)
+	}
+	if err != nil {
 		s.log.Warn("the last changes of topics, groups and offsets are missing, because the old master does not respond", "max_age", tablesInterval, "err", err)
 	}
 }

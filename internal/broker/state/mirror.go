@@ -15,8 +15,8 @@ import (
 
 // What a mirror needs beyond Follow.
 
-// CopyNow copies the tables, unless all their changes come with the log. Follow must not run.
-func (s *State) CopyNow(ctx context.Context, m Master) error { return s.updateTables(ctx, m) }
+// CopyNow copies the tables of a fenced master, unless all their changes come with the log. Follow must not run.
+func (s *State) CopyNow(ctx context.Context, m Master) error { return s.updateTables(ctx, m, true) }
 
 // CopyFault returns why Follow has failed to copy the tables at its last attempt, or nil.
 func (s *State) CopyFault() error {

@@ -16,9 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
-	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -173,16 +171,12 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 		if !lacks {
 			continue
 		}
-		resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: name})})
+		stats, err := QueuesAt(ctx, m, name)
 		if _, refused := errors.AsType[*protocol.Error](err); refused && !protocol.HasCode(err, protocol.SystemBusy) {
 			continue
 		}
-		var stats protocol.TopicStats
-		if err == nil {
-			err = javajson.Unmarshal(resp.Body, &stats)
-		}
 		if err != nil {
-			return fmt.Errorf("get the offsets of topic %s: %w", name, err)
+			return err
 		}
 		e.mu.Lock()
 		for q, offsets := range stats.OffsetTable {

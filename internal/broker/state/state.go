@@ -156,6 +156,9 @@ func (s *State) CatchUp() error { return s.applier.Finish() }
 // missing: see Unapplied.
 func (s *State) Lead() error {
 	followed := s.d.Replica
+	if lacks := s.Lacks(); followed && len(lacks) > 0 {
+		s.log.Warn("this broker becomes the master, although it is no complete copy of the last one", "lacks", lacks)
+	}
 	if err := s.leadWithoutFiles(); err != nil {
 		return err
 	}

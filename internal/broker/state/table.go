@@ -42,6 +42,14 @@ type Table struct {
 	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
 	copy func(ctx context.Context, m Master) error
 
+	// Whether a copy can take over.
+
+	// Lacks returns what would be missing if this slave became the master now, or nil. It does not block. Unlike Incomplete, it only stops
+	// planned moves. Compare is like Lacks, but may ask the master. LackKind is their protocol.Lack.Kind; "": protocol.LackTables.
+	Lacks    func() error
+	Compare  func(ctx context.Context, m Master) error
+	LackKind string
+
 	// How it is saved, backed up and restored.
 
 	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.

@@ -119,6 +119,7 @@ func (s *State) copyTopics(ctx context.Context, m Master) error {
 		return err
 	}
 	s.newTypes.copied(end)
+	s.copier.deletions.topicsCopied(at.version)
 	if err := s.removeOldQueues(maps.Clone(createdAt), end); err != nil {
 		return err
 	}

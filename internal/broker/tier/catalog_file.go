@@ -54,6 +54,7 @@ func (t *Tier) save(write func() error) (err error) {
 	defer t.saving.Unlock()
 	if t.settled().place != "" {
 		t.hasFile, err = true, write()
+		t.noteUseLocked()
 	} else if t.hasFile {
 		err = t.file.Remove()
 		t.hasFile = err != nil

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -18,9 +20,62 @@ import (
 type Copies struct {
 	t *Tier
 
-	mu      sleep.Mutex
-	present map[string]bool // objects of the catalog that the archive has, by their full names
-	done    *catalog        // the archive has exactly its objects
+	mu   sleep.Mutex // held while the archive is used
+	done *catalog    // the archive has exactly its objects
+
+	known   sync.Mutex
+	present map[string]bool // objects of the catalog that the archive has, by their full names. Changed with both locks
+	whole   *catalog        // the archive has all its objects
+	fault   error           // of the last Update
+	behind  time.Time       // since when no Update has succeeded; zero: the last one has, and none runs
+}
+
+// Missing describes the objects of the catalog that are not known to be in the archive of a mirror.
+type Missing struct {
+	Bytes int64
+	For   time.Duration
+	// Err is nil while the copying works and the log still has the messages of these objects, as for a moment after each upload of the source.
+	Err error
+}
+
+// Missing does not wait for the archive.
+func (c *Copies) Missing() (m Missing) {
+	now, count, inLog := c.t.catalog.Load(), 0, true
+	begin, end := c.t.store.Load().LogRange()
+	c.known.Lock()
+	defer c.known.Unlock()
+	if now == c.whole {
+		return m
+	}
+	for _, a := range now.topics {
+		for _, o := range a.objects {
+			if !c.present[now.place+o.Name] {
+				count, m.Bytes, inLog = count+1, m.Bytes+o.Size, inLog && o.First >= begin && o.Last < end
+			}
+		}
+	}
+	if count == 0 {
+		c.whole = now
+		return m
+	}
+	if !c.behind.IsZero() {
+		m.For = time.Since(c.behind)
+	}
+	if c.fault != nil {
+		m.Err = fmt.Errorf("%d tiered objects are not copied: %w", count, c.fault)
+	} else if !inLog || m.For > slowCopy {
+		m.Err = fmt.Errorf("%d tiered objects are not copied yet", count)
+	}
+	return m
+}
+
+// slowCopy is the time after which objects count as missing although no request has failed.
+const slowCopy = 10 * time.Second
+
+func (c *Copies) note(change func()) {
+	c.known.Lock()
+	defer c.known.Unlock()
+	change()
 }
 
 // ErrNoCopies is returned by Copies.Update if the broker has no archive.
@@ -33,20 +88,41 @@ type Fetch func(ctx context.Context, name string, at archive.Span) (data []byte,
 func (t *Tier) Copies() *Copies { return &Copies{t: t, present: map[string]bool{}} }
 
 // Update copies the objects that the archive lacks, one at a time, and deletes those that have left the catalog since an earlier call.
-func (c *Copies) Update(ctx context.Context, fetch Fetch) (failed error) {
+func (c *Copies) Update(ctx context.Context, fetch Fetch) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.t.catalog.Load()
-	if now == c.done {
+	if hasObjects, _ := c.t.Use(); now == c.done || now.place == "" || !hasObjects && len(c.present) == 0 {
 		return nil
+	}
+	c.note(func() { c.behind = cmp.Or(c.behind, time.Now()) })
+	err := c.update(ctx, now, fetch)
+	c.note(func() {
+		if c.fault = err; err == nil {
+			c.done, c.behind = now, time.Time{}
+		}
+	})
+	return err
+}
+
+func (c *Copies) update(ctx context.Context, now *catalog, fetch Fetch) (failed error) {
+	owned, err := c.checkOwner(ctx, now.place)
+	if err != nil {
+		return err
 	}
 	expired := maps.Clone(c.present)
 	for _, a := range now.topics {
 		for _, o := range a.objects {
-			if c.t.d.Archive == nil {
-				return ErrNoCopies
+			if delete(expired, now.place+o.Name); c.has(ctx, now.place, o) {
+				continue
 			}
-			delete(expired, now.place+o.Name)
+			// The place is claimed only now. A source of an earlier release records no owner, but its own archive would have the object.
+			if !owned {
+				if err := cmp.Or(c.t.d.Archive.Create(ctx), c.t.claim(ctx, now.place)); err != nil {
+					return err
+				}
+				owned = true
+			}
 			if err := c.copy(ctx, now.place, o, fetch); err != nil { // an object that is damaged at the source must not hold up the others
 				failed = cmp.Or(failed, fmt.Errorf("copy the tiered object %s: %w", o.Name, err))
 			}
@@ -55,34 +131,43 @@ func (c *Copies) Update(ctx context.Context, fetch Fetch) (failed error) {
 			}
 		}
 	}
+	if !owned {
+		return failed
+	}
 	for name := range expired {
 		if err := c.t.d.Archive.Delete(ctx, name); err != nil {
 			return fmt.Errorf("delete an expired object: %w", err)
 		}
-		delete(c.present, name)
-	}
-	if failed == nil {
-		c.done = now
+		c.note(func() { delete(c.present, name) })
 	}
 	return failed
+}
+
+// checkOwner reports whether the mirror owns a place, and returns an error if another cluster does. The objects there are no copies then.
+func (c *Copies) checkOwner(ctx context.Context, place string) (owned bool, err error) {
+	if c.t.d.Archive == nil {
+		return false, ErrNoCopies
+	}
+	ctx, cancel := context.WithTimeout(ctx, presenceTime)
+	defer cancel()
+	owner, err := c.t.d.Archive.Owner(ctx, place)
+	if owner != "" && owner != c.t.site() {
+		c.note(func() { c.present, c.whole = map[string]bool{}, nil })
+		return false, c.t.notOwner(place)
+	}
+	return owner != "", err
 }
 
 // has reports whether the archive has an object. Another server of the mirror may have copied it.
 func (c *Copies) has(ctx context.Context, place string, o *object) bool {
 	name := place + o.Name
-	if !c.present[name] && c.t.lookFor(ctx, name, o.Size) == nil {
-		c.present[name] = true
+	if !c.present[name] && c.t.lookFor(ctx, place, o) == nil {
+		c.note(func() { c.present[name] = true })
 	}
 	return c.present[name]
 }
 
 func (c *Copies) copy(ctx context.Context, place string, o *object, fetch Fetch) error {
-	if c.has(ctx, place, o) {
-		return nil
-	}
-	if err := c.t.d.Archive.Create(ctx); err != nil {
-		return err
-	}
 	var data []byte
 	for at := int64(0); at < o.Size; at = int64(len(data)) {
 		part, found, err := fetch(ctx, o.Name, archive.Span{Offset: at, Size: o.Size - at})
@@ -97,7 +182,13 @@ func (c *Copies) copy(ctx context.Context, place string, o *object, fetch Fetch)
 	if err := c.t.d.Archive.PutCopy(ctx, place+o.Name, data); err != nil {
 		return err
 	}
-	c.present[place+o.Name] = true
+	if _, err := c.t.d.Archive.Read(ctx, archive.Ref{Name: place + o.Name, Size: o.Size}, archive.Topic); err != nil {
+		if _, damaged := errors.AsType[*archive.DamageError](err); damaged { // has would check only its end
+			_ = c.t.d.Archive.Delete(ctx, place+o.Name) // the first error says more
+		}
+		return err
+	}
+	c.note(func() { c.present[place+o.Name] = true })
 	return nil
 }
 
@@ -125,7 +216,7 @@ func (c *Copies) ForgetMissing(ctx context.Context) error {
 		return nil
 	}
 	t.mu.Lock()
-	t.catalog.Store(&next)
+	t.replaceLocked(&next)
 	t.mu.Unlock()
 	t.d.Log.Save(t.store.Load().LogEnd()) // otherwise the next start would apply the records of these objects again
 	return t.Flush()

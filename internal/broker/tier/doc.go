@@ -7,7 +7,7 @@
 //	object   the records of one topic from a range of the log, in blocks by queue, with an index of their keys
 //	catalog  lists the objects of a broker group. It is a replicated table (package state), so replicas need no access to the archive to
 //	         know what it has
-//	place    the directory of the group in the archive
+//	place    the directory of the group in the archive. It records its owner, who alone uploads and deletes
 //
 //	master   log ──> object ──upload──> archive ──read back──> record of the catalog ──committed──> catalog
 //	replica                                                                           └───────────> catalog

@@ -5,6 +5,7 @@ package tier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -65,6 +66,11 @@ func (u *uploader) sweep(ctx context.Context) error {
 		return nil
 	}
 	u.swept = time.Now()
+	if err := u.claim(ctx, c.place); errors.Is(err, archive.ErrNoArchive) {
+		return nil // nothing to delete
+	} else if err != nil {
+		return err
+	}
 	listed := map[string]bool{}
 	for _, a := range c.topics {
 		for _, o := range a.objects {

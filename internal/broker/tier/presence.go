@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
@@ -67,13 +68,17 @@ func (t *Tier) checkPresent(c *catalog, begin, end int64) error {
 }
 
 // search looks for objects until one is missing or refused. If the archive does not answer, all pass: an outage must not fill the disk with messages
-// whose upload was verified.
+// whose upload was verified. That does not hold for the objects of a mirror, which may never have been copied.
 func (t *Tier) search(ctx context.Context, place string, objects []*object) {
 	passed := map[string]bool{}
 	var err, missing error
 	for _, o := range objects {
 		if err == nil {
-			err = t.lookFor(ctx, place+o.Name, o.Size)
+			err = t.lookFor(ctx, place, o)
+		}
+		if err != nil && t.isCopy(o) {
+			missing = fmt.Errorf("an object of the mirror may not be copied yet: %w", err)
+			break
 		}
 		if isAnswer(err) && err != nil {
 			if missing = err; !errors.Is(err, archive.ErrRefused) {
@@ -84,7 +89,7 @@ func (t *Tier) search(ctx context.Context, place string, objects []*object) {
 		passed[o.Name] = ctx.Err() == nil
 	}
 	p := &t.presence
-	if missing != nil {
+	if missing != nil && (t.d.Mirrored == nil || t.d.Mirrored() < math.MaxInt64) { // a mirror that follows shows that as lag
 		t.reads.failures.Add(1)
 		p.fault.FailedBecause(t.d.Logger, slog.LevelError, "uploaded messages are not in the tiered store, and stay on the local disk", missing)
 	}
@@ -93,17 +98,14 @@ func (t *Tier) search(ctx context.Context, place string, objects []*object) {
 	p.searching, p.passed, p.missing, p.usedAt = false, passed, missing, time.Time{}
 }
 
-// lookFor reads the last byte of an object.
-func (t *Tier) lookFor(ctx context.Context, name string, size int64) error {
+// lookFor reads the last block of an object, which has a checksum: a proxy may answer any request with a web page.
+func (t *Tier) lookFor(ctx context.Context, place string, o *object) error {
 	if t.d.Archive == nil {
 		return errNoURL
 	}
 	ctx, cancel := context.WithTimeout(ctx, presenceTime)
 	defer cancel()
-	last, err := t.d.Archive.ReadBytes(ctx, name, archive.Span{Offset: size - 1, Size: 1})
-	if err == nil && len(last) == 0 {
-		return t.d.Archive.Damaged(name, fmt.Errorf("it has fewer than %d bytes", size))
-	}
+	_, err := t.d.Archive.ReadBlock(ctx, place+o.Name, o.Index)
 	return err
 }
 

@@ -37,6 +37,11 @@ type Deps struct {
 	Topics  *topic.Table
 	Log     Log
 
+	// Site identifies a cluster that is or was a mirror of the group, see owner.go. Mirrored returns the physical offset below which its log is a
+	// copy. Both are zero for other clusters.
+	Site     string
+	Mirrored func() int64
+
 	AllowJournal func() error // see statefile.TableOptions
 }
 
@@ -66,6 +71,7 @@ type Tier struct {
 	saving  sleep.Mutex
 	file    *statefile.Table // the records of its journal are changes
 	hasFile bool             // guarded by saving
+	noted   bool             // likewise: see noteUseLocked
 
 	// committing is held from the record of a change until the catalog has it. A page or a file of the catalog must contain all changes whose
 	// records were written before.

@@ -138,17 +138,20 @@ func (u *uploader) prepare(ctx context.Context) error {
 	if err := u.d.Log.Allow(); err != nil {
 		return err
 	}
-	if u.catalog.Load().place != "" {
-		err := u.d.Archive.Check(ctx)
-		if errors.Is(err, archive.ErrNoArchive) {
-			return fmt.Errorf("%w, although this broker group has used one: mount it, or copy the old archive there", err)
-		}
+	known, open := u.catalog.Load().place, u.d.Archive.Check
+	if hasObjects, _ := u.Use(); known == "" || u.d.Site != "" && !hasObjects { // a mirror has the place of its source
+		open = u.d.Archive.Create
+	}
+	if err := open(ctx); errors.Is(err, archive.ErrNoArchive) {
+		return fmt.Errorf("%w, although this broker group has used one: mount it, or copy the old archive there", err)
+	} else if err != nil {
 		return err
 	}
-	if err := u.d.Archive.Create(ctx); err != nil {
+	place := cmp.Or(known, archive.TierDir(u.d.Group, rand.Text()))
+	if err := u.claim(ctx, place); err != nil || known != "" { // before a mirror learns of the place
 		return err
 	}
-	return u.commitUntilDone(ctx, &change{Place: archive.TierDir(u.d.Group, rand.Text())}, "")
+	return u.commitUntilDone(ctx, &change{Place: place}, "")
 }
 
 // commitUntilDone commits a change and saves the catalog. It gives up only when ctx ends, because the slaves may have the change.

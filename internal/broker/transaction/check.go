@@ -77,7 +77,7 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 		if ctx.Err() != nil {
 			break
 		}
-		if d.checks >= s.Max || d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds() {
+		if d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max || d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds() {
 			old = append(old, d)
 			continue
 		}
@@ -117,6 +117,17 @@ func (m *Manager) describe(queueOffset int64, half *Half) *about {
 	}
 	p.describeLocked(h, half)
 	return h.about
+}
+
+// javaChecks returns how many checks of a half message a Java broker has counted. They do not count for the limit, because they include
+// those that reached no producer, as all do while producers move to this broker.
+func (m *Manager) javaChecks(r *record, physicalOffset int64) int32 {
+	half, err := m.read(r, physicalOffset)
+	if err != nil {
+		return 0
+	}
+	checks, _ := strconv.ParseInt(string(half.checks), 10, 32)
+	return int32(max(checks, 0))
 }
 
 // round is one round of checks.

@@ -50,6 +50,8 @@ const (
 	State    Kind = 'S' // state files of a broker, or metadata of a cluster
 	Lock     Kind = 'K' // names of the objects that a running pruning may delete
 	Topic    Kind = 'T' // records of one topic by queue, and their index
+
+	Ownership Kind = 'O' // who may change a directory, see OwnerName
 )
 
 // Span is the place of a block in its object, with its head, in bytes.

@@ -54,6 +54,9 @@ func (b *s3Bucket) get(ctx context.Context, name string, offset, size int64) (io
 		if status == http.StatusRequestedRangeNotSatisfiable || minio.ToErrorResponse(err).Code == minio.InvalidRange { // the object ends before
 			return http.NoBody, nil, nil
 		}
+		if status/100 == 2 {
+			return nil, nil, fmt.Errorf("%w: the endpoint answers with the status %d, but not with an object. Check that it is an S3 service: %w", ErrRefused, status, err)
+		}
 		return nil, nil, b.explain(err)
 	}
 	whole := download{body, cancel}

@@ -190,6 +190,7 @@ var requestNames = map[int32]string{
 	GetMirrorStatus:                      "GET_MIRROR_STATUS",
 	LeadMirror:                           "LEAD_MIRROR",
 	FinishMirror:                         "FINISH_MIRROR",
+	CheckTakeover:                        "CHECK_TAKEOVER",
 	ReadForMirror:                        "READ_FOR_MIRROR",
 	GetRedirect:                          "GET_REDIRECT",
 	SetRedirect:                          "SET_REDIRECT",

@@ -21,6 +21,9 @@ const (
 // OwnBrokersField in a query makes a name server with a Redirect answer with the brokers that are registered there.
 const OwnBrokersField = "goddardOwnBrokers"
 
+// ClockField in the response to GetCutover is the time of the broker, Unix milliseconds, by the clock of Promotion.Time.
+const ClockField = "now"
+
 // Site names a cluster by its name servers. The zero value is no site.
 type Site struct {
 	NameServers []string `json:"nameServers,omitempty"`

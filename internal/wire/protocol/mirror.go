@@ -19,7 +19,7 @@ const (
 // Values of MirrorGroup.State.
 const (
 	MirrorConnecting = "connecting" // the source does not answer, see Reason. The mirror keeps trying
-	MirrorCopying    = "copying"    // the first copy is not complete, or tables or tiered objects are missing, see Reason
+	MirrorCopying    = "copying"    // the first copy is not complete, or the copy cannot take over, see Reason
 	MirrorFollowing  = "following"
 	MirrorStopped    = "stopped" // until an operator acts, see Reason
 	MirrorPromoted   = "promoted"
@@ -97,8 +97,8 @@ type MirrorGroup struct {
 	SourceKind string `json:"sourceKind,omitempty"` // MirrorOfGoddard, or a kind of Java broker
 	LogEnd     int64  `json:"logEnd"`
 	SourceEnd  int64  `json:"sourceEnd"` // when the source last answered
-	LagBytes   int64  `json:"lagBytes"`
-	LagMillis  int64  `json:"lagMillis"` // the age of CompleteUntil. It grows while the source does not answer
+	LagBytes   int64  `json:"lagBytes"`  // of the log, and of tiered objects
+	LagMillis  int64  `json:"lagMillis"` // the age of CompleteUntil, or how long a tiered object is missing. It grows while the source does not answer
 	// CompleteUntil is the time up to which the mirror has all messages of the source.
 	CompleteUntil int64 `json:"completeUntil"`
 	// HasTables is true once topics, groups and offsets were copied, and the log has reached them.
@@ -106,6 +106,10 @@ type MirrorGroup struct {
 	Forwarding bool `json:"forwarding"` // see MirrorForwarding
 	Forced     bool `json:"forced"`     // the promotion was
 	Leads      bool `json:"leads"`      // this broker is the master of the promoted group
+	// Lacks is what a promotion would lose besides the lag. The comparison with the source may be a minute old.
+	Lacks []Lack `json:"lacks,omitempty"`
+	// Conflict is set, with the remedy, while the group is promoted and the cluster that --mirror names stores messages of the group, too.
+	Conflict string `json:"conflict,omitempty"`
 }
 
 // MirrorOfGoddard is the MirrorGroup.SourceKind of a Goddard broker.

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusteradmin
+
+// Each planned move first asks the copy whether it can take over.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ErrIncomplete is wrapped by the errors that name what a copy lacks.
+var ErrIncomplete = errors.New("cannot take over")
+
+// compareTimeout limits one comparison, which has a request for each topic.
+const compareTimeout = 2 * time.Minute
+
+// checkTakeover returns an error if the broker at an address lacks something to replace its master. accepted may have kinds of
+// protocol.AcceptableLacks. Java brokers and earlier releases do not have the test, and pass.
+func checkTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []string) error {
+	if err := Ping(ctx, a, addr); err != nil { // with a shorter timeout
+		return fmt.Errorf("%s does not respond: %w", addr, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	resp, err := admin.SuccessOf(a.CallUntilDone(ctx, addr, &remoting.Command{Code: protocol.CheckTakeover}))
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("ask %s whether it can take over: %w", addr, err)
+	}
+	lacks, err := admin.Read[[]protocol.Lack](resp, "what "+addr+" lacks")
+	if err != nil {
+		return err
+	}
+	return refuseLacks(addr, *lacks, accepted)
+}
+
+func refuseLacks(addr string, lacks []protocol.Lack, accepted []string) error {
+	var reasons []string
+	for _, l := range lacks {
+		if !l.Acceptable() {
+			reasons = append(reasons, l.Text)
+		} else if !slices.Contains(accepted, l.Kind) {
+			reasons = append(reasons, fmt.Sprintf("%s. If that is intended, add --accept-loss %s", l.Text, l.Kind))
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s %w: %s", addr, ErrIncomplete, strings.Join(reasons, "; "))
+}
+
+// lackTime is how long a lack has to last until a move is refused. A copy that has just connected lacks the tables for a moment.
+const lackTime = 5 * time.Second
+
+// AwaitTakeover returns an error if the broker at an address cannot replace its master within some seconds: see checkTakeover.
+func AwaitTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []string) error {
+	for began := time.Now(); ; {
+		if err := checkTakeover(ctx, a, addr, accepted); !errors.Is(err, ErrIncomplete) || time.Since(began) > lackTime || !sleep.For(ctx, lackTime/10) {
+			return err
+		}
+	}
+}
+
+// lacksStorage reports whether a copy has a full disk, or lacks tiered objects.
+func lacksStorage(g protocol.MirrorGroup) bool {
+	return slices.ContainsFunc(g.Lacks, func(l protocol.Lack) bool { return l.Kind == protocol.LackDisk || l.Kind == protocol.LackTiered })
+}
+
+// stalls has the lowest lag of each copy, by address, and when it was reached.
+type stalls map[string]stall
+
+type stall struct {
+	lagBytes int64
+	since    time.Time
+}
+
+// lasts reports whether a copy lacks storage, and has made no progress for takeoverTimeout. Further waiting would not help.
+func (s stalls) lasts(g protocol.MirrorGroup) bool {
+	if last, ok := s[g.Addr]; !ok || g.LagBytes < last.lagBytes || !lacksStorage(g) {
+		s[g.Addr] = stall{g.LagBytes, time.Now()}
+	}
+	return time.Since(s[g.Addr].since) > takeoverTimeout
+}
+
+// checkCopies returns an error unless a copy of each group responds, and all that do can take over: any of them may become the master.
+func (c *Cutover) checkCopies(ctx context.Context) error {
+	results := make([]error, len(c.Mirror.copies))
+	var asking sync.WaitGroup
+	for i, g := range c.Mirror.copies {
+		if !isPromoted(g) {
+			asking.Go(func() { results[i] = AwaitTakeover(ctx, c.Mirror.conn, g.Addr, c.Accepted) })
+		}
+	}
+	asking.Wait()
+	for _, group := range c.Mirror.Unpromoted() {
+		var ofGroup []error
+		for i, g := range c.Mirror.copies {
+			if g.Name == group.Name {
+				ofGroup = append(ofGroup, results[i])
+			}
+		}
+		if err := errors.Join(ofGroup...); errors.Is(err, ErrIncomplete) || !slices.Contains(ofGroup, nil) {
+			return fmt.Errorf("the mirror of %s: %w", group.Name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package state
+
+// What a slave can ask any master about its queues, also a Java broker.
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// QueuesAt returns the offsets of the queues of a topic at a master. There are none if the master does not have the topic.
+func QueuesAt(ctx context.Context, m Master, topic string) (stats protocol.TopicStats, err error) {
+	resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
+	if err == nil {
+		err = javajson.Unmarshal(resp.Body, &stats)
+	}
+	if err != nil && !protocol.HasCode(err, protocol.TopicNotExist) {
+		return stats, fmt.Errorf("get the offsets of topic %s: %w", topic, err)
+	}
+	return stats, nil
+}
+
+// OffsetAt adds a queue to a request such as GET_MAX_OFFSET, and returns the offset in the response of a master.
+func OffsetAt(ctx context.Context, m Master, req *remoting.Command, topic string, queueID int32) (int64, error) {
+	req.Fields.Add("topic", topic)
+	req.Fields.Add("queueId", strconv.Itoa(int(queueID)))
+	resp, err := m.Call(ctx, requestTimeout, req)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(resp.Fields.Text("offset"), 10, 64)
+}
+
+// parallelQuestions is half of the threads that a Java broker has for admin requests.
+const parallelQuestions = 8
+
+// AskEach calls ask for some topics at a time, because the master may be in another site. It stops at the first error.
+func AskEach(ctx context.Context, topics []string, ask func(ctx context.Context, topic string) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var taken atomic.Int64
+	var workers sync.WaitGroup
+	for range parallelQuestions {
+		workers.Go(func() {
+			for n := taken.Add(1); n <= int64(len(topics)) && ctx.Err() == nil; n = taken.Add(1) {
+				if err := ask(ctx, topics[n-1]); err != nil {
+					cancel(err)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	return context.Cause(ctx)
+}
