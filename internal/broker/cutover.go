@@ -26,6 +26,9 @@ func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
 	return err
 }
 
+// Fenced reports whether another site stores the messages of the broker's group.
+func (b *Broker) Fenced() bool { return b.cutover.Fenced() }
+
 // refusal returns why the broker must not change the progress of POP consumers now, or nil.
 func (b *Broker) refusal() *protocol.Error {
 	if refusal := b.role.Refusal(); refusal != nil {

@@ -96,14 +96,15 @@ func mirrorFaults(r *clusteradmin.MirrorReport, maxLag time.Duration) error {
 	if r.Unfinished() {
 		faults = append(faults, errors.New("a cut-over is not finished, and clients may depend on both sites: 'goddard mirror promote' continues it, or goes back with --undo"))
 	}
+	for _, c := range r.Conflicts() {
+		faults = append(faults, fmt.Errorf("conflict in %s: %s", c.Name, readable(c.Conflict)))
+	}
 	for _, f := range r.Faults {
 		faults = append(faults, fmt.Errorf("server %s: %s", f.Server, readable(f.Reason)))
 	}
 	for _, c := range r.Copies {
 		var what string
 		switch {
-		case c.Conflict != "":
-			what = "is promoted, and " + c.Conflict
 		case c.State == protocol.MirrorStopped:
 			what = "has stopped: " + c.Reason
 		case c.State == protocol.MirrorConnecting:

@@ -26,6 +26,8 @@ func TestMirrorStatusAsksAllServers(t *testing.T) {
 		{`{"name":"a","state":"stopped","reason":"overtaken"}`, "", 1, "a at second has stopped: overtaken"},
 		{`{"name":"a","state":"connecting","reason":"timeout"}`, "", 1, "cannot read the source: timeout"},
 		{`{"name":"a","state":"following","forwarding":true}`, "", 1, "a cut-over is not finished"},
+		{`{"name":"a","state":"promoted","conflict":"run this"}`, "", 1, "conflict in a: run this"},
+		{`{"name":"a","state":"following","lacks":[{"kind":"queues","text":"7 messages"}]}`, "", 0, "cannot take over: 7 messages"},
 		{"", "", 1, "server second: no broker group"},
 		{"{", "", 1, "ask for the state of the mirror"},
 	} {

@@ -25,11 +25,13 @@ type mirrorFlags struct {
 	nameServers []string
 	keyFile     string
 	accessKey   string
+	demote      string
 	tls         tlsconfig.Client
 }
 
 func (m *mirrorFlags) addTo(flags *pflag.FlagSet) {
 	flags.Var((*addrList)(&m.nameServers), "mirror", "be a read-only copy of the cluster with the name servers `HOST[:PORT],...`, until 'goddard mirror promote'")
+	flags.StringVar(&m.demote, "mirror-demote", "", "become the mirror although this site has served after the other's promotion; 'goddard mirror status' shows its `ID`")
 	flags.StringVar(&m.keyFile, "mirror-key-file", "", "`file` with the cluster key of the mirrored cluster, if that is Goddard and has one")
 	flags.StringVar(&m.accessKey, "mirror-access-key", "", "`NAME` of an administrator of the mirrored cluster, whose secret key is in "+mirrorSecretVariable)
 	flags.BoolVar(&m.tls.Enable, "mirror-tls", false, "connect to the mirrored cluster with TLS")
@@ -43,7 +45,7 @@ func (m *mirrorFlags) addTo(flags *pflag.FlagSet) {
 func (m *mirrorFlags) config(cluster *node.ClusterConfig, environ []string) (*node.MirrorConfig, error) {
 	secure := m.tls != tlsconfig.Client{}
 	if len(m.nameServers) == 0 {
-		if m.keyFile != "" || m.accessKey != "" || secure {
+		if m.keyFile != "" || m.accessKey != "" || m.demote != "" || secure {
 			return nil, errors.New("the flags --mirror-... need --mirror with the name servers of the cluster to copy")
 		}
 		return nil, nil
@@ -52,7 +54,7 @@ func (m *mirrorFlags) config(cluster *node.ClusterConfig, environ []string) (*no
 	if err != nil {
 		return nil, fmt.Errorf("--mirror: %w", err)
 	}
-	c := &node.MirrorConfig{NameServers: addrs.Fixed, KeyFile: m.keyFile}
+	c := &node.MirrorConfig{NameServers: addrs.Fixed, KeyFile: m.keyFile, Demote: m.demote}
 	for _, variable := range environ {
 		if secret, ok := strings.CutPrefix(variable, mirrorSecretVariable+"="); ok && m.accessKey != "" {
 			c.Credentials = signing.Credentials{AccessKey: m.accessKey, SecretKey: secret}

@@ -5,6 +5,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -79,6 +80,17 @@ func TestUndoAndPromotionExcludeEachOther(t *testing.T) {
 		e := &MirroredGroup{Name: step.group, Undo: step.undo, MirrorDecision: protocol.MirrorDecision{Phase: step.phase}}
 		if err := s.Apply(Event{Mirror: e}).Err; (err == nil) != step.accepted {
 			t.Fatalf("%s: %v", step.name, err)
+		}
+	}
+}
+
+func TestNamesOfMirroredGroups(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{
+		"broker-a_1.%@+": true, strings.Repeat("队", 127): true, strings.Repeat("a", 128): false, "": false, "a/b": false, "a\n": false, "\xff": false,
+	} {
+		if isMirroredName(name) != want {
+			t.Errorf("%q: want %t", name, want)
 		}
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/node/oldsite"
+	"github.com/goddard-mq/goddard/internal/node/siterole"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
@@ -38,18 +38,18 @@ type MirrorConfig struct {
 	Credentials signing.Credentials
 	TLS         *tls.Config // nil: plain connections
 	KeyFile     string      // with the cluster key of a Goddard source, which replaces TLS; "": none
+	Demote      string      // id of a promoted site that becomes a mirror again although it has served since, see package siterole
 }
 
 // mirrorSite is the server as a part of a mirror.
 type mirrorSite struct {
 	remote     *mirror.Remote                        // nil without Config.Mirror
+	watch      *siterole.Watch                       // likewise. It is set before controller
 	controller atomic.Pointer[controller.Controller] // nil unless the cluster is a mirror, or was one
 	fault      atomic.Pointer[error]                 // see protocol.MirrorStatus
 }
 
 const (
-	// mirrorMarker is a file in the directory of the controller. It shows that the data directory is a mirror's before the controller runs.
-	mirrorMarker = "mirror"
 	// sourcePause is the time between two searches for new groups, users and settings of the source.
 	sourcePause = 2 * time.Second
 	// mirrorIDs is the first broker id of the mirror's servers. No client pulls from such an id while there is a master.
@@ -97,10 +97,8 @@ func (n *node) startMirror(ctx context.Context) error {
 	case view.Mirror == nil, n.cfg.Broker == nil:
 		return nil
 	}
-	if _, err := n.cfg.Env.FS().Stat(filepath.Join(n.cfg.Cluster.Dir, mirrorMarker)); err != nil {
-		if err := vfs.ReplaceFile(n.cfg.Env.PrivateFS(), filepath.Join(n.cfg.Cluster.Dir, mirrorMarker), nil); err != nil {
-			return fmt.Errorf("mark the data directory as that of a mirror: %w", err)
-		}
+	if err := n.recordSite(); err != nil {
+		return err
 	}
 	n.mirror.controller.Store(n.controller)
 	n.registry.MustRegister(MirrorMetrics(n.mirrorStatus))
@@ -138,7 +136,7 @@ func (n *node) watchSource(ctx context.Context) error {
 			return nil
 		}
 	}
-	n.log.Info("this cluster is promoted, so --mirror has no effect and can be removed")
+	n.log.Info("this cluster is promoted, so it copies nothing any more, and --mirror can be removed")
 	return nil
 }
 

@@ -9,23 +9,25 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// MirrorMetrics is the collector for the copies of a server. It has no series for promoted groups, and none at a server that is no mirror.
+// MirrorMetrics is the collector for the copies of a server. For promoted groups it has only the conflict.
 type MirrorMetrics func() protocol.MirrorStatus
 
 var (
 	mirrorLagBytes = prometheus.NewDesc("goddard_mirror_lag_bytes",
-		"Bytes of the log that this server of a mirror lacked when the source last answered.", []string{"cluster", "node_id"}, nil)
+		"Bytes of the log and of tiered objects that this server of a mirror lacked when the source last answered.", []string{"cluster", "node_id"}, nil)
 	mirrorLagSeconds = prometheus.NewDesc("goddard_mirror_lag_seconds",
 		"Age of the time up to which this server has all messages of the source; absent while unknown. It grows while the source does not answer.", []string{"cluster", "node_id"}, nil)
 	mirrorState = prometheus.NewDesc("goddard_mirror_state",
 		"1 for the state of a copy that is not promoted: connecting, copying, following or stopped.", []string{"cluster", "node_id", "state"}, nil)
+	mirrorConflict = prometheus.NewDesc("goddard_mirror_conflict",
+		"1 while a promoted group and the site that --mirror names both accept messages; otherwise absent.", []string{"cluster", "node_id"}, nil)
 	mirrorFault = prometheus.NewDesc("goddard_mirror_fault",
 		"1 if this server of a mirror cannot copy the list of broker groups, the users or the settings.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (MirrorMetrics) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{mirrorLagBytes, mirrorLagSeconds, mirrorState, mirrorFault} {
+	for _, d := range []*prometheus.Desc{mirrorLagBytes, mirrorLagSeconds, mirrorState, mirrorFault, mirrorConflict} {
 		to <- d
 	}
 }
@@ -41,6 +43,9 @@ func (status MirrorMetrics) Collect(to chan<- prometheus.Metric) {
 	s := status()
 	follows := len(s.Source) > 0 && len(s.Groups) == 0
 	for _, g := range s.Groups {
+		if g.Conflict != "" {
+			gauge(mirrorConflict, 1, g.Cluster, g.Name)
+		}
 		if g.State == protocol.MirrorPromoted {
 			continue
 		}

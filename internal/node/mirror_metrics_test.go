@@ -18,7 +18,7 @@ func TestMirrorMetricsLeaveOutPromotedGroups(t *testing.T) {
 	registry.MustRegister(MirrorMetrics(func() protocol.MirrorStatus {
 		return protocol.MirrorStatus{Fault: "refused", Groups: []protocol.MirrorGroup{
 			{Name: "a", State: protocol.MirrorStopped, LagBytes: 7, LagMillis: 1500, CompleteUntil: 1},
-			{Name: "b", State: protocol.MirrorPromoted, LagBytes: 100, LagMillis: 9000, CompleteUntil: 1},
+			{Name: "b", State: protocol.MirrorPromoted, LagBytes: 100, LagMillis: 9000, Conflict: "both", CompleteUntil: 1},
 		}}
 	}))
 	families, err := registry.Gather()
@@ -28,7 +28,7 @@ func TestMirrorMetricsLeaveOutPromotedGroups(t *testing.T) {
 			sums[f.GetName()] += m.GetGauge().GetValue()
 		}
 	}
-	want := map[string]float64{"goddard_mirror_lag_bytes": 7, "goddard_mirror_lag_seconds": 1.5, "goddard_mirror_state": 1, "goddard_mirror_fault": 1}
+	want := map[string]float64{"goddard_mirror_lag_bytes": 7, "goddard_mirror_lag_seconds": 1.5, "goddard_mirror_state": 1, "goddard_mirror_fault": 1, "goddard_mirror_conflict": 1}
 	if err != nil || !maps.Equal(sums, want) {
 		t.Errorf("got %v, %v", sums, err)
 	}

@@ -121,6 +121,9 @@ func (n *node) mirrorStatus() protocol.MirrorStatus {
 	for _, b := range n.mirroredBrokers() {
 		g := b.MirrorStatus()
 		g.Reason = strings.ReplaceAll(g.Reason, "\n", "; ")
+		if w := n.mirror.watch; w != nil {
+			g.Conflict = w.Conflict(g.Name)
+		}
 		running[g.Name] = g
 	}
 	view := c.Mirror()

@@ -70,7 +70,7 @@ func TestMirrorLeadsOnlyWithoutJavaElections(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			site := &javaSite{settings: settings + "brokerRole=SYNC_MASTER\n", redirect: []byte("{}")}
+			site := &javaSite{settings: settings + "brokerRole=SYNC_MASTER\ntransactionCheckMax=15\n", redirect: []byte("{}")}
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)
@@ -102,6 +102,9 @@ func TestMirrorLeadsOnlyWithoutJavaElections(t *testing.T) {
 				if err != nil {
 					return err
 				}
+				if err := c.holdTransactions(ctx); err != nil {
+					return err
+				}
 				return c.promote(ctx, mirror.Groups[0])
 			}
 
@@ -126,6 +129,9 @@ func TestMirrorLeadsOnlyWithoutJavaElections(t *testing.T) {
 			site.locked(func() { site.id = 0 })
 			err = Unfence(t.Context(), a, []string{"names:1"})
 			site.locked(func() {
+				if strings.Count(site.settings, "transactionCheckMax=1000000015\n") != 1 || !strings.HasSuffix(site.settings, "transactionCheckMax=15\n") {
+					t.Errorf("the limit of checks was not raised once, and then restored:\n%s", site.settings)
+				}
 				if err != nil || site.fencedLocked() || !slices.Equal(site.leads, []bool{true, true}) {
 					t.Errorf("Unfence: %v; fenced at the promotions: %v; settings:\n%s", err, site.leads, site.settings)
 				}

@@ -48,6 +48,12 @@ func (r *MirrorReport) Promoted() bool {
 	return len(r.Copies) > 0 && !slices.ContainsFunc(r.Copies, func(c MirrorCopy) bool { return c.State != protocol.MirrorPromoted })
 }
 
+// Conflicts returns one copy of each group whose messages both sites accept.
+func (r *MirrorReport) Conflicts() []MirrorCopy {
+	found := slices.DeleteFunc(slices.Clone(r.Copies), func(c MirrorCopy) bool { return c.Conflict == "" })
+	return slices.CompactFunc(found, func(a, b MirrorCopy) bool { return a.Name == b.Name })
+}
+
 // Unfinished reports whether a cut-over or its undo has begun, and not ended.
 func (r *MirrorReport) Unfinished() bool {
 	return !r.Promoted() && (r.undo.Running || slices.ContainsFunc(r.Copies, func(c MirrorCopy) bool { return c.Forwarding }))

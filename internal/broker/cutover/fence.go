@@ -13,6 +13,9 @@ import (
 // Refusal returns the response of a fenced master to everything that only a master serves, or nil. The request was not executed.
 func (t *Table) Refusal() *protocol.Error { return t.refusal.Load() }
 
+// Fenced reports whether the group is fenced, also at a slave.
+func (t *Table) Fenced() bool { return !t.now.Load().FencedFor.IsZero() }
+
 // enforce applies the fence of the table at a master.
 func (t *Table) enforce() {
 	site := t.now.Load().FencedFor

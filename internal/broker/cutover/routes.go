@@ -7,6 +7,7 @@ package cutover
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -64,7 +65,9 @@ func (t *Table) checkFence(*remoting.Exchange, bool) (*remoting.Command, error) 
 }
 
 func (t *Table) serveGet(*remoting.Exchange) (*remoting.Command, error) {
-	return &remoting.Command{Body: t.encode()}, nil
+	resp := &remoting.Command{Body: t.encode()}
+	resp.Fields.Add(protocol.ClockField, strconv.FormatInt(t.d.Store.TimeOfDay().UnixMilli(), 10))
+	return resp, nil
 }
 
 func (t *Table) serveFence(x *remoting.Exchange) (*remoting.Command, error) {

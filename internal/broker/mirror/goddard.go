@@ -20,8 +20,8 @@ type goddardSource struct {
 	format *dataformat.Gate
 }
 
-// isGoddard reports whether settings are those of a Goddard broker.
-func isGoddard(settings map[string]string) bool { return settings["tailCacheBytes"] != "" }
+// IsGoddard reports whether settings are those of a Goddard broker.
+func IsGoddard(settings map[string]string) bool { return settings["tailCacheBytes"] != "" }
 
 func readPart(ctx context.Context, call Call, h protocol.ReadForMirrorHeader) (*remoting.Command, error) {
 	resp, err := succeeded(call(ctx, requestTimeout, &remoting.Command{Code: protocol.ReadForMirror, Header: header.Of(&h)}))

@@ -93,7 +93,7 @@ func (s *session) open(ctx context.Context) (err error) {
 	if err := s.checkSettings(); err != nil {
 		return err
 	}
-	if s.goddard = isGoddard(s.link.Settings); s.goddard {
+	if s.goddard = IsGoddard(s.link.Settings); s.goddard {
 		s.source = goddardSource{s.link, f.d.Format}
 	} else if s.source, err = f.d.Java(ctx, s.link); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -43,18 +45,31 @@ type Server struct {
 	Dirs   []string // with the other state of the old cluster
 	Files  []string // likewise
 	Source *mirror.Remote
+	Now    func() time.Time
+
+	TierURL string // tieredStoreURL; may be ""
+	Archive func(url string) (*archive.Archive, error)
+}
+
+// Tail is the part of a log that the promoted site lacks. Times are Unix milliseconds by the clock of this server.
+type Tail struct {
+	At         int64 // physical offset at which it begins
+	Promoted   int64 // when the other site began to lead; 0: it does not have the group
+	Forced     bool  // that promotion was
+	Fenced     bool  // the store is
+	LastStored int64 // of its last message in the log; 0: there is none
 }
 
 // ErrNotReplaced is returned by FindTails if the source is not a promoted mirror of this server.
 var ErrNotReplaced = errors.New("the source is not a promoted mirror of this cluster")
 
-// FindTails returns the physical offset at which the tail of each store begins. It changes no file.
-func (s *Server) FindTails(ctx context.Context) ([]int64, error) {
+// FindTails returns the tail of each store. It changes no file.
+func (s *Server) FindTails(ctx context.Context) ([]Tail, error) {
 	masters, err := s.Source.Masters(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tails, result := make([]int64, len(s.Stores)), ErrNotReplaced
+	tails, result := make([]Tail, len(s.Stores)), ErrNotReplaced
 	for i, st := range s.Stores {
 		if st.Group == "" {
 			if st.Group, err = s.findGroup(ctx, st, masters); err != nil {
@@ -68,6 +83,9 @@ func (s *Server) FindTails(ctx context.Context) ([]int64, error) {
 		}
 		if tails[i], err = s.findTail(ctx, st, master.Addr); err != nil {
 			return nil, fmt.Errorf("group %s: %w", st.Group, err)
+		}
+		if tails[i].LastStored, err = lastStored(s.FS, st.LogDirs, tails[i].At); err != nil {
+			return nil, err
 		}
 		result = nil
 	}
@@ -90,35 +108,39 @@ func (s *Server) findGroup(ctx context.Context, st Store, masters map[string]mir
 	return groups[0], nil
 }
 
-func (s *Server) findTail(ctx context.Context, st Store, master string) (int64, error) {
+func (s *Server) findTail(ctx context.Context, st Store, master string) (Tail, error) {
 	if master == "" {
-		return 0, errors.New("it has no master at the source")
+		return Tail{}, errors.New("it has no master at the source")
 	}
 	own, err := cutover.Read(s.FS, st.Root)
 	if err != nil {
-		return 0, err
+		return Tail{}, err
 	}
+	asked := s.Now().UnixMilli()
 	resp, err := admin.SuccessOf(s.Source.Client.Call(ctx, master, &remoting.Command{Code: protocol.GetCutover}))
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return 0, ErrNotReplaced
+		return Tail{}, ErrNotReplaced
 	} else if err != nil {
-		return 0, err
+		return Tail{}, err
 	}
 	theirs, err := admin.Read[protocol.CutoverState](resp, "the promotions of the source")
 	if err != nil {
-		return 0, err
+		return Tail{}, err
 	}
 	next := 0 // the promotion that follows the last one of this store
 	if n := len(own.Promotions); n > 0 {
 		if next = 1 + slices.IndexFunc(theirs.Promotions, func(p protocol.Promotion) bool { return p.ID == own.Promotions[n-1].ID }); next == 0 {
-			return 0, ErrNotReplaced
+			return Tail{}, ErrNotReplaced
 		}
 	}
 	if next >= len(theirs.Promotions) {
-		return 0, ErrNotReplaced
+		return Tail{}, ErrNotReplaced
 	}
-	at := theirs.Promotions[next].At
-	return at, s.compare(ctx, st, master, at)
+	p := theirs.Promotions[next]
+	if now, err := strconv.ParseInt(resp.Fields.Text(protocol.ClockField), 10, 64); err == nil { // the clocks of two sites may differ
+		p.Time += asked - now
+	}
+	return Tail{At: p.At, Promoted: p.Time, Forced: p.Forced, Fenced: !own.FencedFor.IsZero()}, s.compare(ctx, st, master, p.At)
 }
 
 // compare returns ErrNotReplaced if the oldest log file that both sites have, below a physical offset, begins differently.
@@ -160,7 +182,7 @@ const (
 type move struct{ From, To string }
 
 // Return saves the results of FindTails, and sets the old files aside.
-func (s *Server) Return(tails []int64) error {
+func (s *Server) Return(ctx context.Context, tails []Tail) error {
 	aside, dirs := asidePrefix+time.Now().UTC().Format("20060102-150405"), slices.Clone(s.Dirs)
 	for i, st := range s.Stores {
 		lock, err := store.Lock(s.FS, st.Root)
@@ -168,13 +190,8 @@ func (s *Server) Return(tails []int64) error {
 			return err
 		}
 		defer func() { _ = lock.Close() }()
-		files, messages, err := saveTail(s.FS, st.LogDirs, tails[i], filepath.Join(st.Root, tailsDir, aside))
-		if err != nil {
+		if err := s.save(ctx, st, tails[i].At, filepath.Join(st.Root, tailsDir, aside)); err != nil {
 			return fmt.Errorf("save the messages of %s that the source lacks: %w", st.Group, err)
-		}
-		if messages > 0 {
-			s.Logger.Warn("the promoted mirror lacks messages of this server. They are kept in files: 'goddard message restore FILE' sends them again",
-				"group", st.Group, "messages", messages, "files", files)
 		}
 		dirs = append(dirs, st.Root)
 	}
@@ -206,6 +223,20 @@ func (s *Server) Return(tails []int64) error {
 	}
 	s.Logger.Warn("this server returns as a mirror, and copies its source from the start. Remove its old files when you no longer need them", "names", aside+".*", "in", dirs)
 	return Resume(s.FS, s.Data)
+}
+
+// save copies the messages of a store from a physical offset on to a directory.
+func (s *Server) save(ctx context.Context, st Store, from int64, dir string) error {
+	movedFiles, moved, err := s.saveMoved(ctx, st, from, dir)
+	if err != nil {
+		return err
+	}
+	files, messages, err := saveTail(s.FS, st.LogDirs, from, dir)
+	if err == nil && moved+messages > 0 {
+		s.Logger.Warn("the promoted mirror lacks messages of this server. They are kept in files: 'goddard message restore FILE' sends them again",
+			"group", st.Group, "messages", moved+messages, "files", append(movedFiles, files...))
+	}
+	return err
 }
 
 // Resume finishes a Return that a crash has interrupted. Otherwise it does nothing.

@@ -79,7 +79,7 @@ func (f logFile) copyRecords(fsys vfs.FS, from int64, path string) (messages int
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
-	size, messages, err := measure(bufio.NewReader(io.NewSectionReader(in, from-f.begin, math.MaxInt64)), from)
+	size, messages, _, err := measure(bufio.NewReader(io.NewSectionReader(in, from-f.begin, math.MaxInt64)), from)
 	if err != nil || messages == 0 {
 		return 0, err
 	}
@@ -94,16 +94,33 @@ func (f logFile) copyRecords(fsys vfs.FS, from int64, path string) (messages int
 	return messages, errors.Join(err, out.Sync(), out.Close(), fsys.SyncDir(filepath.Dir(path)))
 }
 
-// measure reads a log file from a physical offset on. It returns the size up to the end of the last message, and the number of messages.
-// It searches for records behind damage, and takes a MiB without any record for the end.
-func measure(in *bufio.Reader, from int64) (size int64, messages int, _ error) {
+// lastStored returns the store time of the last message of a log, or 0 if there is none from a physical offset on.
+func lastStored(fsys vfs.FS, logDirs []string, from int64) (int64, error) {
+	files, err := logFiles(fsys, logDirs)
+	for _, f := range slices.Backward(files) {
+		in, err := fsys.Open(f.path, os.O_RDONLY)
+		if err != nil {
+			return 0, err
+		}
+		begin := max(from, f.begin)
+		_, _, newest, err := measure(bufio.NewReader(io.NewSectionReader(in, begin-f.begin, math.MaxInt64)), begin)
+		if err = errors.Join(err, in.Close()); err != nil || newest > 0 || begin == from {
+			return newest, err
+		}
+	}
+	return 0, err
+}
+
+// measure reads a log file from a physical offset on. It returns the size up to the end of the last message, the number of messages,
+// and their newest store time. It searches for records behind damage, and takes a MiB without any record for the end.
+func measure(in *bufio.Reader, from int64) (size int64, messages int, newest int64, _ error) {
 	const offsetField, headSize, maxGap = 28, 36, 1 << 20
 	for at, gap := int64(0), 0; gap < maxGap; {
 		head, err := in.Peek(headSize)
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return 0, 0, err
+			return 0, 0, 0, err
 		}
 		length, magic := int64(binary.BigEndian.Uint32(head)), binary.BigEndian.Uint32(head[4:])
 		if magic != message.MagicV1 && magic != message.MagicV2 || length < headSize || int64(binary.BigEndian.Uint64(head[offsetField:])) != from+at {
@@ -113,13 +130,13 @@ func measure(in *bufio.Reader, from int64) (size int64, messages int, _ error) {
 		}
 		encoded, err := io.ReadAll(io.LimitReader(in, length))
 		if err != nil {
-			return 0, 0, err
+			return 0, 0, 0, err
 		}
 		at, gap = at+length, 0
 		var r message.Record
 		if _, err := message.DecodeRecord(encoded, &r, true); err == nil && !store.IsState(&r) {
-			size, messages = at, messages+1
+			size, messages, newest = at, messages+1, max(newest, r.StoreTimestamp)
 		}
 	}
-	return size, messages, nil
+	return size, messages, newest, nil
 }

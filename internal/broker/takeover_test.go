@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"bytes"
+	"context"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// copyLog appends the log of a master that writes no state records, as a slave of a Java broker does.
+func (r *running) copyLog(master *running) {
+	r.Helper()
+	data, err := master.store.ReadLog(nil, r.store.LogEnd(), 1<<20)
+	r.noError(err)
+	_, err = r.store.AppendReplicated(r.store.LogEnd(), data)
+	r.noError(err)
+	r.until("the records are in their queues", func() bool { return r.store.Released() == r.store.LogEnd() })
+}
+
+// undated is a master that does not say where in the log its topics begin.
+type undated struct{ rocketMQ4 }
+
+func (m undated) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+	if req.Code == protocol.GetAllTopicConfig {
+		req = &remoting.Command{Code: req.Code}
+	}
+	return m.rocketMQ4.Call(ctx, timeout, req)
+}
+
+func TestTopicThatAJavaMasterHasCreatedAgain(t *testing.T) {
+	t.Parallel()
+	master, slave := start(t), start(t, func(c *Config) { c.Identity.Role, c.Identity.ID = Slave, 1 })
+	java := undated{rocketMQ4{master, protocol.RequestCodeNotSupported}}
+	create := func(name string, queues int32) {
+		master.topic(func(c *protocol.TopicConfig) { c.TopicName, c.ReadQueueNums, c.WriteQueueNums = name, queues, queues })
+	}
+	want := map[string][2]int64{"kept": {2, 2}, "emptied": {0, 0}, "used": {1, 0}, "narrowed": {1, 0}}
+	for name := range want {
+		create(name, 2)
+		master.sendKeyed(name, 2, 0, 4)
+		master.readable(name, 1, 2)
+	}
+	slave.copyLog(master)
+	slave.noError(slave.state.CopyNow(t.Context(), java))
+	for name, queues := range map[string]int32{"emptied": 2, "used": 2, "narrowed": 1} {
+		master.noError(master.state.RemoveTopics(name))
+		create(name, queues)
+		master.sendKeyed(name, 1, 0, int(want[name][0]))
+		master.readable(name, 0, want[name][0])
+	}
+	slave.copyLog(master)
+	slave.noError(slave.state.CopyNow(t.Context(), java))
+	for _, when := range []string{"at once", "after a restart"} {
+		for name, ends := range want {
+			if got := [2]int64{slave.store.NextOffset(name, 0), slave.store.NextOffset(name, 1)}; got != ends {
+				t.Errorf("%s, the queues of %s end at %v, want %v", when, name, got, ends)
+			}
+		}
+		slave.stop()
+		slave = startWith(t, slave.cfg)
+	}
+}
+
+func TestReplicaWithAnotherArchiveCannotTakeOver(t *testing.T) {
+	t.Parallel()
+	withTier := func(dir string) func(*Config) {
+		return func(c *Config) { c.Tier.URL, c.Tier.Delay = "file://"+dir, 20*time.Millisecond }
+	}
+	shared := withTier(t.TempDir())
+	master := startMaster(t, shared)
+	complete, other := startSlave(t, master, shared), startSlave(t, master, withTier(t.TempDir()))
+	master.sendKeyed(master.topic(tieredTopic(1)), 1, 0, 3)
+	for slave, want := range map[*running]string{complete: "[]", other: `[{"kind":"tiered"`} {
+		slave.until("the response begins with "+want, func() bool {
+			uploaded, _ := slave.tier.Use()
+			return uploaded && bytes.HasPrefix(slave.success(protocol.CheckTakeover, nil).Body, []byte(want))
+		})
+	}
+}
