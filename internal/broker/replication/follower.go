@@ -266,13 +266,14 @@ type receiver struct {
 	// announce is set if the data format has to be sent before the next report.
 	announce bool
 
-	next       int64  // offset of the next byte from the master
-	known      []byte // the follower's log from next on; nothing is appended before it was compared with the master's
-	unused     int    // bytes at the end of known that are not compared: the unused end of a file, which may differ
-	records    []byte // received bytes from the end of the follower's log on
-	end        int64  // of the follower's log
-	reported   int64
-	reportedAt time.Time
+	next        int64  // offset of the next byte from the master
+	known       []byte // the follower's log from next on; nothing is appended before it was compared with the master's
+	unused      int    // bytes at the end of known that are not compared: the unused end of a file, which may differ
+	records     []byte // received bytes from the end of the follower's log on
+	end         int64  // of the follower's log
+	reported    int64
+	reportedAt  time.Time
+	gatherUntil time.Time // see frameWaits
 
 	master    int32 // epoch of the master
 	hello     hello // as sent last
@@ -412,14 +413,18 @@ func (r *receiver) receive() error {
 		}
 		atEnd = size == 0
 		heartbeat = heartbeat || atEnd
-		if len(r.records) >= appendBytes || !r.frameBuffered() {
+		if len(r.records) >= appendBytes || !r.frameBuffered() && !r.frameWaits() {
 			break
 		}
 	}
 	if len(r.known) > 0 {
 		return r.report(r.reported)
 	}
+	began := time.Now()
 	size, err := r.f.o.Log.AppendReplicated(r.end, r.records)
+	if took := time.Since(began); took >= slowAppend {
+		r.gatherUntil = time.Now().Add(took / 8)
+	}
 	if err != nil {
 		return r.refuse(size, err)
 	}
@@ -560,4 +565,18 @@ func (r *receiver) frameBuffered() bool {
 	}
 	b, err := r.in.Peek(header)
 	return err == nil && int64(r.in.Buffered()) >= int64(header)+r.format.bodySize(b)
+}
+
+// slowAppend is the duration of an append after which a millisecond of waiting for more frames is cheap.
+const slowAppend = 20 * time.Millisecond
+
+// frameWaits reports whether another frame has arrived during a slow append. With TLS, each read returns a single record, so that the
+// buffer has only one of these frames. A slow disk would then sync as often as the master does, and fall further and further behind.
+func (r *receiver) frameWaits() bool {
+	now := time.Now()
+	if !now.Before(r.gatherUntil) || r.conn.SetReadDeadline(now.Add(time.Millisecond)) != nil {
+		return false
+	}
+	_, err := r.in.Peek(r.format.header) // any error but the timeout is returned again by the next read
+	return err == nil
 }

@@ -81,6 +81,7 @@ type copyState struct {
 	target       int64         // the end of the log when it last had everything up to the previous target
 	reached      time.Duration // when this was
 	lag          time.Duration // how long it needed for the previous target
+	avoided      bool          // see Replica.Avoid
 	slow         bool          // it has not reached the target for longer than catchUpTimeout
 	joining      bool          // the master waits for it, so that it can join the in-sync set
 	joinAt       int64         // then it needs the log up to here; -1: see Tick
@@ -99,6 +100,8 @@ type Request struct {
 const (
 	// MemberTimeout is the time without reports after which a master removes a follower from the in-sync set.
 	MemberTimeout = time.Second
+	// avoidedTimeout replaces it for a follower that is known to be slow. That one is a member only if the set needs it.
+	avoidedTimeout = 3 * time.Second
 	// catchUpTimeout is the time after which a master no longer waits for a follower that responds, but does not get what the log had before.
 	catchUpTimeout = 5 * time.Second
 	// controllerTimeout is the time after which a request without an answer means that the controller cannot be reached. The
@@ -198,7 +201,12 @@ func (r *Replica) Disconnected(id int64) {
 }
 
 // failed reports whether a follower does not respond.
-func (f *copyState) failed(now time.Duration) bool { return f.lost || now-f.heard > MemberTimeout }
+func (f *copyState) failed(now time.Duration) bool {
+	if f.avoided {
+		return f.lost || now-f.heard > avoidedTimeout
+	}
+	return f.lost || now-f.heard > MemberTimeout
+}
 
 // keepsUp reports whether a follower can stay in the in-sync set. f may be nil.
 func (f *copyState) keepsUp(now time.Duration) bool { return f != nil && !f.failed(now) && !f.slow }
@@ -264,7 +272,7 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 		if f.reported >= f.target {
 			f.target, f.reached, f.lag = logEnd, now, now-f.reached
 		}
-		f.slow = now-f.reached > catchUpTimeout
+		f.slow, f.avoided = now-f.reached > catchUpTimeout, slices.Contains(r.avoided, id)
 		switch {
 		case f.failed(now) || f.slow || f.registration == 0 || slices.Contains(r.decision.InSync, id) || r.spares(id, now):
 			f.joining = false

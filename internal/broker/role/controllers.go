@@ -27,6 +27,7 @@ import (
 const (
 	heartbeatInterval = 250 * time.Millisecond
 	controllerTimeout = time.Second
+	slowCommitTimeout = 4 * time.Second // instead, if the majority of the controllers may include one with a slow disk
 	controllerRetry   = 250 * time.Millisecond
 )
 
@@ -36,9 +37,17 @@ var errNoLeader = errors.New("no controller answers, or they have no leader")
 // callControllers sends a request to all controllers and returns the first response. Each of them passes it on to the leader, which
 // accepts it once. So a controller that does not respond delays nothing.
 func (f *failover) callControllers(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
+	timeout := controllerTimeout
+	if _, avoided := f.vitals.currentAdvice(); len(avoided) > 0 {
+		timeout = slowCommitTimeout
+	}
+	return f.callControllersWithin(ctx, timeout, req)
+}
+
+func (f *failover) callControllersWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
 	addrs := f.d.Config().Controllers
 	f.addCluster(req)
-	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	type answer struct {
 		resp *remoting.Command
@@ -107,7 +116,8 @@ func (f *failover) register(ctx context.Context) error {
 	self := f.d.Broker()
 	for began := time.Now(); ctx.Err() == nil; {
 		_, end := f.store.LogRange()
-		resp, err := f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerRegisterBroker, Header: header.Of(&protocol.RegisterReplicaRequest{
+		timeout := min(max(time.Since(began)/2, controllerTimeout), slowCommitTimeout)
+		resp, err := f.callControllersWithin(ctx, timeout, &remoting.Command{Code: protocol.ControllerRegisterBroker, Header: header.Of(&protocol.RegisterReplicaRequest{
 			Formats:     f.formats(),
 			ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: id.ID, BrokerAddr: f.addr(), InvokeTime: time.Now().UnixMilli(),
 			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect, Epoch: id.Epoch, LogEnd: end, Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.weak,
