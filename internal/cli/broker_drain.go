@@ -44,6 +44,9 @@ func newBrokerDrain() *cobra.Command {
 			if keyed, _ := clusteradmin.KeyedTopicsAt(cmd.Context(), a, masters[0]); len(keyed) > 0 { // the user may lack the right
 				cmd.PrintErrf("keys of these topics go to other queues: %s\n", admin.FirstOf(keyed))
 			}
+			if !undo {
+				warnOfHistory(cmd.Context(), a, masters[0])
+			}
 			err = clusteradmin.SetBrokerWritable(cmd.Context(), a, masters[0], undo)
 			if err == nil && undo {
 				return f.reportBroker(cmd, masters[0], "writable", "producers can write to it again")

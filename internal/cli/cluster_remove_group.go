@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -76,6 +77,9 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) erro
 	if _, err := clusteradmin.ChangePlacement(ctx, a, q); err != nil {
 		return err
 	}
+	if master, _, err := masterOfGroup(ctx, a, group); err == nil { // without a master, only --force removes the group
+		warnOfHistory(ctx, a, master)
+	}
 	question := fmt.Sprintf("Remove group %s with the messages that it has not delivered?", group)
 	if !r.force {
 		keyed, err := checkGroupRemoval(cmd, a, group, false)
@@ -114,6 +118,14 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) erro
 		}
 	}
 	return err
+}
+
+// warnOfHistory names the tiered topics whose history leaves with the group of a master.
+func warnOfHistory(ctx context.Context, a *admin.Conn, master admin.Broker) {
+	warnings, err := safety.BrokerRemoval(ctx, a, master)
+	if warnings.Notify(a); err != nil {
+		a.Notice("cannot check whether %s has tiered history, which would become unreadable: %v", master.Name, err)
+	}
 }
 
 // masterOfGroup returns the master of a group, and the placement.

@@ -225,7 +225,7 @@ func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if slices.ContainsFunc(changes, func(c topicadmin.QueueChange) bool { return protocol.IsCompacted(c.Config.Attributes) }) {
 		return nil, nil, admin.Invalid("topic %s is compacted, so its queues never run empty: copy it to a new topic with 'goddard topic export --latest' and 'goddard topic import'", topic)
 	}
-	return changes, safety.QueueChanges(ctx, a, t, topic, changes), nil
+	return changes, safety.QueueRemoval(ctx, a, t, topic, changes), nil
 }
 
 // StopWrites is the first phase of removing queues: producers no longer write to them, and consumers still read them.
