@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker/converge"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -213,6 +214,13 @@ var cases = []tableCase{{
 	change: func(s *subject) { s.setTopic(2, "") },
 	kept:   shows("true", func(s *subject) string { return s.mentions(s.name, protocol.GetState, fields{"table": converge.Kind}) }),
 	except: map[trait]string{single: "it has no controllers", deletes: "the new topic has an agreement, too: see TestLateDeletion"},
+}, {
+	table:  "finished upgrades",
+	change: func(*subject) {}, // a new store has finished by its creation
+	kept: shows("true", func(s *subject) string {
+		return s.mentions(fmt.Sprint(`"finishedFormat":`, dataformat.Current), protocol.GetState, fields{"table": "upgrade"})
+	}),
+	except: map[trait]string{deletes: "an upgrade belongs to no topic or group"},
 }, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {

@@ -33,15 +33,12 @@ var rules = []struct {
 	{with: "Move", needs: "Needs"},
 	{with: "Needs", needs: "Pending"},
 	{with: "Files", needs: "Flush", except: map[string]string{
-		"request modes":              "each change is saved at once",
-		"consumer offsets":           "writing them is what flushes the other tables",
-		"filters of groups":          derived,
-		protocol.PendingTransactions: derived,
+		"request modes":    "each change is saved at once",
+		"consumer offsets": "writing them is what flushes the other tables",
 	}},
 	{with: "Files", needs: "Rebuild", except: map[string]string{
 		"topics": olderSettings, "consumer groups": olderSettings, "request modes": olderSettings,
 		"consumer offsets": repeats, "queue locks": repeats, "deletions": repeats, protocol.PendingDelayed: repeats,
-		"queue ends": derived, "filters of groups": derived, protocol.PendingTransactions: derived,
 		"agreements with the controllers": "the master compares all topics and groups again",
 	}},
 	{with: "RemoveTopic", needs: "RemoveBefore", except: map[string]string{
@@ -53,7 +50,6 @@ var rules = []struct {
 
 // Reasons that several exceptions share.
 const (
-	derived       = "the table is built again without its file"
 	olderSettings = "an old file has old settings, which the broker logs"
 	repeats       = "with an old file, messages are delivered again, and none is lost"
 	continues     = "the table has no messages, and the queues continue at their offsets"
@@ -64,10 +60,13 @@ func TestTablesDeclareWhatTheyNeed(t *testing.T) {
 	for _, table := range realTables(t) {
 		has := func(field string) bool { return !reflect.ValueOf(*table).FieldByName(field).IsZero() }
 		for _, r := range rules {
+			if r.with == "Files" && table.Derived { // it can do without them
+				continue
+			}
 			switch lacks, reason := has(r.with) && !has(r.needs), r.except[table.Name]; {
 			case lacks && reason == "":
 				t.Errorf("%s: a table with %s needs %s, or an exception with its reason", table.Name, r.with, r.needs)
-			case !lacks && reason != "", reason == derived && !table.Derived:
+			case !lacks && reason != "":
 				t.Errorf("%s: the exception from %s does not apply: %s", table.Name, r.needs, reason)
 			}
 		}
