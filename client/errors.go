@@ -133,7 +133,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether target is the code of e.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	return ok && c == e.Code
+	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target) // the commands ask for a protocol.Cause
 }
 
 // CodeOf returns the code of the *[Error] in err's chain, 0 if err is nil, and CodeClient if there

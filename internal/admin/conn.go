@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,7 +66,7 @@ type signedConns struct {
 // and later ones do not, so such a query may be sent twice.
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	resp, err := c.Client.Call(ctx, addr, c.credentials.Sign(req))
-	if err == nil && req.Code == protocol.QueryMessage && strings.Contains(resp.Remark, "Check signature failed") { // the text of RocketMQ 4
+	if err == nil && req.Code == protocol.QueryMessage && protocol.ErrBadSignatureV4.In(resp.Remark) {
 		return c.Client.Call(ctx, addr, c.credentials.SignExcept(req, protocol.UniqueKeyQuery))
 	}
 	return resp, err
@@ -147,7 +146,7 @@ const (
 func (a *Conn) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	for began := time.Now(); ; {
 		resp, err := a.callOnce(ctx, addr, req)
-		if err != nil || resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, protocol.TierFetching) || time.Since(began) > tierPatience {
+		if err != nil || resp.Code != protocol.SystemError || !protocol.ErrTierFetching.In(resp.Remark) || time.Since(began) > tierPatience {
 			return resp, err
 		}
 		select {

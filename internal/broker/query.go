@@ -149,7 +149,7 @@ func (h *queryHandler) view(x *remoting.Exchange) (*remoting.Command, error) {
 	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken), err == nil && len(h.withoutReplaced(record)) == 0:
 		return nil, protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", req.Offset)
 	case err != nil:
-		return nil, fmt.Errorf("view message at %d: %w", req.Offset, err)
+		return nil, fmt.Errorf("%w %d: %w", protocol.ErrViewFailed, req.Offset, err)
 	}
 	return &remoting.Command{Code: protocol.Success, Body: record}, nil
 }

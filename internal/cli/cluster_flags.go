@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -77,20 +76,20 @@ func (c *connection) explain(err error) error {
 		return fmt.Errorf("%w: %s", err, c.tlsRemedy(err))
 	case missing != nil && missing.Elsewhere != "", errors.Is(err, client.ErrNotWritable):
 		return err
-	case c.credentials.AccessKey == "" && strings.Contains(err.Error(), "username cannot be null"):
+	case c.credentials.AccessKey == "" && errors.Is(err, protocol.ErrUnsigned):
 		return fmt.Errorf("%w: the brokers have access control, and the request was not signed: set %s and %s, or see 'goddard context --help'",
 			err, accessKeyVariable, secretKeyVariable)
-	case strings.Contains(err.Error(), auth.NeedsAdmin):
+	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
-	case strings.Contains(err.Error(), "has no permission to access"):
+	case errors.Is(err, protocol.ErrNoRight):
 		return fmt.Errorf("%w An administrator can give the right with 'goddard acl grant'", err)
-	case c.credentials.AccessKey != "" && strings.Contains(err.Error(), "User:"+c.credentials.AccessKey+" is not found"):
+	case c.credentials.AccessKey != "" && errors.Is(err, protocol.UnknownUser(c.credentials.AccessKey)):
 		return fmt.Errorf("%w The access key is the name of a user: correct %s, or the key in the context", err, accessKeyVariable)
-	case strings.Contains(err.Error(), "check signature failed"):
+	case errors.Is(err, protocol.ErrBadSignature):
 		return fmt.Errorf("%w The secret key is wrong or has been replaced: correct %s, or the key in the context", err, secretKeyVariable)
-	case strings.Contains(err.Error(), "does not support consumer to filter"):
+	case errors.Is(err, protocol.ErrNoPropertyFilter):
 		return fmt.Errorf("%w: set enablePropertyFilter=true on the broker", err)
-	case strings.Contains(err.Error(), "should not be bigger than the max delay"):
+	case errors.Is(err, protocol.ErrDelayTooLong):
 		return fmt.Errorf("%w: choose an earlier time, or raise timerMaxDelaySec on the broker", err)
 	case noTopic:
 		return fmt.Errorf("%w: create it with 'goddard topic create', or list the existing ones with 'goddard topic list'", err)

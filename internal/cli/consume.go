@@ -203,7 +203,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 			unreadable++
 			cmd.PrintErrf("goddard: %v\n", err)
 			continue
-		case err != nil && strings.Contains(err.Error(), protocol.TierFetching) && time.Since(polled) < tierPatience:
+		case errors.Is(err, protocol.ErrTierFetching) && time.Since(polled) < tierPatience:
 			continue
 		case err != nil && f.follow && (reached || isOutage(err)):
 			warnings.print(cmd, err)

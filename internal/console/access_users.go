@@ -53,7 +53,7 @@ func explainAccess(err error) error {
 	e, ok := errors.AsType[*protocol.Error](err)
 	switch {
 	case !ok:
-	case strings.HasPrefix(e.Remark, "access control is off"):
+	case errors.Is(err, protocol.ErrAccessOff):
 		return errAccessOff
 	case e.Code == protocol.RequestCodeNotSupported:
 		return refused(http.StatusConflict, "These brokers are RocketMQ or an earlier release: manage their users with mqadmin.")

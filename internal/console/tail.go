@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type tailQuery struct {
@@ -90,7 +91,7 @@ func (t *tails) begin(user string) (end func(), ok bool) {
 
 // readFault returns why reading failed, and what to do about it.
 func (c *call) readFault(err error) string {
-	if strings.Contains(err.Error(), "does not support consumer to filter") {
+	if errors.Is(err, protocol.ErrNoPropertyFilter) {
 		return c.say("The brokers do not filter by properties. Set %s at each broker, then try again.", "enablePropertyFilter=true")
 	}
 	return (&printer{lang: c.lang}).fault(err)

@@ -11,7 +11,6 @@ package proxy
 import (
 	"context"
 	"errors"
-	"strings"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -177,7 +176,7 @@ func (s *service) deadLetter(ctx context.Context, from caller, d delivery, messa
 			OriginTopic: d.StoredTopic(d.group, d.topic), MaxReconsumeTimes: new(int32(0)),
 		}, nil)
 	})
-	if e, ok := errors.AsType[*protocol.Error](err); ok && strings.HasPrefix(e.Remark, "look message by offset failed") {
+	if errors.Is(err, protocol.ErrNothingToRetry) {
 		return errHandleSyntax
 	}
 	if err != nil {

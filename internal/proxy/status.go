@@ -51,15 +51,15 @@ var brokerCodes = map[int32]pb.Code{
 	protocol.LiteSubscriptionQuotaExceeded: pb.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
 }
 
-// vagueRemarks are the beginnings of remarks of brokers that remoting clients expect, but that lack a fitting code or a remedy.
+// vagueRemarks are the causes whose remarks remoting clients expect, but that lack a fitting code or a remedy.
 var vagueRemarks = []struct {
-	prefix string
+	cause  protocol.Cause
 	code   pb.Code
 	remedy string
 }{
-	{"recall failed, operation is forbidden", pb.Code_FORBIDDEN, "start the broker with recallMessageEnable=true"},
-	{"The broker does not support consumer to filter", pb.Code_ILLEGAL_FILTER_EXPRESSION, "start the broker with enablePropertyFilter=true"},
-	{"the transaction was ", pb.Code_PRECONDITION_FAILED, "a decision cannot be changed"},
+	{protocol.ErrNoRecall, pb.Code_FORBIDDEN, "start the broker with recallMessageEnable=true"},
+	{protocol.ErrNoPropertyFilter, pb.Code_ILLEGAL_FILTER_EXPRESSION, "start the broker with enablePropertyFilter=true"},
+	{protocol.ErrDecided, pb.Code_PRECONDITION_FAILED, "a decision cannot be changed"},
 }
 
 // statusOf returns the status for the result of a call.
@@ -73,7 +73,7 @@ func statusOf(err error) *pb.Status {
 	} else if e, ok := errors.AsType[*protocol.Error](err); ok {
 		code, text = cmp.Or(brokerCodes[e.Code], code), cmp.Or(e.Remark, text)
 		for _, v := range vagueRemarks {
-			if strings.HasPrefix(e.Remark, v.prefix) {
+			if e.Is(v.cause) {
 				code, text = v.code, text+": "+v.remedy
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -109,9 +110,9 @@ func (s *service) endTransaction(ctx context.Context, req *pb.EndTransactionRequ
 	return err
 }
 
-// isWrongHalf reports whether a broker has no half message of the producer at the offsets. Only the remark tells that.
+// isWrongHalf reports whether a broker has no half message of the producer at the offsets.
 func isWrongHalf(e *protocol.Error) bool {
-	return e.Code == protocol.SystemError && (strings.HasPrefix(e.Remark, "Find prepared transaction message failed") || strings.HasSuffix(e.Remark, " wrong"))
+	return slices.ContainsFunc([]error{protocol.ErrNoHalf, protocol.ErrHalfGroup, protocol.ErrHalfQueueOffset, protocol.ErrHalfLogOffset}, e.Is)
 }
 
 // checkTransaction passes CHECK_TRANSACTION_STATE to a producer of the topic. If none can take it, the broker asks again later.

@@ -68,8 +68,8 @@ func (g *Guard) Begin(c Caller, request string) *Check {
 
 // The texts are those of RocketMQ 5.
 const (
-	noUser       = "username cannot be null."
-	badSignature = "check signature failed."
+	noUser       = string(protocol.ErrUnsigned) + "."
+	badSignature = string(protocol.ErrBadSignature) + "."
 )
 
 // identify looks up the user of a login. The login may have been made with older rules.
@@ -101,7 +101,7 @@ func (a *account) hasSecret(text string) bool {
 func (k *Check) lookUp(name []byte) *account {
 	switch a := k.rules.accounts.get(name); {
 	case a == nil:
-		k.failure = fmt.Sprintf("User:%s is not found.", shown(name))
+		k.failure = string(protocol.UnknownUser(shown(name))) + "."
 	case a.Disabled:
 		k.failure = fmt.Sprintf("User:%s is disabled.", a.Name)
 	default:
@@ -177,7 +177,7 @@ func (k *Check) Certified(name string) {
 		return
 	}
 	if a := k.lookUp([]byte(name)); a != nil && a.ofServers {
-		k.failure = fmt.Sprintf("User:%s is not found. The name is reserved for servers, and no certificate stands for it.", a.Name)
+		k.failure = string(protocol.UnknownUser(a.Name)) + ". The name is reserved for servers, and no certificate stands for it."
 	} else if a != nil {
 		k.accept(a)
 	}
@@ -244,15 +244,12 @@ func (k *Check) Message(actions Actions, r *message.Record) {
 	k.Need(actions, Topic, topic)
 }
 
-// NeedsAdmin ends the text of a refusal that no entry could prevent.
-const NeedsAdmin = "The request needs the role admin."
-
 // Server requires the rights of a server: the cluster key, a trusted address or the role admin.
 func (k *Check) Server() {
 	if k.Known(); k.refusal == nil && !k.free {
 		k.deny(Resource{Kind: Cluster, Name: string(*k.guard.cluster.Load())}, All, nil)
 		k.refusal.Role = Admin
-		k.refusal.Reason += " " + NeedsAdmin
+		k.refusal.Reason += " " + string(protocol.ErrNeedsAdmin)
 	}
 }
 
@@ -269,7 +266,7 @@ func (k *Check) deny(about Resource, actions Actions, r *rule) {
 		why = "the decision is deny."
 	}
 	resource := strings.ToValidUTF8(about.String(), "?")
-	k.refuse(fmt.Sprintf("User:%s has no permission to access %s from %s, %s", k.account.Name, resource, k.login.Addr.Addr().Unmap(), why),
+	k.refuse(fmt.Sprintf("User:%s %s %s from %s, %s", k.account.Name, protocol.ErrNoRight, resource, k.login.Addr.Addr().Unmap(), why),
 		resource, strings.Join(actions.Names(), " or "))
 }
 

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -122,7 +121,7 @@ func readByEntries(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, 
 	}
 	for _, e := range entries.QueueData {
 		m, err := view(ctx, a, s.Broker, s.Topic, e.PhysicOffset)
-		if admin.IsCode(err, protocol.SystemError) && !strings.Contains(err.Error(), "view message at") { // which begins a failure to read
+		if admin.IsCode(err, protocol.SystemError) && !errors.Is(err, protocol.ErrViewFailed) {
 			continue // its log file was removed meanwhile
 		}
 		if err != nil {

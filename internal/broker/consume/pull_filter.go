@@ -126,7 +126,7 @@ func (b *Filters) Subscribed(group, topic string, sub *protocol.SubscriptionData
 
 // RefuseExpression returns the error for a kind of expression that the broker does not accept.
 func RefuseExpression(kind string) *protocol.Error {
-	return protocol.Errorf(protocol.SystemError, "The broker does not support consumer to filter message by %s", kind)
+	return protocol.Errorf(protocol.SystemError, "%s message by %s", protocol.ErrNoPropertyFilter, kind)
 }
 
 // sqlFilter returns the filter for an SQL92 expression.

@@ -157,7 +157,7 @@ func (t *Table) checkID(offsetField, idField string) check {
 		if _, err := t.d.Store.ViewRecord(nil, at, &r); err == nil && hasID(&r, named, id) {
 			return nil, nil
 		}
-		return nil, protocol.Errorf(protocol.SystemError, "look message by offset failed, %d: message %.64s is not there. It may be lost with the site that this mirror has replaced", named, id)
+		return nil, protocol.Errorf(protocol.SystemError, "%s, %d: message %.64s is not there. It may be lost with the site that this mirror has replaced", protocol.ErrNothingToRetry, named, id)
 	}
 }
 

@@ -5,7 +5,6 @@ package pop
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -187,7 +186,7 @@ func (t *taking) lockReading(q *queue, cursor int64) error {
 		if since := q.contended.Load(); since == nil {
 			q.contended.CompareAndSwap(nil, new(time.Now()))
 		} else if time.Since(*since) > maxContention {
-			return unreadable(q.key, cursor, errors.New(protocol.TierFetching))
+			return unreadable(q.key, cursor, protocol.ErrTierFetching)
 		}
 		time.Sleep(time.Millisecond)
 	}

@@ -18,7 +18,7 @@ var errNoTimer = protocol.Errorf(protocol.IllegalOperation, "recall failed, %v",
 // Recall cancels a timed message for a client. As in RocketMQ, it succeeds if there is no such message: none will be delivered. It blocks.
 func (h *Sender) Recall(ctx context.Context, req *protocol.RecallMessageHeader, from Origin) (*protocol.RecallMessageResponse, error) {
 	if !h.d.Settings().Timer.Recall {
-		return nil, protocol.Errorf(protocol.NoPermission, "recall failed, operation is forbidden")
+		return nil, protocol.Errorf(protocol.NoPermission, "%s", protocol.ErrNoRecall)
 	}
 	a, err := h.CancelTimer(ctx, req, from)
 	if errors.Is(err, errNoTimer) {

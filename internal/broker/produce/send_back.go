@@ -50,7 +50,7 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	}
 	original, err := redelivery.Read(h.d.Store, req.Offset)
 	if err != nil {
-		return false, protocol.Errorf(protocol.SystemError, "look message by offset failed, %d", req.Offset)
+		return false, protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNothingToRetry, req.Offset)
 	}
 	to, since, err := h.target(&req.SendBackRequest, original, g, retry, req.Version)
 	if err != nil {

@@ -120,7 +120,7 @@ func (h *Sender) admit() error {
 	}
 	if h.d.Store.WriteElapsed() > c.BusyAfter {
 		return &protocol.Error{Code: protocol.SystemBusy,
-			Remark: "[REJECTREQUEST]system busy, start flow control for a while, an append to the store is stuck"}
+			Remark: string(protocol.ErrRejected) + "system busy, start flow control for a while, an append to the store is stuck"}
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (h *Sender) schedule(s *sending) error {
 }
 
 func illegalTime(c *TimerSettings) error {
-	return protocol.Errorf(protocol.MessageIllegal, "timer message illegal, the delay time should not be bigger than the max delay %dms; "+
+	return protocol.Errorf(protocol.MessageIllegal, "timer message illegal, "+string(protocol.ErrDelayTooLong)+" %dms; "+
 		"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 

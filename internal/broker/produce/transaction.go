@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: "Find prepared transaction message failed"}
+var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrNoHalf)}
 
 // End commits or rolls back a transaction, or notes that its producer does not know the outcome yet. If taken is true, reply gets the result.
 // Otherwise reply is not used, and the result is err.
@@ -172,9 +172,9 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 	case err != nil:
 		return half, protocol.Errorf(protocol.SystemError, "%s: %v", errNoHalf.Remark, err)
 	case string(half.Group) != string(req.ProducerGroup):
-		return half, &protocol.Error{Code: protocol.SystemError, Remark: "The producer group wrong"}
+		return half, &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrHalfGroup)}
 	case e.record.QueueOffset != req.TranStateTableOffset && half.First.QueueOffset != req.TranStateTableOffset:
-		return half, &protocol.Error{Code: protocol.SystemError, Remark: "The transaction state table offset wrong"}
+		return half, &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrHalfQueueOffset)}
 	}
 	return half, nil
 }

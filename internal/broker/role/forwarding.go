@@ -4,7 +4,6 @@
 package role
 
 import (
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -62,7 +61,7 @@ func refusedAsSlave(request int32, resp *remoting.Command) bool {
 	case protocol.ServiceNotAvailable:
 		return true
 	case protocol.SystemBusy:
-		return strings.HasPrefix(resp.Remark, "[REJECTREQUEST]")
+		return protocol.ErrRejected.In(resp.Remark)
 	case protocol.SlaveNotAvailable: // of a send, it means that the message is stored
 		return request == protocol.EndTransaction || request == protocol.RecallMessage
 	}

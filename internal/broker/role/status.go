@@ -32,7 +32,7 @@ type status struct {
 // Responses to requests that the broker cannot serve in its role.
 var (
 	// ErrSlave is the response of a slave without controllers. Clients try another broker.
-	ErrSlave = &protocol.Error{Code: protocol.SystemBusy, Remark: "[REJECTREQUEST]this broker is a slave and accepts no messages: send to its master"}
+	ErrSlave = &protocol.Error{Code: protocol.SystemBusy, Remark: string(protocol.ErrRejected) + "this broker is a slave and accepts no messages: send to its master"}
 	// ErrFollower also means that the request was not executed, so that it can be forwarded.
 	ErrFollower = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is not the master of its group"}
 	ErrDeposed  = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: the new one may have executed the request"}

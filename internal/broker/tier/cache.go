@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"container/list"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -86,7 +85,7 @@ func (c *cache) close() {
 type waiters chan struct{}
 
 // errPending is the error of a request that cannot wait for the archive.
-var errPending = errors.New(protocol.TierFetching)
+var errPending error = protocol.ErrTierFetching
 
 // get returns a value. It loads it if the cache does not have it.
 func (c *cache) get(ctx context.Context, key itemKey, w waiters, load loader) (any, error) {

@@ -216,7 +216,7 @@ func (p *pending) begin(queueOffset, physicalOffset int64, d Decision, reply red
 		if before == d {
 			return false, false, nil
 		}
-		return false, false, protocol.Errorf(protocol.SystemError, "the transaction was %s before", before)
+		return false, false, protocol.Errorf(protocol.SystemError, "%s%s before", protocol.ErrDecided, before)
 	case h.ending == 0:
 		h.ending, h.endFrom = d, p.opEnd
 		return true, false, nil

@@ -153,7 +153,7 @@ func (k *Key) dial(ctx context.Context, addr, protocol string, keyless *tlsconfi
 		return nil, refused
 	}
 	if refused != errOtherKey {
-		refused = fmt.Errorf("it does not accept the key: start all servers of the cluster with the same --cluster-key-file (%w)", refused)
+		refused = fmt.Errorf("%w (%w)", errNotAccepted, refused)
 	}
 	k.failed.Failed(k.log, slog.LevelWarn, "cannot connect to another server of the cluster", "addr", addr, "err", refused)
 	select {
@@ -162,6 +162,11 @@ func (k *Key) dial(ctx context.Context, addr, protocol string, keyless *tlsconfi
 	}
 	return nil, refused
 }
+
+var errNotAccepted = errors.New("it does not accept the key: start all servers of the cluster with the same --cluster-key-file")
+
+// IsMismatch reports whether Dial has failed because the other server has another key, or none.
+func IsMismatch(err error) bool { return errors.Is(err, errOtherKey) || errors.Is(err, errNotAccepted) }
 
 // lostConnections is the number of attempts if the connection is lost during the handshake. Usually the process is ending. Then its port
 // refuses connections a moment later, which shows this to the callers.

@@ -4,11 +4,14 @@
 package attr
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Kind describes an attribute.
@@ -53,7 +56,7 @@ func (t Table) CheckAll(values map[string]string) error {
 // Explain adds the name of the attribute to the error with which a broker has refused a value in changes ("+key"). It returns other errors
 // unchanged.
 func (t Table) Explain(err error, changes map[string]string) error {
-	if err == nil || !strings.Contains(err.Error(), "value is not") {
+	if !errors.Is(err, protocol.ErrAttributeValue) {
 		return err
 	}
 	for _, change := range slices.Sorted(maps.Keys(changes)) {
@@ -115,7 +118,7 @@ func anyCase(check func(string) error) func(string) error {
 func oneOf(values ...string) func(string) error {
 	return func(value string) error {
 		if !slices.Contains(values, value) {
-			return fmt.Errorf("value is not in set: [%s]", strings.Join(values, ", "))
+			return fmt.Errorf("%w in set: [%s]", protocol.ErrAttributeValue, strings.Join(values, ", "))
 		}
 		return nil
 	}
@@ -126,10 +129,10 @@ func number(low, high int64) func(string) error {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil || len(value) > maxDigits {
-			return fmt.Errorf("value is not a number: %.64q", value)
+			return fmt.Errorf("%w a number: %.64q", protocol.ErrAttributeValue, value)
 		}
 		if n < low || n > high {
-			return fmt.Errorf("value is not in range(%d, %d)", low, high)
+			return fmt.Errorf("%w in range(%d, %d)", protocol.ErrAttributeValue, low, high)
 		}
 		return nil
 	}

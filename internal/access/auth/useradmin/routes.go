@@ -68,7 +68,7 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 
 // refuse answers while access control is off. Otherwise everybody could read secret keys, or prepare an administrator.
 func refuse(*remoting.Exchange) (*remoting.Command, error) {
-	return nil, protocol.Errorf(protocol.SystemError, "access control is off: start the server with --auth, or with --auth=log, which refuses nobody")
+	return nil, protocol.Errorf(protocol.SystemError, "%s, or with --auth=log, which refuses nobody", protocol.ErrAccessOff)
 }
 
 // onlyLocal refuses requests from other machines.
