@@ -128,6 +128,13 @@ groups:
           summary: "The mirror of {{ $labels.node_id }} at {{ $labels.instance }} has stopped"
           description: "It does not continue by itself. 'goddard mirror status' shows the reason and the remedy."
 
+      - alert: GoddardMirrorConflict
+        expr: max by (cluster, node_id) (goddard_mirror_conflict) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Two sites accept the messages of {{ $labels.node_id }}"
+          description: "Consumers at one site miss what is sent to the other. 'goddard mirror status' shows the command that makes one the mirror."
+
       - alert: GoddardMirrorBehind
         expr: max by (cluster, node_id, instance) (goddard_mirror_lag_seconds) > 60
         for: 5m

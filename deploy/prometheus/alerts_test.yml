@@ -166,6 +166,7 @@ tests:
       - {series: 'goddard_mirror_lag_seconds{cluster="c", node_id="a", instance="slow"}', values: 0+30x10}
       - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="overtaken", state="stopped"}', values: 0x8 1x1}
       - {series: 'goddard_mirror_state{cluster="c", node_id="a", instance="cut", state="connecting"}', values: 1x10}
+      - {series: 'goddard_mirror_conflict{cluster="c", node_id="a", instance="promoted"}', values: 1x10}
       - {series: 'goddard_mirror_fault{instance="cut"}', values: 0x10}
       - {series: 'goddard_mirror_fault{instance="refused"}', values: 1x10}
     promql_expr_test:
@@ -173,6 +174,7 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: 'ALERTS{alertname="GoddardMirrorBehind", alertstate="firing", severity="warning", cluster="c", node_id="a", instance="slow"}', value: 1}
+          - {labels: 'ALERTS{alertname="GoddardMirrorConflict", alertstate="firing", severity="critical", cluster="c", node_id="a"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardMirrorStopped", alertstate="firing", severity="critical", cluster="c", node_id="a", instance="overtaken"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardMirrorCannotReadSource", alertstate="firing", severity="critical", instance="cut"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardMirrorCannotReadSource", alertstate="firing", severity="critical", instance="refused"}', value: 1}

@@ -16,27 +16,32 @@ import (
 // mirrorLateAfter is the lag from which a copy is reported, as by the alert GoddardMirrorBehind.
 const mirrorLateAfter = time.Minute
 
-// askMirror returns nil unless the cluster follows a source. It asks brokers, because a name server of RocketMQ 4 does not answer unknown
-// requests.
-func askMirror(ctx context.Context, a *admin.Conn, nodes []clusteradmin.NodeInfo) *clusteradmin.MirrorReport {
+// askMirror returns the report of a cluster that follows a source, and the groups that both sites lead. It asks brokers, because a name server
+// of RocketMQ 4 does not answer unknown requests.
+func askMirror(ctx context.Context, a *admin.Conn, nodes []clusteradmin.NodeInfo) (following *clusteradmin.MirrorReport, conflicts []clusteradmin.MirrorCopy) {
 	for i := range nodes {
 		if nodes[i].Table == nil {
 			continue
 		}
 		switch r, err := clusteradmin.ReportMirror(ctx, a, nodes[i].Addr); {
-		case errors.Is(err, clusteradmin.ErrNoMirror), err == nil && r.Promoted():
-			return nil
+		case errors.Is(err, clusteradmin.ErrNoMirror):
+			return nil, nil
+		case err == nil && r.Promoted():
+			return nil, r.Conflicts()
 		case err == nil:
-			return r
+			return r, r.Conflicts()
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // mirrorProblems returns what keeps a mirror from being current.
 func (c *call) mirrorProblems() (errs, warnings []problem) {
+	for _, m := range c.snap.Conflicts {
+		errs = append(errs, problem{Level: levelError, Text: c.say("Conflict of two sites in %s: %s", m.Name, m.Conflict)})
+	}
 	if c.snap.Mirror == nil {
-		return nil, nil
+		return errs, nil
 	}
 	warn := func(text string) { warnings = append(warnings, problem{Level: levelWarning, Text: text}) }
 	if c.snap.Mirror.Unfinished() {
@@ -46,12 +51,15 @@ func (c *call) mirrorProblems() (errs, warnings []problem) {
 		warn(c.say("Server %s of the mirror: %s", f.Server, f.Reason))
 	}
 	for _, m := range c.snap.Mirror.Copies {
+		for _, l := range m.Lacks {
+			warn(c.say("The copy of %s at %s cannot take over: %s", m.Name, m.Server, l.Text))
+		}
 		switch {
 		case m.State == protocol.MirrorStopped:
 			errs = append(errs, problem{Level: levelError, Text: c.say("The copy of %s at %s has stopped: %s", m.Name, m.Server, m.Reason)})
 		case m.State == protocol.MirrorConnecting:
 			warn(c.say("The copy of %s at %s cannot read the source: %s", m.Name, m.Server, m.Reason))
-		case m.State == protocol.MirrorCopying:
+		case m.State == protocol.MirrorCopying && len(m.Lacks) == 0:
 			warn(c.say("The copy of %s at %s is not complete yet.", m.Name, m.Server))
 		case m.State == protocol.MirrorFollowing && m.LagMillis > mirrorLateAfter.Milliseconds():
 			warn(c.say("The copy of %s at %s is %d seconds behind the source.", m.Name, m.Server, m.LagMillis/1000))

@@ -25,3 +25,12 @@ func TestProblemsOfAMirror(t *testing.T) {
 		t.Errorf("got the errors %v and the warnings %v", errs, warnings)
 	}
 }
+
+func TestConflictOfTwoSitesIsAnError(t *testing.T) {
+	t.Parallel()
+	g := protocol.MirrorGroup{Name: "a", State: protocol.MirrorPromoted, Conflict: "run this command"}
+	report := clusteradmin.MirrorReport{Copies: []clusteradmin.MirrorCopy{{Server: "1", MirrorGroup: g}, {Server: "2", MirrorGroup: g}}}
+	if errs, _ := (&call{snap: &snapshot{Conflicts: report.Conflicts()}}).mirrorProblems(); len(errs) != 1 || !strings.Contains(errs[0].Text, g.Conflict) {
+		t.Errorf("got the errors %v", errs)
+	}
+}

@@ -55,6 +55,7 @@ type snapshot struct {
 	Known       []knownBroker           // also those that are missing
 	Backups     []clusteradmin.BackupArchive
 	Mirror      *clusteradmin.MirrorReport // nil: the cluster follows no source
+	Conflicts   []clusteradmin.MirrorCopy  // groups that another site leads, too
 	Replicas    []clusteradmin.Replication
 	Topics      []string           // all, sorted
 	TopicRate   map[string]float64 // without those that are not known yet
@@ -305,7 +306,7 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 	}
 	w.setRefused(s)
 	s.Replicas, _ = clusteradmin.Replications(ctx, a, target) // RocketMQ 4 does not know the request; a broken node is reported above
-	s.Mirror = askMirror(ctx, a, s.Nodes)
+	s.Mirror, s.Conflicts = askMirror(ctx, a, s.Nodes)
 	s.Backups, _ = clusteradmin.BackupArchives(ctx, a, target)
 	if old := w.last; old != nil && !all && s.At.Sub(w.slowAt) < w.slowPause() && slices.Equal(s.masters(), old.masters()) {
 		s.Topics, s.TopicRate, s.TopicGroups, s.Groups, s.DeadLetters, s.DeadSpans, s.Faults, s.Drained = old.Topics, old.TopicRate, old.TopicGroups, old.Groups, old.DeadLetters, old.DeadSpans, old.Faults, old.Drained
