@@ -65,6 +65,9 @@ func (m *Manifest) ID() string {
 	return strings.Replace(m.Began.UTC().Format("20060102-150405.000"), ".", "-", 1)
 }
 
+// fromFuture reports whether a backup is dated more than a minute after now. Then a clock is or was wrong, and the backup may be older than others.
+func (m *Manifest) fromFuture(now time.Time) bool { return m.Began.Sub(now) > time.Minute }
+
 // object is an object of a backup.
 type object struct {
 	archive.Ref
@@ -221,6 +224,9 @@ func Find(ctx context.Context, a *archive.Archive, id string) (*Manifest, error)
 	for _, l := range slices.Backward(list) {
 		if id == "" || l.ID == id {
 			err := l.load(ctx, a)
+			if id == "" && len(list) > 1 && l.Manifest != nil && l.Manifest.fromFuture(a.Now()) {
+				return nil, fmt.Errorf("backup %s is dated in the future, so it may not be the newest one: check the clock of this machine, or name a backup from 'goddard backup list'", l.ID)
+			}
 			return l.Manifest, errors.Join(err, l.Err)
 		}
 	}

@@ -61,12 +61,15 @@ func planPruning(ctx context.Context, a *archive.Archive, keep int, owns func(Id
 		}
 	}
 	p, needed := new(Pruning), map[string]bool{}
+	// Backups from the future stay, but replace no others. Otherwise each new backup would be deleted until the clock gets there.
+	dated := slices.DeleteFunc(slices.Clone(list), func(l Listed) bool { return l.Manifest.fromFuture(a.Now()) })
 	for i, l := range list {
-		if replaced(l.Manifest, list[i+1:], keep, owns) {
+		newer := dated[min(i+1, len(dated)):]
+		if replaced(l.Manifest, newer, keep, owns) {
 			p.Backups = append(p.Backups, l)
 			continue
 		}
-		if replaced(l.Manifest, list[i+1:], keep, sameName) {
+		if replaced(l.Manifest, newer, keep, sameName) {
 			p.Spared++
 		}
 		for _, o := range l.Manifest.objects() {

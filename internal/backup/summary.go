@@ -23,7 +23,7 @@ func (m *Manifest) Summary() protocol.BackupSummary {
 	return s
 }
 
-// Newest describes at most limit backups of a cluster, the newest first. It skips manifests that are damaged or in a cold storage class.
+// Newest describes at most limit backups of a cluster, the newest first. It skips manifests that are damaged, from the future or in a cold storage class.
 // Backups without ids count by their name: during an upgrade, the masters may be of an older version.
 func Newest(ctx context.Context, a *archive.Archive, cluster Identity, limit int) (newest []protocol.BackupSummary, err error) {
 	list, err := names(ctx, a)
@@ -37,7 +37,7 @@ func Newest(ctx context.Context, a *archive.Archive, cluster Identity, limit int
 		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
 			return nil, err
 		}
-		if m := l.Manifest; m != nil && (cluster.Owns(m) || m.Cluster == cluster.name && !m.Identity().known()) {
+		if m := l.Manifest; m != nil && !m.fromFuture(a.Now()) && (cluster.Owns(m) || m.Cluster == cluster.name && !m.Identity().known()) {
 			newest = append(newest, m.Summary())
 		}
 	}

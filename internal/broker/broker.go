@@ -71,7 +71,7 @@ type Deps struct {
 	// Recovering is called at intervals while New recovers the log, with the current offset and the end of the log. It must not
 	// block.
 	Recovering func(offset, end int64)
-	Clock      store.Clock   // for store times and retention; nil: the machine's clock
+	Clock      store.Clock   // the time of day for all parts; nil: the machine's clock
 	FS         vfs.FS        // of the data directory; nil: vfs.OS
 	Boot       *environ.Boot // for leases, and to notice a power loss; nil: of the real machine
 	// Slaves is the port to which the slaves of a master connect. Run serves and closes it. nil: there can be no slaves.
@@ -311,7 +311,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Pops: b.view.Pops, Unordered: b.pop.Unordered, RateLimited: b.rates.Limits,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
-		Logger: b.log, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
+		Logger: b.log, Now: d.Clock.Now, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()
@@ -354,7 +354,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, version: protocol.NewDataVersion(time.Now())}
+	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, clock: d.Clock, version: protocol.NewDataVersion(d.Clock.Now())}
 	main, fast := b.routes(d)
 	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))

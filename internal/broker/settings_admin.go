@@ -15,12 +15,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/converge"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -30,10 +30,11 @@ import (
 
 // settingsHandler serves 25 and 26, on the admin lane.
 type settingsHandler struct {
-	fs   vfs.FS
-	cfg  *config.Live[Config]
-	gate router.Gate
-	log  *slog.Logger
+	clock store.Clock
+	fs    vfs.FS
+	cfg   *config.Live[Config]
+	gate  router.Gate
+	log   *slog.Logger
 	// apply passes changed settings to components that do not read them at each use.
 	apply func(keys []string) error
 	// applyRole opens the broker again if its role was changed, and reports whether it does so.
@@ -167,7 +168,7 @@ func (h *settingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 	if len(u.changed) == 0 {
 		return &remoting.Command{Code: protocol.Success, Remark: u.remark()}, nil
 	}
-	h.version.Advance(time.Now(), 0)
+	h.version.Advance(h.clock.Now(), 0)
 	if err := h.apply(u.keys()); err != nil {
 		return nil, fmt.Errorf("apply the new settings: %w", err)
 	}
@@ -200,7 +201,7 @@ func (h *settingsHandler) change(changes []config.KV, from string) error {
 	if len(u.changed) == 0 {
 		return nil
 	}
-	h.version.Advance(time.Now(), 0)
+	h.version.Advance(h.clock.Now(), 0)
 	if err := h.apply(u.keys()); err != nil {
 		return err
 	}

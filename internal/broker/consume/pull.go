@@ -152,7 +152,7 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 	first, heldSlow := p.held == nil, p.held != nil && p.held.Slow
 	if !p.req.Inline && p.req.Peer.Backlogged() || heldSlow && h.d.PendingPulls.Closing() {
 		h.setNoMessage(p)
-	} else if offset, reset := h.d.Offsets.ResetForPull(p.req.Topic, p.req.Group, p.req.QueueID, p.at(p.req.QueueOffset)); reset {
+	} else if offset, reset := h.d.Offsets.ResetForPull(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.req.QueueOffset)); reset {
 		h.setMoved(p, offset)
 	} else if offset, moved := h.broadcastStart(p); moved {
 		h.setMoved(p, offset)
@@ -208,12 +208,12 @@ func (h *Reader) inMemory(p *pulling) bool {
 
 // setPulled stores how far the group has read the queue, and through which connection.
 func (h *Reader) setPulled(p *pulling) {
-	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, p.at(p.result.Next))
+	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// at describes the pull for the offset table.
-func (p *pulling) at(next int64) offset.Pull {
-	return offset.Pull{Next: next, At: p.req.Arrived, By: p.req.Peer.ID()}
+// pullAt describes the pull for the offset table.
+func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
+	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
 }
 
 // setMoved sets the result that makes a consumer continue at another offset, for example one that an administrator set.

@@ -161,7 +161,7 @@ type filterFaults struct {
 func (t *filterFaults) add(f *Filter, expr *filter.Expr, properties []byte) {
 	t.count()
 	now, last := time.Now().UnixNano(), t.last.Load()
-	if now-last < int64(filterFaultInterval) || !t.last.CompareAndSwap(last, now) {
+	if time.Duration(now-last).Abs() < filterFaultInterval || !t.last.CompareAndSwap(last, now) {
 		return
 	}
 	if _, err := expr.Explain(properties); err != nil {

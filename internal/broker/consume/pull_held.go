@@ -48,7 +48,7 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 	}
 	held.Pull = longpoll.Pull{
 		Topic: p.topic.TopicName, QueueID: p.req.QueueID, ConnID: p.req.Peer.ID(), Offset: p.req.QueueOffset,
-		Deadline: time.Now().Add(timeout).UnixNano(), DeadlineOnly: !p.cfg.LongPolling, Owner: held,
+		Deadline: longpoll.Now() + int64(timeout), DeadlineOnly: !p.cfg.LongPolling, Owner: held,
 		Slow: p.filter.Slow(),
 	}
 	held.until = held.Deadline
@@ -70,19 +70,19 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		if p.result.Min > p.read.Offset { // at a slave, see keepOffset: new messages do not help
 			held.DeadlineOnly = true
 		}
-	case wait && p.pause > 0 && time.Now().UnixNano() < held.until:
-	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || time.Now().UnixNano() >= held.Deadline:
+	case wait && p.pause > 0 && longpoll.Now() < held.until:
+	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
 		if held.Offset == held.requested { // the client's offset must move on soon
-			held.Deadline = min(held.Deadline, time.Now().Add(longpoll.DefaultMissDelay).UnixNano())
+			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
 		held.Offset = p.result.Next
 	case !wait:
 		return false, nil
 	}
 	if p.pause > 0 {
-		held.Deadline, held.DeadlineOnly = min(held.until, time.Now().Add(p.pause).UnixNano()), true
+		held.Deadline, held.DeadlineOnly = min(held.until, longpoll.Now()+int64(p.pause)), true
 	}
 	wasWaiting := held.waiting
 	held.waiting = true

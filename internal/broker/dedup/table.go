@@ -4,6 +4,7 @@
 package dedup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -20,6 +21,13 @@ type table struct {
 type generation struct {
 	entries     map[uint64]int64
 	first, last int64 // times of entries, ms
+	// aheadSince is when last was first seen to be in the future, ms; 0: it is not. The entries are at least as old as this.
+	aheadSince int64
+}
+
+// takes reports whether an entry of a time belongs to a generation that covers span, ms. A generation from the future takes none of the present.
+func (g *generation) takes(at, span int64) bool {
+	return at-g.first <= span && (g.aheadSince == 0 || g.first-at <= span)
 }
 
 // perLength is the number of generations that begin during the length of a table. With more of them, a lookup takes longer. With fewer, more
@@ -41,7 +49,7 @@ func (t *table) get(hash uint64) (offset int64, ok bool) {
 // put adds an entry at a time in ms. A generation gets at most limit entries.
 func (t *table) put(hash uint64, offset, now int64, limit int) {
 	n := len(t.generations)
-	if n == 0 || now-t.generations[n-1].first > t.length/perLength || len(t.generations[n-1].entries) >= limit {
+	if n == 0 || !t.generations[n-1].takes(now, t.length/perLength) || len(t.generations[n-1].entries) >= limit {
 		t.generations = append(t.generations, generation{entries: map[uint64]int64{}, first: now, last: now})
 		n++
 	}
@@ -54,7 +62,14 @@ func (t *table) put(hash uint64, offset, now int64, limit int) {
 
 // expire removes the generations whose entries are all older than the length.
 func (t *table) expire(now int64) {
-	for len(t.generations) > 0 && now-t.generations[0].last > t.length {
+	for i := range t.generations {
+		if g := &t.generations[i]; g.last <= now {
+			g.aheadSince = 0
+		} else {
+			g.aheadSince = min(cmp.Or(g.aheadSince, now), now)
+		}
+	}
+	for len(t.generations) > 0 && now-cmp.Or(t.generations[0].aheadSince, t.generations[0].last) > t.length {
 		t.dropOldest()
 	}
 }

@@ -21,6 +21,7 @@ type Source func(f func(*Group))
 
 // Config configures a Checker.
 type Config struct {
+	Now    func() time.Time // the clock of Queue.PulledAt; nil: time.Now
 	Logger *slog.Logger
 	Groups Source
 	Limits func() Limits // read before each check
@@ -73,6 +74,9 @@ type queueState struct {
 
 // New returns a Checker. Nothing is checked before Run or Check.
 func New(cfg Config) *Checker {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	return &Checker{cfg: cfg, faults: map[key]*protocol.GroupFault{}, counts: map[string]int{}, groups: map[string]*groupState{}}
 }
 
@@ -88,7 +92,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		return disabledInterval
 	}
 	for sleep.Interval(ctx, interval) {
-		c.Check(time.Now())
+		c.Check(c.cfg.Now())
 	}
 	return nil
 }

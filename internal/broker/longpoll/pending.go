@@ -149,7 +149,7 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64
 // missLocked marks that an unwanted message arrived for p, and returns when p is resumed because of it, ns since 1970.
 func (l *PendingPulls) missLocked(s *shard, p *Pull) int64 {
 	p.missed = true
-	if at := time.Now().UnixNano() + int64(l.cfg.MissDelay); at < p.due {
+	if at := Now() + int64(l.cfg.MissDelay); at < p.due {
 		p.due = at
 		s.due.fix(p.heapIndex)
 	}
@@ -261,7 +261,7 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 		case <-l.kick:
 		case <-timer.C:
 		}
-		now := time.Now().UnixNano()
+		now := Now()
 		if due := l.nextDue.Load(); due > now {
 			timer.Reset(untilTick(due, now))
 			continue

@@ -23,7 +23,7 @@ type Pull struct {
 	ConnID       uint64    // connection that waits for the answer
 	Offset       int64     // first wanted message; arrivals below it are ignored
 	Filter       TagFilter // nil: every message is wanted
-	Deadline     int64     // ns since 1970
+	Deadline     int64     // ns, see Now
 	DeadlineOnly bool      // only the deadline resumes it (short polling)
 	Slow         bool      // resuming it may take long; other pulls do not wait for it
 	Owner        Owner

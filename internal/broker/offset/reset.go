@@ -97,7 +97,7 @@ const reactionTime = time.Second
 // the reset and starts the queue anew. As in RocketMQ, it continues at what it has committed.
 func (t *Table) Queried(topic, group []byte, id int32, connection uint64) {
 	t.decideReset(topic, group, id, func(q *queue, _ int64) bool {
-		return q.told && q.pulledBy == connection && time.Since(time.Unix(0, q.pulledAt)) < reactionTime
+		return q.told && q.pulledBy == connection && t.o.Now().Sub(time.Unix(0, q.pulledAt)).Abs() < reactionTime
 	})
 }
 

@@ -80,6 +80,9 @@ func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
 		at := min(e.table.checkAt, e.moveAt.Load(), e.popping.checkAt.Load())
+		if now := e.d.Now(); e.table.hasFutureLeases(now) || pauseOver(e.moveAt.Load(), now) || pauseOver(e.popping.checkAt.Load(), now) {
+			at = min(at, now)
+		}
 		e.sleepsUntil = at
 		e.mu.Unlock()
 		wait := time.Hour
@@ -112,6 +115,7 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	if err := e.lockForChange(); err != nil {
 		return 0, false, err
 	}
+	e.table.shortenFutureLeases(e.d.Now())
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {

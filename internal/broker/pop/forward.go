@@ -48,7 +48,7 @@ func (s *Service) notePop(group string, until int64) {
 func (p *popping) due(now int64) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.checkAt.Load() > now {
+	if !pauseOver(p.checkAt.Load(), now) {
 		return nil
 	}
 	groups := slices.Sorted(maps.Keys(p.until))

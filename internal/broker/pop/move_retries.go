@@ -28,7 +28,7 @@ func (s *Service) GroupChanged(group string) {
 
 // moveRetries takes the next step in each shared retry topic. It runs between two rounds, when no copy is on its way into such a topic.
 func (e *expirer) moveRetries() (err error) {
-	if e.moveAt.Load() > e.d.Now() {
+	if !pauseOver(e.moveAt.Load(), e.d.Now()) {
 		return nil
 	}
 	e.moveAt.Store(never)

@@ -19,6 +19,7 @@ type table struct {
 	active        deadlines           // queues with leases
 	idle          map[*queue]struct{} // lite topics without leases
 	inFlight      int                 // number of leases
+	latestPop     int64               // ms; the highest popTime since shortenFutureLeases
 	checkAt       int64               // ms; the lowest checkAt of all queues, or less
 	unsaved       encoder             // the changes that the file lacks
 	rewrite       bool                // unsaved is incomplete, and the whole file has to be written
@@ -146,6 +147,7 @@ func (t *table) apply(q *queue, c change) {
 		q.ordered, q.attempt = c.ordered, c.attempt
 	case opLease:
 		q.leases.put(c.lease)
+		t.latestPop = max(t.latestPop, c.popTime)
 		if c.isPlaceholder() {
 			q.leases.placeholders++
 		}

@@ -28,10 +28,7 @@ func (u *uploader) expire(ctx context.Context) error {
 			u.RemoveTopic(name)
 			continue
 		}
-		expired, before := int64(0), u.s.Now().Add(-cfg.Reserved).UnixMilli()
-		for i := 0; cfg.Reserved > 0 && i < len(a.objects) && a.objects[i].Newest < before; i++ {
-			expired = a.objects[i].Number
-		}
+		expired := a.lastExpired(u.s.Now(), cfg.Reserved)
 		if expired == 0 {
 			continue
 		}
@@ -41,6 +38,19 @@ func (u *uploader) expire(ctx context.Context) error {
 		u.uploads.garbage.Store(true)
 	}
 	return nil
+}
+
+// lastExpired returns the number of the last object that is older than the retention time, or 0. An object from the future was stored under a wrong
+// clock. It expires with the next object, whose messages are younger.
+func (a *archived) lastExpired(now time.Time, reserved time.Duration) (number int64) {
+	for i := 0; reserved > 0 && i < len(a.objects); i++ {
+		if newest := a.objects[i].Newest; newest < now.Add(-reserved).UnixMilli() {
+			number = a.objects[i].Number
+		} else if newest <= now.UnixMilli() {
+			break
+		}
+	}
+	return number
 }
 
 // startedAgain reports whether a queue of a topic has begun at offset 0 after its last upload. Then the catalog has a deleted topic of that

@@ -21,7 +21,7 @@ func NewDataVersion(now time.Time) DataVersion { return DataVersion{Timestamp: n
 
 // Advance moves v to the next version, after a change (RocketMQ: DataVersion.nextVersion).
 func (v *DataVersion) Advance(now time.Time, stateVersion int64) {
-	v.Timestamp = now.UnixMilli()
+	v.Timestamp = max(v.Timestamp, now.UnixMilli()) // a change in a journal that is dated before its file would not be replayed
 	v.StateVersion = stateVersion
 	v.Counter++
 }
