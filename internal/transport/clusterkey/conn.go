@@ -85,6 +85,18 @@ var errOtherKey = errors.New("it has another --cluster-key-file")
 
 // Dial connects to the port of another server that accepts requests.
 func (k *Key) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := k.DialUnchecked(ctx, addr)
+	if err == nil && k != nil {
+		err = k.checker.Check(ctx, conn, addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// DialUnchecked is like Dial, but accepts whichever server the address leads to.
+func (k *Key) DialUnchecked(ctx context.Context, addr string) (net.Conn, error) {
 	return k.dial(ctx, addr, requests, k.TLS())
 }
 
@@ -100,6 +112,11 @@ func (k *Key) DialOldReplication(ctx context.Context, addr string) (net.Conn, er
 
 func (k *Key) dialReplication(ctx context.Context, addr string, keyless *tlsconfig.Endpoint) (net.Conn, error) {
 	conn, err := k.dial(ctx, addr, replication, keyless)
+	if err == nil && k != nil {
+		if err := k.checker.CheckHost(ctx, conn, addr, k.DialUnchecked); err != nil {
+			return nil, err
+		}
+	}
 	if secured, ok := conn.(tlsconfig.Conn); ok {
 		return newReadAhead(secured), nil
 	}

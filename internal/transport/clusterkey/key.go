@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/transport/resolve"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
@@ -37,8 +38,9 @@ type Config struct {
 // Key secures the connections of a server: with the shared key of its cluster if it has one, otherwise as Config.TLS does. A nil *Key is
 // valid: servers then connect to each other without TLS, and nothing is refused.
 type Key struct {
-	keyPair                // empty without a shared key
-	dialer  resolve.Dialer // see Config
+	keyPair                   // empty without a shared key
+	dialer  resolve.Dialer    // see Config
+	checker *identity.Checker // see SetChecker
 	tls     *tlsconfig.Endpoint
 	// undecoded is derived from the bytes of a file that has a byte order mark or is in UTF-16, as earlier releases do. Connections
 	// with their servers use it. It is nil for other files.
@@ -50,6 +52,9 @@ type Key struct {
 	refused faultlog.Fault // connections with another key
 	missing faultlog.Fault // requests without a key
 }
+
+// SetChecker makes new connections check which server they have reached. It is called before the first one is opened. k must not be nil.
+func (k *Key) SetChecker(c *identity.Checker) { k.checker = c }
 
 // keyPair is what is derived from a shared key.
 type keyPair struct {

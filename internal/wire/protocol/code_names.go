@@ -186,6 +186,7 @@ var requestNames = map[int32]string{
 	GetDamagedLog:                        "GET_DAMAGED_LOG",
 	GetLog:                               "GET_LOG",
 	GetBackupSchedule:                    "GET_BACKUP_SCHEDULE",
+	GetServerIdentity:                    "GET_SERVER_IDENTITY",
 	GetTopicSize:                         "GET_TOPIC_SIZE",
 	GetMirrorStatus:                      "GET_MIRROR_STATUS",
 	LeadMirror:                           "LEAD_MIRROR",

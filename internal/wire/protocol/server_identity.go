@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package protocol
+
+// GetServerIdentity asks any port of a server for its ServerIdentity. Goddard only.
+const GetServerIdentity int32 = 900170
+
+// ServerIdentity is the header of the response to GET_SERVER_IDENTITY: which server has answered, and what its clocks show.
+type ServerIdentity struct {
+	ID      string `header:"serverId,required"` // see RegisterReplicaRequest.Server
+	Hosts   string `header:"hosts,omitempty"`   // that the server advertises, separated by ;
+	Joining bool   `header:"joining,omitempty"` // the server is looking for a cluster, and may not know its host yet
+
+	MachineTime int64 `header:"machineTime,required"` // microseconds since 1970, by the clock of its machine
+	AgreedTime  int64 `header:"agreedTime,omitempty"` // likewise, as agreed with its peers; 0: not agreed yet
+}
