@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cluster/clock"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/nameserver"
@@ -110,6 +112,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	all.add(t, audit.New(t.TempDir(), nil))
 	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
 	all.add(t, new(auth.Guard))
+	all.add(t, clock.New(time.Now).Metric())
 	all.add(t, node.MirrorMetrics(nil))
 	for _, c := range schedule.Metrics(nil, "c") {
 		all.add(t, c)

@@ -30,6 +30,8 @@ type Config struct {
 	Dir         string         // for users, audit log and history; it is created if it does not exist
 	Settings    []config.Entry // describes the settings of Goddard's brokers
 	Logger      *slog.Logger   // nil: discards
+	// Now is the time of day of the cluster, for times that users enter and for the audit log. nil: time.Now.
+	Now func() time.Time
 	// Audit is the audit log of the process. nil: the console has its own in Dir.
 	Audit *audit.Log
 	// Dial connects to a server. nil: plain TCP.
@@ -85,6 +87,9 @@ type Console struct {
 
 // New opens the files of a console. It connects to no server yet.
 func New(cfg Config) (c *Console, err error) {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -24,14 +24,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
-// decode returns the parameters of a request. Times without a zone are in zone.
-func (o *operation) decode(w http.ResponseWriter, r *http.Request, zone *time.Location) (any, error) {
+// decode returns the parameters of a request. Times without a zone are in the zone of now.
+func (o *operation) decode(w http.ResponseWriter, r *http.Request, now time.Time) (any, error) {
 	in := reflect.New(o.in)
 	values, err := o.read(w, r, in.Interface())
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now().In(zone)
 	times := map[string]time.Time{}
 	for _, f := range parametersOf(o.in) {
 		name, field := nameOf(f), in.Elem().FieldByIndex(f.Index)

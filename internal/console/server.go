@@ -133,7 +133,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, o *operation, u us
 		err = invalid("%s is a system group: brokers and tools need its settings and offsets", group)
 	}
 	if err == nil {
-		in, err = o.decode(w, r, call.zone)
+		in, err = o.decode(w, r, c.cfg.Now().In(call.zone))
 	}
 	if err == nil {
 		err = call.checkRights(o, in)
@@ -150,7 +150,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, o *operation, u us
 		call.warnAbsent()
 	}
 	if o.changes() {
-		entry := auditEntry{Time: time.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in), Details: detailsOf(in, call.notes)}
+		entry := auditEntry{Time: c.cfg.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in), Details: detailsOf(in, call.notes)}
 		if _, _, program := r.BasicAuth(); program && o.frequent {
 			entry.Repeats = audit.Constantly
 		}

@@ -167,7 +167,7 @@ func (c *Console) login(r *http.Request, name, password string) (u user, ok bool
 		return u, false, retry
 	}
 	u, ok = c.users.verify(name, password)
-	entry := auditEntry{Time: time.Now(), User: loggedName(name), Address: addr.String(), Action: logIn}
+	entry := auditEntry{Time: c.cfg.Now(), User: loggedName(name), Address: addr.String(), Action: logIn}
 	if ok {
 		c.guard.succeeded(addr, name)
 	} else {

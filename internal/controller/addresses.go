@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -127,7 +128,7 @@ func (c *Controller) answering(ctx context.Context, id uint64, addrs ...string) 
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
 		asking.Go(func() {
-			h, err := identify(ctx, c.client, addr, int64(c.storage.nodeID))
+			h, err := c.inquire(ctx, addr, "")
 			answers[i] = err == nil && h.NodeID == int64(id)
 		})
 	}
@@ -172,7 +173,11 @@ func (c *Controller) ownCandidates(ctx context.Context, stored string, waited ti
 		return candidates
 	}
 	for _, addr := range slices.Concat(c.cfg.Join, c.Info().Controllers) { // the address from which it connects to others
-		if conn := c.client.Current(addr); conn != nil && ctx.Err() == nil {
+		conn := c.client.Current(addr)
+		if conn == nil && identity.HasName(addr) && !slices.Contains(c.Info().Controllers, addr) { // neither inquire nor a link keeps a connection
+			conn, _ = c.client.Conn(ctx, addr)
+		}
+		if conn != nil && ctx.Err() == nil {
 			return append(candidates, net.JoinHostPort(hostOf(conn.LocalAddr()), port))
 		}
 	}
@@ -217,7 +222,7 @@ func (c *Controller) greet(ctx context.Context, further []string) (named []strin
 	var asking sync.WaitGroup
 	for _, addr := range slices.Compact(addrs) {
 		asking.Go(func() {
-			h, err := check(ctx, c.client, addr, &protocol.ControllerJoinRequest{NodeID: int64(c.storage.nodeID), Addr: info.Addr})
+			h, err := c.inquire(ctx, addr, info.Addr)
 			if err != nil || h.ClusterID == "" {
 				return
 			}

@@ -86,7 +86,7 @@ func (c *Controller) findConflict(ctx context.Context, state *State, asked map[s
 	conflicts := make([]error, len(addrs))
 	for i, addr := range addrs {
 		asking.Go(func() {
-			h, err := identify(ctx, c.client, addr, int64(c.storage.nodeID))
+			h, err := c.inquire(ctx, addr, "")
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil && h.NodeID != int64(c.storage.nodeID) && h.ClusterID != "" { // "": it does not take part yet

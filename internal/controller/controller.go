@@ -76,6 +76,7 @@ type Config struct {
 type Controller struct {
 	cfg       Config
 	log       *slog.Logger
+	wire      remoting.Config // of its connections
 	client    *remoting.Client
 	forwards  *remoting.Client // sends requests of others to the leader. On the connections of client, messages of raft would wait behind them
 	links     *links
@@ -137,6 +138,7 @@ func New(cfg Config) (*Controller, error) {
 	wire := remoting.DefaultConfig()
 	wire.Logger, wire.DialTimeout = slog.New(slog.DiscardHandler), dialTimeout
 	wire.Sign = router.Signer(cfg.Gate.Guard.Credentials())
+	c.wire = wire
 	c.client, c.forwards = remoting.NewClient(nil, cfg.Key.Dial, wire), remoting.NewClient(nil, cfg.Key.Dial, wire)
 	c.metadataWake = make(chan struct{}, 1)
 	c.links = newLinks(c.client, c.ended)

@@ -20,12 +20,12 @@ type Server struct {
 	router *router.Router
 }
 
-// NewServer returns a server for the requests of a controller.
-func NewServer(c *Controller) *Server {
+// NewServer returns a server for the requests of a controller, and for further routes of the process.
+func NewServer(c *Controller, further ...router.Route) *Server {
 	wire := remoting.DefaultConfig()
 	wire.Logger, wire.Memory = c.log, c.cfg.Memory
 	wire.TLS, wire.AcceptPlain = c.cfg.Key.ServerConfig(), c.cfg.Key.AcceptPlain
-	r := router.New(router.Config{Logger: c.log, Role: "controller", Gate: c.gate()}, c.Routes())
+	r := router.New(router.Config{Logger: c.log, Role: "controller", Gate: c.gate()}, append(c.Routes(), further...))
 	return &Server{Controller: c, server: remoting.NewServer(r, wire), router: r}
 }
 

@@ -122,7 +122,14 @@ func (n *node) dialAsServer(ctx context.Context, addr string) (net.Conn, error) 
 	if n.cfg.Access != nil && n.key.Shared() {
 		return n.key.Dial(ctx, addr)
 	}
-	return n.dialAsClient(ctx, addr)
+	conn, err := n.dialAsClient(ctx, addr)
+	if err == nil {
+		err = n.self.checker.Check(ctx, conn, addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
 }
 
 // signedWire returns the configuration of a connection to another server.

@@ -145,7 +145,8 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Routes:    n.brokerRoutes(),
 		Pinned:    n.cfg.Pinned,
 
-		Metrics: metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
+		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
+		ClockOffset: n.clock.Offset,
 		Recovering: func(offset, end int64) {
 			if !opened.Load() { // a broker that is opened again reports its state itself
 				n.health.set(name, fmt.Sprintf("recovering the log, at offset %d of %d", offset, end))

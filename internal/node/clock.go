@@ -3,7 +3,74 @@
 
 package node
 
-import "time"
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/clock"
+	"github.com/goddard-mq/goddard/internal/transport/identity"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
 
 // now returns the time of day for all parts of the server.
-func (n *node) now() time.Time { return n.cfg.Env.Wall.Now() }
+func (n *node) now() time.Time { return n.clock.Now() }
+
+// startClock begins to compare the clock with those of the controllers. It waits for the first result, so that brokers do not open their
+// stores with a wrong time.
+func (n *node) startClock(ctx context.Context) error {
+	n.registry.MustRegister(n.clock.Metric())
+	wire := n.signedWire()
+	wire.Logger, wire.Language, wire.DialTimeout = slog.New(slog.DiscardHandler), remoting.LanguageGo, time.Second
+	client := remoting.NewClient(nil, n.key.Dial, wire)
+	var configured []string
+	if b := n.cfg.Broker; b != nil && b.Replication.Controller {
+		configured = slices.Clone(b.Replication.Controllers)
+	}
+	peers := clock.Peers{
+		Self: n.identity().ID,
+		Ask:  func(ctx context.Context, addr string) (clock.Reading, error) { return readClock(ctx, client, addr) },
+		Addrs: func() []string {
+			if c := n.self.controller.Load(); c != nil {
+				return c.Peers()
+			}
+			if brokers := n.local.all(); len(brokers) > 0 && len(configured) > 0 {
+				return brokers[0].Config().Replication.Controllers // the setting can change
+			}
+			return configured
+		},
+	}
+	n.background("clock", func(ctx context.Context) error {
+		n.clock.Run(ctx, peers, n.log)
+		return client.Close()
+	})
+	select {
+	case <-n.clock.Checked():
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// readClock asks another server for its times.
+func readClock(ctx context.Context, client *remoting.Client, addr string) (r clock.Reading, err error) {
+	conn, err := client.Conn(ctx, addr)
+	if err != nil {
+		return r, err
+	}
+	resp, err := conn.Call(ctx, &remoting.Command{Code: protocol.GetServerIdentity})
+	if err != nil {
+		client.Retire(addr, conn) // the machine may be gone without closing the connection
+		return r, err
+	}
+	id, err := identity.Decode(resp)
+	if errors.Is(err, identity.ErrUnknownRequest) {
+		return r, clock.ErrNoTime
+	}
+	if r.Server, r.Machine = id.ID, time.UnixMicro(id.MachineTime); id.AgreedTime != 0 {
+		r.Agreed = time.UnixMicro(id.AgreedTime)
+	}
+	return r, err
+}

@@ -33,7 +33,7 @@ func (n *node) startConsole(context.Context) error {
 	if n.cfg.Console == nil || n.ports.http == nil {
 		return nil
 	}
-	cfg := console.Config{Dir: n.cfg.Console.Dir, NameServers: n.cfg.Console.NameServers, Logger: n.log, Audit: n.audit, Quotas: n.quotas}
+	cfg := console.Config{Dir: n.cfg.Console.Dir, NameServers: n.cfg.Console.NameServers, Logger: n.log, Audit: n.audit, Quotas: n.quotas, Now: n.now}
 	cfg.Users, cfg.UsersFixed, cfg.Notices = n.users, n.usersFixed, n.cfg.AccessNotices()
 	cfg.Dial, cfg.Credentials = n.dialAsServer, n.cfg.Remote.Credentials
 	if guard := n.users.Guard(); guard != nil && (n.cfg.Access.Stored || cfg.Credentials.AccessKey == "") {

@@ -84,6 +84,7 @@ func (n *node) newController() (*controller.Controller, error) {
 		return nil, fmt.Errorf("start the controller: %w", err)
 	}
 	n.followMetadata(made)
+	n.self.controller.Store(made)
 	n.ownID, n.member = int64(made.ID()), made.Member()
 	return made, nil
 }
@@ -95,7 +96,7 @@ func (n *node) startController(ctx context.Context) error {
 		return nil
 	}
 	if n.ports.controller != nil {
-		n.start(RoleController, controller.NewServer(n.controller), n.ports.controller)
+		n.start(RoleController, controller.NewServer(n.controller, n.identityRoutes()...), n.ports.controller)
 	} else {
 		n.start(RoleController, controllerRole{n.controller})
 	}

@@ -142,6 +142,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	n.log.Info("another server wants to join: this one becomes the first server of a cluster", "addr", addr)
 	n.controller, n.cfg.Cluster = c, &ClusterConfig{Dir: filepath.Clean(n.cfg.ControllerDir), Named: true}
 	n.followMetadata(c)
+	n.self.controller.Store(c)
 	p := n.run(RoleController, controllerRole{c})
 	n.stops = slices.Insert(n.stops, 0, func() error { return n.stopParts(p) }) // after the broker, which needs it to resign
 	info, err := c.WaitJoined(ctx)

@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cluster/clock"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -110,6 +111,8 @@ type node struct {
 	proxy      *proxy.Server          // nil: none
 	local      localBrokers
 	mirror     mirrorSite
+	clock      *clock.Clock
+	self       self
 	members    chan struct{}                       // has an element when servers have joined or left the cluster, or its groups have changed
 	grow       chan protocol.ControllerJoinRequest // see joinRequest
 	ownID      int64                               // random, see reachesItself; with a controller its id
@@ -163,6 +166,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
+	n.checkConnections()
 	if err := n.openMirror(ctx); err != nil {
 		return err
 	}
@@ -182,7 +186,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	n.startHTTP()
 	n.startExporter(ctx)
 	n.startPush()
-	for _, start := range []func(context.Context) error{n.startNameServer, n.startController, n.startBrokers, n.startProxy, n.startConsole, n.startBackups} {
+	for _, start := range []func(context.Context) error{n.startNameServer, n.startController, n.startClock, n.startBrokers, n.startProxy, n.startConsole, n.startBackups} {
 		err := start(ctx)
 		if stopped := ctx.Err(); stopped != nil && (err == nil || errors.Is(err, stopped)) {
 			return nil // stopped before it had started
@@ -256,6 +260,7 @@ func newNode(cfg Config) *node {
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
+	n.clock = clock.New(cfg.Env.Wall.Now)
 	n.gatherer = n.registry
 	if b := cfg.Broker; b != nil {
 		n.gatherer = metrics.WithLabels(n.registry, b.Metrics.Labels, n.log)
@@ -329,7 +334,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: slices.Concat(routes, n.auditRoutes(), n.mirrorRoutes()), HTTP2: n.adoptGRPC()})
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.memory, Routes: slices.Concat(routes, n.auditRoutes(), n.identityRoutes(), n.mirrorRoutes()), HTTP2: n.adoptGRPC()})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	agreed "github.com/goddard-mq/goddard/internal/cluster/clock"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
@@ -23,9 +24,6 @@ var notSurvived = []string{
 	"hung-disk",
 	"failing-reads",
 	"no-descriptors",
-	"clock-jump",
-	"clock-drift",
-	"swapped-addresses",
 }
 
 func switchedOff(name string) bool { return !*allFaults && slices.Contains(notSurvived, name) }
@@ -145,5 +143,7 @@ func clockDrift(s *server, rng *rand.Rand) func() {
 	drift := pick(rng, []float64{0.1, -0.1, 1})
 	s.w.logf("the clock of %s gains %g s per second", s, drift)
 	s.Wall.Set(0, drift)
+	// The impairment begins when the clock counts as wrong. Only then does the server hand over, which pauses consumers for a moment.
+	s.w.sleep(time.Duration(float64(agreed.Tolerance) / drift).Abs())
 	return func() { s.Wall.Set(0, 0) }
 }

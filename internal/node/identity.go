@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package node
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/transport/identity"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// self is what a server needs to tell others who it is, and to check who they are.
+type self struct {
+	controller atomic.Pointer[controller.Controller] // node.controller, for other goroutines
+	checker    *identity.Checker
+}
+
+// checkConnections makes all later connections to other servers check whom they have reached.
+func (n *node) checkConnections() {
+	c := &identity.Checker{Logger: n.log, Lookup: n.key.Lookup, Members: func() []identity.Member {
+		if c := n.self.controller.Load(); c != nil {
+			return c.Members()
+		}
+		return nil
+	}}
+	n.self.checker = c
+	n.key.SetChecker(c)
+	n.background("check of host names", c.Run)
+}
+
+// identity describes this server.
+func (n *node) identity() *protocol.ServerIdentity {
+	id := &protocol.ServerIdentity{ID: strconv.FormatInt(n.ownID, 36)}
+	var hosts []string
+	if c := n.self.controller.Load(); c != nil {
+		var addr string
+		addr, id.Joining = c.OwnAddr()
+		if host, _, err := net.SplitHostPort(addr); err == nil {
+			hosts = append(hosts, host)
+		}
+	}
+	for _, b := range n.local.all() {
+		hosts = append(hosts, b.Config().Identity.IP)
+	}
+	id.Hosts = strings.Join(slices.Compact(hosts), ";")
+	times := n.clock.Read()
+	if id.MachineTime = times.Machine.UnixMicro(); !times.Agreed.IsZero() {
+		id.AgreedTime = times.Agreed.UnixMicro()
+	}
+	return id
+}
+
+// identityRoutes returns the route of GET_SERVER_IDENTITY, for all ports. Like the routes of topics, which show the same hosts, it needs no user.
+func (n *node) identityRoutes() []router.Route {
+	return []router.Route{{
+		Code: protocol.GetServerIdentity, Name: "GET_SERVER_IDENTITY", Access: router.Open.On(router.Cluster),
+		Handle: func(*remoting.Exchange) (*remoting.Command, error) {
+			return &remoting.Command{Header: header.Of(n.identity())}, nil
+		},
+	}}
+}
