@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -55,6 +56,17 @@ func (s *Scheduler) cancelLocked(i id, slot int64) {
 		return
 	}
 	s.cancelled[i] = &cancellation{slot: slot, decided: decided}
+}
+
+// keepCancellationsLocked is called after messages were postponed by wait. Their ids may be unknown, so all cancellations that are due
+// stay in memory until then. Otherwise only the key index could find them, which may be switched off.
+func (s *Scheduler) keepCancellationsLocked(wait time.Duration) {
+	until := SlotOf(max(s.cfg.Now().Add(wait).UnixMilli(), s.taken.due+1), s.cfg.Precision)
+	for _, c := range s.cancelled {
+		if c.slot <= s.taken.slot {
+			c.slot = max(until, s.taken.slot)
+		}
+	}
 }
 
 // isCancelled reports whether a message must not be delivered. It may block while the cancellation is being stored.

@@ -86,30 +86,43 @@ func (s *Scheduler) nextSlot() (slot int64, ok bool, wait time.Duration) {
 	return slot, true, math.MaxInt64
 }
 
+// readSlot returns the entries of a slot, and the messages that they cancel. The error is temporary.
+func (s *Scheduler) readSlot(slot int64) (entries []Entry, cancels []id, err error) {
+	if entries, err = s.index.Entries(slot); err != nil {
+		return nil, nil, err
+	}
+	var buffer []byte
+	for _, e := range entries {
+		if !e.Delete {
+			continue
+		}
+		switch t, err := s.read(&buffer, e.Physical); {
+		case err == nil:
+			cancels = append(cancels, t.id())
+		case errors.Is(err, errNotTimed), errors.Is(err, store.ErrNoMessage):
+			s.cfg.Logger.Error("cannot read which timed message was cancelled; it is delivered", "physical_offset", e.Physical, "err", err)
+		default:
+			return nil, nil, fmt.Errorf("read the cancellation at physical offset %d: %w", e.Physical, err)
+		}
+	}
+	return entries, cancels, nil
+}
+
 // load adds the entries of a slot to the queue. Messages that are added to the slot meanwhile are in s.late.
 func (s *Scheduler) load(ctx context.Context, slot int64) {
-	entries, err := s.index.Entries(slot)
+	entries, cancels, err := s.readSlot(slot)
 	for err != nil {
 		s.cfg.Logger.Error("cannot read the timer log; timed messages wait until it is readable", "due", time.UnixMilli(slot), "err", err)
 		if !sleep.For(ctx, unreadableWait) {
 			return
 		}
-		entries, err = s.index.Entries(slot)
+		entries, cancels, err = s.readSlot(slot)
 	}
 	end := int64(-1)
-	var cancels []id
-	var buffer []byte
 	for i := range entries {
-		e := &entries[i]
-		end = max(end, e.Position)
-		if e.Delete {
-			if t, err := s.read(&buffer, e.Physical); err == nil {
-				cancels = append(cancels, t.id())
-			} else {
-				s.cfg.Logger.Error("cannot read which timed message was cancelled; it is delivered", "physical_offset", e.Physical, "err", err)
-			}
-		}
+		end = max(end, entries[i].Position)
 	}
+	var buffer []byte
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, i := range cancels {
@@ -258,6 +271,9 @@ func (s *Scheduler) deliverBatch(ctx context.Context, batch []Entry) (settled bo
 	_, end := s.store.QueueRange(wheelQueue.Topic, wheelQueue.QueueID)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(later) > 0 {
+		s.keepCancellationsLocked(wait)
+	}
 	s.rolling.queueOffset = min(s.rolling.queueOffset, end)
 	if batch[0].Slot == 0 {
 		for _, e := range batch {
