@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package cluster tests whole clusters in simulation. Real servers (node.Run), the Go client and package admin run in one process, in the
-// virtual time of testing/synctest, on disks, a network and an object store in memory (see package environ).
+// virtual time of testing/synctest, on disks, a network and an object store in memory (see package virtual).
 //
 // A seed chooses the shape of the cluster and a subset of the features: traffic, operations and faults. Operations and faults overlap for
 // about a minute. Then everything is repaired, and the cluster is compared with the model:
@@ -13,6 +13,7 @@
 //   - Nothing returns that was deleted, recalled or rolled back.
 //   - An operation that has reported success has had its effect.
 //   - After healing, all servers, producers, consumers and operations make progress.
+//   - With one impaired server of three, sends and deliveries are normal again within 15 s (service_test.go).
 //
 // A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again. A failed run prints its
 // history, and saves the logs of all servers and clients in a file.
@@ -24,5 +25,5 @@
 //	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
 //
 // To add a feature, write a file that calls register: see feature_test.go for the hooks, and traffic_basic_test.go for examples. Code that
-// runs in the simulation must not wait for time or for the network while another goroutine waits for its sync.Mutex: see sleep.Mutex.
+// runs in the simulation must not wait for time, the disk or the network while another goroutine waits for its sync.Mutex: see vsync.
 package cluster

@@ -18,12 +18,6 @@ import (
 // notSurvived are the faults that the product does not survive yet. They run only with -with, -only or -all-faults.
 var notSurvived = []string{
 	"slow-link",
-	"distant-link",
-	"nearly-full-disk",
-	"slow-disk",
-	"hung-disk",
-	"failing-reads",
-	"no-descriptors",
 }
 
 func switchedOff(name string) bool { return !*allFaults && slices.Contains(notSurvived, name) }
