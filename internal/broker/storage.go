@@ -244,9 +244,13 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 
 // startRole applies the changes of tables that are in the log, and gives the broker its first role.
 func (b *Broker) startRole(context.Context, *Deps) error {
+	// A deletion that is applied again marks the readers of its topic. If the creation that follows left the mark, the next start would
+	// send these groups back to the first message.
+	b.topics.SetHooks(topic.Hooks{Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) }})
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
+	b.topics.SetHooks(topic.Hooks{}) // until createParts
 	return b.role.Start()
 }
 
