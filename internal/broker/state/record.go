@@ -62,8 +62,14 @@ func (s *State) WhenCommitted(use func(error)) { s.recorder.Committed(use) }
 // Barrier is like WhenCommitted for everything that is in the log now.
 func (s *State) Barrier(use func(error)) { s.recorder.Barrier(use) }
 
-// WaitCommitted blocks until all changes that were recorded before are committed.
-func (s *State) WaitCommitted() error { return s.recorder.Wait() }
+// WaitCommitted blocks until all changes that were recorded before are committed, and on disk also with ASYNC_FLUSH. Otherwise a power cut
+// could leave only the earlier records of a topic or group, and the next start would apply them to the newer settings in the file.
+func (s *State) WaitCommitted() error {
+	if err := s.recorder.Wait(); err != nil || !s.recorder.On() {
+		return err
+	}
+	return s.store.Sync()
+}
 
 // commits are the callers that wait until the slaves have the offsets.
 type commits struct {

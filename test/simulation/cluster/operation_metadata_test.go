@@ -62,13 +62,7 @@ func changeSettings(w *world, rng *rand.Rand) {
 
 func (t *topic) retentionFact() string { return "the retention time of topic " + t.name }
 
-// changeDefinitions changes the retention time of a topic, and creates or deletes a consumer group.
-func changeDefinitions(w *world, rng *rand.Rand) {
-	hours := strconv.Itoa(1 + rng.IntN(1000))
-	t := w.model.topics["defined"]
-	if !w.has("expiry") && w.quit != nil { // a long retention time of a topic with messages would keep all log files
-		t = w.anyTopic(rng)
-	}
+func (w *world) setRetention(t *topic, hours string) {
 	w.set(t.retentionFact(), hours, func() error {
 		configs, err := topicadmin.TopicConfigsToChange(w.ctx, w.admin(), everywhere, t.name)
 		if err != nil {
@@ -79,6 +73,16 @@ func changeDefinitions(w *world, rng *rand.Rand) {
 		}
 		return errOf(topicadmin.UpdateTopic(w.ctx, w.admin(), everywhere, configs))
 	}, w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
+}
+
+// changeDefinitions changes the retention time of a topic, and creates or deletes a consumer group.
+func changeDefinitions(w *world, rng *rand.Rand) {
+	hours := strconv.Itoa(1 + rng.IntN(1000))
+	t := w.model.topics["defined"]
+	if !w.has("expiry") && w.quit != nil { // a long retention time of a topic with messages would keep all log files
+		t = w.anyTopic(rng)
+	}
+	w.setRetention(t, hours)
 	w.toggle("group temporary", func() error {
 		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
 	}, func() error {
