@@ -113,10 +113,11 @@ func (w *world) auditBefore(t *topic, before time.Time) error {
 	return listed(problems)
 }
 
-// leaveWithQueues records that queues were removed, which is allowed only when their messages are consumed.
+// leaveWithQueues records that queues were removed, which is allowed only when their messages are consumed. Lite topics stay
+// readable without the queues of their parent.
 func (w *world) leaveWithQueues(removed func(*message) bool) {
 	w.model.each(func(m *message) {
-		if removed(m) && !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.receipts[m] == nil && w.model.lacksLocked(g, m) }) {
+		if removed(m) && (m.topic.lite() || !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.receipts[m] == nil && w.model.lacksLocked(g, m) })) {
 			m.removed = true
 		}
 	})

@@ -4,16 +4,20 @@
 // Package cluster tests whole clusters in simulation. Real servers (node.Run), the Go client and package admin run in one process, in the
 // virtual time of testing/synctest, on disks, a network and an object store in memory (see package virtual).
 //
-// A seed chooses the shape of the cluster and a subset of the features: traffic, operations and faults. Operations and faults overlap for
-// about a minute. Then everything is repaired, and the cluster is compared with the model:
+// A seed chooses the shape of the cluster and a subset of the features: settings, traffic, operations and faults. Creation by use and forced
+// cleaning are on. Operations pick from all topics and groups, and overlap with faults for about a minute. Then everything is repaired. The
+// model checks:
 //
-//   - Each acknowledged message reaches each group, and stays at its place, unless a documented rule has removed it.
+//   - Each acknowledged message reaches each group, and stays at its place. No message is stored or handled twice.
 //   - The offsets of a queue never go back.
-//   - Ordered groups get the messages of a key in order, and no message arrives before it is due.
+//   - A key stays in one queue of its topic, ordered groups get its messages in order, and no message arrives before it is due.
 //   - Nothing returns that was deleted, recalled or rolled back.
 //   - An operation that has reported success has had its effect.
 //   - After healing, all servers, producers, consumers and operations make progress.
 //   - With one impaired server of three, sends and deliveries are normal again within 15 s (service_test.go).
+//
+// Each exception needs a rule that quotes the manual (model_rules_test.go), and an event at the right time to which that rule applies. The last
+// line of the history counts the messages for each rule.
 //
 // A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again. A failed run prints its
 // history, and saves the logs of all servers and clients in a file.

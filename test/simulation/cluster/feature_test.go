@@ -32,6 +32,8 @@ type feature struct {
 	operation func(*world, *rand.Rand)
 	// fault breaks something, and repairs it before it returns. Faults run one after the other.
 	fault func(*world, *rand.Rand)
+	// outside is set if the fault touches neither the servers nor the clients of the cluster. It explains nothing to the model then.
+	outside bool
 	// disaster runs once, after all operations and faults, while there is still traffic.
 	disaster func(*world, *rand.Rand)
 	// check runs at the end, when producers have stopped and all messages are consumed.

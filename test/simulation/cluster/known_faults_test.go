@@ -6,5 +6,4 @@ package cluster
 // knownFaults lists the faults of the product that the simulation avoids or excuses. Remove an entry together with the fix.
 var knownFaults = struct {
 	fullMasterCleans bool // a master removes messages early although another replica has room
-	resetIsToldOnce  bool // a reset is forgotten if the pull response that carries it is lost
-}{true, true}
+}{true}

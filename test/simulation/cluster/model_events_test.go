@@ -121,9 +121,11 @@ func (w *world) readLog(line []byte) {
 				}
 			}
 		})
-	case has("old log file removed") && has("disk is full") && w.has("full-disk"):
+	case has("old log file removed"):
 		o.locked(func() {
-			if !replicated(w.shape) || !o.redundantLocked() || knownFaults.fullMasterCleans {
+			o.removedAt = time.Now()
+			lastResort := !replicated(w.shape) || !o.redundantLocked() || knownFaults.fullMasterCleans
+			if has("disk is full") && w.has("full-disk") && lastResort {
 				o.cleanedAt = time.Now()
 			}
 		})

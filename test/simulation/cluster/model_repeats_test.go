@@ -37,7 +37,7 @@ func (o *model) copiesLocked(m *message) (int, *rule) {
 	switch {
 	case m.resent:
 		return unlimited, ruleResent
-	case window && m.requests > 1 && (m.excused != nil || o.expiredLocked(m)):
+	case window && m.requests > 1 && (m.excused != nil || o.expiredLocked(m) || !m.topic.tiered() && o.removedAt.Sub(m.sent) > retentionTime):
 		return m.requests, cmp.Or(m.excused, ruleForgotten)
 	case m.kind == timed && o.timersRepeat && o.starts.overlap(m.due, now) && o.faults.overlap(m.due.Add(-healingTime), m.due.Add(commitTime)):
 		return 1 + o.starts.count(m.due, now), ruleTimerCrash

@@ -32,6 +32,7 @@ type model struct {
 	facts         map[string]fact
 	expiredBefore time.Time // retention may have removed older messages
 	cleanedAt     time.Time // of the last forced cleaning that was allowed
+	removedAt     time.Time // when a broker has last removed a log file
 	notices       []string  // that the last command has given
 	applied       map[*rule]map[*message]bool
 	events
@@ -241,7 +242,7 @@ func (o *model) leftLogLocked(m *message) *rule {
 	switch {
 	case m.due.Before(o.expiredBefore):
 		return ruleAge
-	case m.sent.Before(o.cleanedAt):
+	case m.due.Before(o.cleanedAt):
 		return ruleFullDisk
 	}
 	return nil

@@ -29,8 +29,8 @@ var withMirror = []string{
 }
 
 var _ = register(
-	feature{name: "mirror", share: 0.1, only: withMirror, configure: configureMirror, start: startMirror, fault: disturbMirror, disaster: moveToMirror},
-	feature{name: "lost-site", share: 0.1, only: withMirror, configure: configureMirror, start: startMirror, fault: disturbMirror, disaster: loseSite},
+	feature{name: "mirror", share: 0.1, only: withMirror, configure: configureMirror, start: startMirror, outside: true, fault: disturbMirror, disaster: moveToMirror},
+	feature{name: "lost-site", share: 0.1, only: withMirror, configure: configureMirror, start: startMirror, outside: true, fault: disturbMirror, disaster: loseSite},
 	// A mirror that begins late needs what has left the log of its source.
 	feature{
 		name: "late-mirror", share: 0.08, only: append([]string{"tiered", "expiry", "compacted"}, withMirror...), configure: configureMirror,

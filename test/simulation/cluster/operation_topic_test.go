@@ -127,20 +127,6 @@ func (w *world) topicValues(name string, value func(*protocol.TopicConfig) strin
 
 // reset moves a running group back to the first messages, which it then has to get again.
 func (w *world) reset(g *group) {
-	if !g.pulls || !knownFaults.resetIsToldOnce {
-		w.replay(g)
-		return
-	}
-	w.inject(func() {
-		w.awaitHealth()
-		w.sleep(2 * time.Second)
-		w.awaitConsumers()
-		w.replay(g)
-		w.awaitConsumers()
-	})
-}
-
-func (w *world) replay(g *group) {
 	began := time.Now()
 	w.resetOffsets(g)
 	w.model.locked(func() {

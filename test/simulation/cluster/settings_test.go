@@ -19,7 +19,7 @@ var _ = register(
 			s.set(c, "flushDiskType", "ASYNC_FLUSH")
 		}
 	}},
-	feature{name: "mixed-settings", share: 0.4, configure: func(s *server, c *node.Config) {
+	feature{name: "mixed-settings", share: 0.4, settings: map[string]string{"mappedFileSizeConsumeQueueExt": "8192"}, configure: func(s *server, c *node.Config) {
 		for _, key := range slices.Sorted(maps.Keys(ownSettings)) {
 			if rng := s.w.random(key + s.Host); rng.IntN(2) == 0 {
 				s.set(c, key, pick(rng, ownSettings[key]))
@@ -39,7 +39,7 @@ var ownSettings = map[string][]string{
 	"flushConsumeQueueThoroughInterval": {"5000"},
 	"flushConsumerOffsetInterval":       {"2000"},
 	"maxOpenFiles":                      {"8", "32"},
-	"maxTransferCountOnMessageInMemory": {"1", "4"},
+	"maxTransferCountOnMessageInMemory": {"8"},
 	"messageIndexEnable":                {"false"},
 	"slaveReadEnable":                   {"true"},
 	"tailCacheBytes":                    {"0", "4096"},

@@ -26,7 +26,7 @@ var _ = register(
 			w.pop(w.createGroup("late-archivists", t), succeed, 5*pace)
 		},
 	},
-	feature{name: "failing-archive", share: 0.15, needs: []string{"tiered"}, fault: func(w *world, rng *rand.Rand) {
+	feature{name: "failing-archive", share: 0.15, needs: []string{"tiered"}, outside: true, fault: func(w *world, rng *rand.Rand) {
 		share := pick(rng, []float64{0.3, 1})
 		w.logf("%.0f %% of the requests to the archive fail", 100*share)
 		w.network.Objects.SetFailing(share)

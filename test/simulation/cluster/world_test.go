@@ -192,7 +192,11 @@ func (w *world) operate() {
 func (w *world) injectFaults() {
 	rng := w.random("faults")
 	for f := range w.schedule(w.random("order of faults"), func(f *feature) bool { return f.fault != nil }) {
-		w.inject(func() { f.fault(w, rng) })
+		if f.outside {
+			f.fault(w, rng)
+		} else {
+			w.inject(func() { f.fault(w, rng) })
+		}
 	}
 }
 

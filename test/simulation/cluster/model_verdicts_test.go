@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+)
+
+// TestVerdictsOfTheModel tells the model what happens to one message, without a cluster.
+func TestVerdictsOfTheModel(t *testing.T) {
+	t.Parallel()
+	for steps, want := range map[string]*rule{ // nil: the last step is a failure
+		"send pull pull":                       nil,
+		"send pull fault pull":                 ruleNoCommit,
+		"send pull wait fault pull":            nil,
+		"send pull reset pull":                 ruleReset,
+		"send pull reset pull pull":            nil,
+		"send pop pop":                         nil,
+		"send pop fault pop":                   ruleNoAck,
+		"fault send pop ack fault pop":         nil,
+		"fault send retry pop ack pop":         ruleRepeatedSend,
+		"fault send retry pop ack pop ack pop": nil,
+		"send retry pop ack pop":               nil,
+		"send delete pop":                      nil,
+		"send fault delete pop":                ruleNotApplied,
+		"send fault delete wait pop":           nil,
+		"send fault delete late wait pop":      ruleLateDeletion,
+		"send wait fault delete late wait pop": nil,
+		"send fault send-elsewhere":            nil,
+		"send expand send-elsewhere":           ruleOtherQueues,
+		"expand wait send send-elsewhere":      nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			failure := ""
+			o := newModel(func(format string, args ...any) { failure = fmt.Sprintf(format, args...) })
+			orders := o.addTopic(topic{name: "orders"})
+			g := orders.addGroup("billing")
+			var m *message
+			send := func(broker string) {
+				m = o.newMessage(orders, "key", 0)
+				m.requests++
+				o.stored(m, client.Queue{Broker: broker}, 0)
+			}
+			receive := func(d delivery) {
+				if o.seen(g, orders, m.body()) != nil {
+					o.delivered(g, m, d, true)
+				}
+			}
+			actions := map[string]func(){
+				"send":           func() { send("a") },
+				"send-elsewhere": func() { send("b") },
+				"retry":          func() { m.requests++ },
+				"pull":           func() { receive(delivery{}) },
+				"pop":            func() { receive(delivery{asked: time.Now()}) },
+				"ack":            func() { o.acked(g, m, nil, false) },
+				"fault":          func() { o.note(&o.faults) },
+				"reset":          func() { o.note(&g.resets) },
+				"expand":         func() { o.note(&orders.changes) },
+				"delete":         func() { o.deleted(orders, time.Now()) },
+				"late":           func() { orders.keptAt = time.Now() },
+				"wait":           func() { time.Sleep(time.Minute) },
+			}
+			for step := range strings.FieldsSeq(steps) {
+				if failure != "" {
+					t.Errorf("%s: before %s: %s", steps, step, failure)
+				}
+				time.Sleep(time.Second)
+				actions[step]()
+			}
+			if (failure != "") != (want == nil) || want != nil && !o.applied[want][m] {
+				t.Errorf("%s: want the rule %v, got the failure %q and %s", steps, want, failure, o.summary())
+			}
+		})
+	}
+}
