@@ -64,8 +64,9 @@ type consensus struct {
 	contradicted faultlog.Fault
 	paused       bool // the disk was full, see stored
 
-	ledTerm uint64 // the last term in which this server knew a leader
-	ticks   uint64
+	mutedUntil time.Time // no message is sent before, see checkLead
+	ledTerm    uint64    // the last term in which this server knew a leader
+	ticks      uint64
 
 	reading  []func(leads bool)            // of confirm, not sent yet
 	reads    map[uint64][]func(leads bool) // likewise, sent to the other voters
@@ -229,7 +230,9 @@ func (c *consensus) handleReady(ctx context.Context) error {
 			return fmt.Errorf("the controller cannot store its state: %w", err)
 		}
 		for _, m := range rd.Messages {
-			c.machine.send(m)
+			if time.Now().After(c.mutedUntil) {
+				c.machine.send(m)
+			}
 		}
 		for _, e := range rd.CommittedEntries {
 			if err := c.apply(ctx, e); err != nil {

@@ -62,8 +62,15 @@ func (c *Controller) impairmentLocked(server string) protocol.Impairment {
 	return out
 }
 
-// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, which takes up to 0.5 s.
-const transferPause = 3 * time.Second
+const (
+	// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, for up to transferTime.
+	transferPause = 3 * time.Second
+	transferTime  = (electionTicks + 2) * tick
+	// A transfer needs round trips, which a full link may not allow. Then the leader sends nothing for muteTime, so that the other voters elect
+	// one of them. They may be unable to, so this is not repeated within mutePause.
+	muteTime  = 3 * time.Second
+	mutePause = 30 * time.Second
+)
 
 // checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It reports whether this
 // controller can tell which brokers have failed.
@@ -74,7 +81,12 @@ func (c *Controller) checkLead(now time.Time) (trust bool) {
 		c.trusted = now
 	}
 	unfit := c.live.verdict[nodeName(c.storage.nodeID)].Impaired || now.Sub(c.trusted) > masterTimeout
-	if !unfit || now.Sub(c.transferred) < transferPause {
+	since := now.Sub(c.transferred)
+	if unfit && since > transferTime && since < transferPause && now.Sub(c.consensus.mutedUntil) > mutePause {
+		c.consensus.mutedUntil = now.Add(muteTime)
+		c.log.Info("the lead could not be passed on: this controller pauses, so that the others elect a leader")
+	}
+	if !unfit || since < transferPause {
 		return trust
 	}
 	var next, longest uint64

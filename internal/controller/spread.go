@@ -83,7 +83,7 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 		return false
 	}
 	old, next := l.contactOf(now, g, master), l.contactOf(now, g, r)
-	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || l.handicapOf(now, g, r) != healthy || l.healthier(now, g, master, r) {
+	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || l.handicapOf(now, g, r) != healthy || l.preferable(now, g, master, r) {
 		return false
 	}
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {

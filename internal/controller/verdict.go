@@ -86,6 +86,12 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health) // most disks may be full
 }
 
+// preferable reports whether broker a would be a better master than b: it is healthier, or as healthy and only b lacks something.
+func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
+	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
+	return l.healthier(now, g, a, b) || onlyBLacks && !l.healthier(now, g, b, a)
+}
+
 // electable returns the followers of a group that could become its master now.
 func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool {
@@ -165,9 +171,9 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int {
 	x, y := l.contactOf(now, g, a), l.contactOf(now, g, b)
 	byLog, byHealth := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd)), 0
-	if l.healthier(now, g, a, b) {
+	if l.preferable(now, g, a, b) {
 		byHealth = -1
-	} else if l.healthier(now, g, b, a) {
+	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) { // the shorter log may lack acknowledged messages

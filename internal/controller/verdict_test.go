@@ -124,6 +124,19 @@ func TestElectionPrefersHealthUnlessMessagesWouldBeLost(t *testing.T) {
 	}
 }
 
+func TestIncompleteBrokerIsTheLastChoice(t *testing.T) {
+	t.Parallel()
+	j := newJudging(t, 1)
+	j.beats[2].Health.Incomplete = true
+	for _, want := range []int64{3, 2} {
+		j.pass(5*time.Second, nil)
+		if e, err := j.live.Choose(j.now, j.g, 1); err != nil || e.Master != want {
+			t.Errorf("%+v, %v; want broker %d", e, err, want)
+		}
+		delete(j.beats, 3)
+	}
+}
+
 func TestMasterIsAloneOnlyIfItsFollowersAreGone(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

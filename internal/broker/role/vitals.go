@@ -48,6 +48,7 @@ func (f *failover) measure(ctx context.Context) error {
 			LogEnd: f.store.LogEnd(), Confirmed: f.store.Readable(), RoundTrips: f.vitals.roundTripsTo(f.d.Config().Controllers), Lags: lags,
 		})
 		r.NoDescriptors, r.DiskPercent, r.DiskLimitPercent = disk.NoDescriptors, int64(disk.UsedPercent), int64(disk.LimitPercent)
+		r.Incomplete = len(f.state.Lacks()) > 0
 		f.vitals.mu.Lock()
 		f.vitals.report = r
 		f.vitals.mu.Unlock()

@@ -30,7 +30,8 @@ type HealthReport struct {
 	SlowestFollower       int64 `header:"slowestFollower,omitempty"` // its broker id; 0: there are fewer than two followers
 	SlowestLagFloorMillis int64 `header:"slowestLagFloorMillis,omitempty"`
 
-	MinCopies int64 `header:"minCopies,omitempty"` // size of the in-sync set that the settings of the broker require
+	Incomplete bool  `header:"incomplete,omitempty"` // it has a Lack. That is no fault of its server, but other brokers are better masters
+	MinCopies  int64 `header:"minCopies,omitempty"`  // size of the in-sync set that the settings of the broker require
 }
 
 // HealthAdvice is a part of the response to BROKER_HEARTBEAT (904): what the verdict of health means for the group. Goddard.
