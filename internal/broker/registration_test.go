@@ -93,6 +93,8 @@ func (n *nameServerFake) answerLocked(req *remoting.Command) *remoting.Command {
 			BrokerDatas: []protocol.BrokerData{{BrokerName: "broker-a", BrokerAddrs: map[int64]string{0: "127.0.0.1:1"}}},
 			QueueDatas:  []protocol.QueueData{{BrokerName: "broker-a", ReadQueueNums: t.ReadQueueNums, Perm: t.Perm}},
 		}, javajson.Standard)}
+	case protocol.GetBrokerClusterInfo: // a master looks for older slaves during an upgrade
+		return &remoting.Command{Body: []byte("{}")}
 	case protocol.UnregisterBroker:
 		n.gone++
 		return &remoting.Command{}

@@ -140,9 +140,8 @@ const minPause, maxPause = 100 * time.Millisecond, 30 * time.Second
 func (u *Upgrade) Run(ctx context.Context) error {
 	for pause, last := minPause, time.Now(); ; {
 		var again <-chan time.Time
-		if u.pending() {
-			elapsed := time.Since(last)
-			last = last.Add(elapsed)
+		elapsed := time.Since(last)
+		if last = last.Add(elapsed); u.pending() {
 			if err := u.advance(ctx, min(elapsed, 2*maxPause)); err != nil { // a longer time means that the process was frozen
 				u.d.Logger.Debug("the upgrade is not finished yet", "err", err)
 			}
@@ -165,7 +164,7 @@ func (u *Upgrade) Run(ctx context.Context) error {
 // pending reports whether this broker still has to do or to learn something.
 func (u *Upgrade) pending() bool {
 	if u.d.Controllers == nil {
-		return !u.finished()
+		return u.leads.Load() && !u.finished() // a slave learns it from its master
 	}
 	return !u.decided.Load() || u.leads.Load() && !u.d.Format.Allows(dataformat.Current)
 }
