@@ -31,6 +31,11 @@ func TestSettingsPage(t *testing.T) {
 			if e.Effect == "" {
 				t.Errorf("%s: write in internal/config/effects.txt what it does", e.Key)
 			}
+			if config.ScopeOf(e.Key) == "" {
+				t.Errorf("%s: declare in internal/config/scopes.txt whether it belongs to the machine or to the data", e.Key)
+			} else if config.OfData(e.Key) {
+				e.Effect += ". [Belongs to the data](../operate/metadata.md#settings-of-the-data)"
+			}
 			fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", e.Key, e.Default, terse.Replace(e.Values), e.Change, e.Effect)
 		}
 		page.WriteString("\n")

@@ -32,6 +32,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
+	"github.com/goddard-mq/goddard/internal/broker/inherit"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
@@ -89,6 +90,7 @@ type Deps struct {
 
 	Metadata *metadata.Store // of the server; nil: an empty one in memory
 	Pinned   []string        // keys of the settings in flags and environment. Values for the whole cluster do not replace them
+	InFile   []string        // keys of the settings in the configuration file. They are not inherited from a master
 
 	Gate    router.Gate      // access control; the broker sets its Key
 	Quotas  *quota.Limiter   // for the rates of consumer groups
@@ -165,6 +167,7 @@ type Broker struct {
 	checker     *groupcheck.Checker
 	settings    *settingsHandler
 	sharing     *sharing
+	inherited   *inherit.Settings[Config]
 
 	lanes *lanes
 	ports *ports
@@ -214,6 +217,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.lockDirectory, // before anything in it is read: another broker may be using it
 		b.openFormat,
 		b.followSettings,
+		b.inheritSettings,
 		b.createClientTables,
 		b.openInventory,
 		b.openTables, // before the store: recovery needs to know which topics exist
@@ -295,7 +299,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 			})
 		},
 		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, ClockOffset: d.ClockOffset, Tier: b.tier.Use, Mirror: b.mirror,
+		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Inherit: b.inherited.Fetch, ClockOffset: d.ClockOffset, Tier: b.tier.Use, Mirror: b.mirror,
 	}, forStore)
 	return err
 }
@@ -354,7 +358,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, clock: d.Clock, version: protocol.NewDataVersion(d.Clock.Now())}
+	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, inherited: b.inherited, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, applyRole: b.role.ApplyIdentity, clock: d.Clock, version: protocol.NewDataVersion(d.Clock.Now())}
 	main, fast := b.routes(d)
 	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))

@@ -34,10 +34,7 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 	_, noGroupState := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "groupState.json"))
 	b.format, err = dataformat.Open(dataformat.Options{
 		FS: d.FS, Root: cfg.Store.Root, Logger: b.log, Complete: cfg.Replication.Controller, HadPeers: noGroupState == nil,
-		Members: func() ([]dataformat.Member, error) {
-			q := formatQuery{cfg: b.cfg.Load(), client: b.client, nameServers: b.nameServers}
-			return q.members()
-		},
+		Members: b.otherMembers,
 	})
 	if err != nil {
 		return err
@@ -57,7 +54,7 @@ func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Refusal: b.refusal,
 		New:     d.unused && b.store.LogEnd() == 0 && cfg.Identity.Role != Slave,
 		Config:  func() *upgrade.Config { return &b.cfg.Load().Upgrade },
-		Mirrors: func() bool { return b.mirror != nil && b.mirror.Standing().PromotionID == "" },
+		Mirrors: b.mirrors,
 		Record: func(kind string, change []byte) error {
 			if !b.state.Recording() {
 				return nil
@@ -75,6 +72,15 @@ func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 	b.upgrade = upgrade.Open(deps)
 	b.state.Add(b.upgrade.Table())
 	return nil
+}
+
+// mirrors reports whether the group of the broker copies another cluster.
+func (b *Broker) mirrors() bool { return b.mirror != nil && b.mirror.Standing().PromotionID == "" }
+
+// otherMembers asks the controllers or the name servers for the other brokers of the group.
+func (b *Broker) otherMembers() ([]dataformat.Member, error) {
+	q := formatQuery{cfg: b.cfg.Load(), client: b.client, nameServers: b.nameServers}
+	return q.members()
 }
 
 // formatTimeout limits each step of a formatQuery.

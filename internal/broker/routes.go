@@ -99,6 +99,7 @@ func (b *Broker) applySettings(keys []string) error {
 	}
 	b.role.SettingsChanged()
 	b.upgrade.Wake()
+	b.inherited.Changed(keys)
 	return b.store.Reconfigure(b.cfg.Load().Store)
 }
 

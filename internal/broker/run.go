@@ -22,7 +22,7 @@ func (b *Broker) Run(ctx context.Context) error {
 	defer context.AfterFunc(b.background.Context(), cancel)()
 	return background.RunAll(ctx,
 		b.pendingPulls.Run, b.members.Run, b.offsets.Run, b.filters.Run, b.stats.Run, b.broadcast.Run, b.checker.Run, b.lite.Run, b.role.Run,
-		b.windows.Run, b.rates.Run, b.tier.Compactor.Run, b.upgrade.Run,
+		b.windows.Run, b.rates.Run, b.tier.Compactor.Run, b.upgrade.Run, b.reopenForSettings,
 		func(ctx context.Context) error { return b.sharing.settings.Run(ctx, b.settings.setShared) },
 	)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/converge"
+	"github.com/goddard-mq/goddard/internal/broker/inherit"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -40,6 +41,7 @@ type settingsHandler struct {
 	// applyRole opens the broker again if its role was changed, and reports whether it does so.
 	applyRole func() bool
 	sharing   *sharing
+	inherited *inherit.Settings[Config]
 
 	mu      vsync.Mutex // held during an update; guards the rest
 	unsaved config.Unsaved
@@ -59,7 +61,7 @@ var clusterSettings = []string{
 
 const maxSettingsBytes = 64 << 10 // of an update
 
-func (h *settingsHandler) get(*remoting.Exchange) (*remoting.Command, error) {
+func (h *settingsHandler) get(x *remoting.Exchange) (*remoting.Command, error) {
 	h.mu.Lock()
 	version := h.version
 	h.mu.Unlock()
@@ -69,11 +71,13 @@ func (h *settingsHandler) get(*remoting.Exchange) (*remoting.Command, error) {
 			settings[i].Value = config.Shown(kv.Key, kv.Value)
 		}
 	}
-	return &remoting.Command{
+	resp := &remoting.Command{
 		Code:   protocol.Success,
 		Header: header.Of(protocol.BrokerConfigResponse{Version: string(javajson.Marshal(version, javajson.Bare))}),
 		Body:   []byte(config.FormatProperties(settings)),
-	}, nil
+	}
+	h.inherited.AddOrigins(&x.Request, resp)
+	return resp, nil
 }
 
 func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error) {

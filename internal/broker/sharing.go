@@ -99,7 +99,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			}
 		},
 		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
-	})
+	}, b.inherited.Table())
 	return nil
 }
 

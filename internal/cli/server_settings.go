@@ -133,6 +133,8 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		for _, kv := range config.List(b) {
 			if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
 				s.node.Pinned = append(s.node.Pinned, kv.Key)
+			} else if source == config.FromFile {
+				s.node.InFile = append(s.node.InFile, kv.Key)
 			}
 		}
 		s.node.MetadataDir = filepath.Join(s.data, "metadata")

@@ -144,6 +144,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Quotas:    n.quotas,
 		Routes:    n.brokerRoutes(),
 		Pinned:    n.cfg.Pinned,
+		InFile:    n.cfg.InFile,
 
 		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		ClockOffset: n.clock.Offset,

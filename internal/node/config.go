@@ -37,6 +37,8 @@ type Config struct {
 	Rack string
 	// Pinned are the keys of the broker's settings in flags and environment, see broker.Deps.
 	Pinned []string
+	// InFile are the keys of the broker's settings in its configuration file.
+	InFile []string
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or
 	// ControllerDir.
 	LoadFurther func(own []config.KV) (Config, error)

@@ -227,32 +227,20 @@ func (n *node) mirrorFor(cfg *broker.Config) (*mirror.Site, error) {
 		return nil, nil
 	}
 	cfg.Identity.Cluster = g.Cluster
-	return &mirror.Site{ID: c.Mirror().Site, Remote: n.mirror.remote, Standing: func() mirror.Standing {
+	return &mirror.Site{Settings: g.Settings, ID: c.Mirror().Site, Remote: n.mirror.remote, Standing: func() mirror.Standing {
 		view := c.Mirror()
 		s := mirror.Standing{MirrorDecision: cmp.Or(view.Group(name), g).MirrorDecision, BrokerID: protocol.MasterID}
 		if !view.Leads {
 			s.BrokerID = mirrorIDs + int64(view.Number)
 		}
 		return s
-	}}, n.inherit(cfg, g.Settings)
+	}}, setRequired(cfg, g.Settings)
 }
 
-// inherit sets the required settings of the source, and those others that nobody has chosen here.
-func (n *node) inherit(cfg *broker.Config, settings map[string]string) error {
-	chosen, defaults := slices.Clone(n.cfg.Pinned), broker.DefaultConfig()
-	kept, err := (&Config{Env: n.cfg.Env, Broker: cfg}).Kept()
-	if err != nil {
-		return err
-	}
-	for _, layer := range kept {
-		for _, s := range layer.Settings {
-			chosen = append(chosen, s.Key)
-		}
-	}
+// setRequired gives a broker those settings of the source without which its log cannot be read.
+func setRequired(cfg *broker.Config, settings map[string]string) error {
 	for key, value := range settings {
-		own, _ := config.Get(cfg, key)
-		usual, _ := config.Get(&defaults, key)
-		if slices.Contains(mirror.RequiredSettings, key) || own == usual && !slices.Contains(chosen, key) {
+		if slices.Contains(mirror.RequiredSettings, key) {
 			if _, err := config.Set(cfg, key, value); err != nil {
 				return fmt.Errorf("take over a setting of the mirror's source: %w", err)
 			}

@@ -33,9 +33,11 @@ type Deps struct {
 	FileSize int64  // of the log files
 	TierURL  string // tieredStoreURL
 	Format   *dataformat.Gate
-	State    *state.State
-	Tier     *tier.Tier
-	Java     Opener
+	// Inherit takes over the settings of the source before its log is copied. After an error, the log is not copied.
+	Inherit func(settings map[string]string) error
+	State   *state.State
+	Tier    *tier.Tier
+	Java    Opener
 }
 
 // Member is what a Follower needs of the role of its broker.

@@ -67,7 +67,10 @@ func (f *Follower) runSession(ctx context.Context) error {
 		asks: make(chan chan struct{}, 8), wake: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	defer close(s.ended)
-	if err = s.open(ctx); err == nil {
+	if err = s.open(ctx); err == nil { // first: the settings of a source with another history do not belong to this log
+		err = f.d.Inherit(s.link.Settings)
+	}
+	if err == nil {
 		f.d.Logger.Info("copying the source of the mirror", "source", addr, "kind", s.source.Kind(), "offset", s.end)
 		f.locked(func() { f.fault, f.progress.SourceAddr, f.progress.SourceKind = nil, addr, s.source.Kind() })
 		f.session.Store(s)

@@ -15,6 +15,8 @@ type Site struct {
 	Remote *Remote // nil: the server was started without --mirror
 	// Standing returns what the controllers have decided about the group. It does not block.
 	Standing func() Standing
+	// Settings has the RequiredSettings and InheritedSettings of the source at the time when the group was found.
+	Settings map[string]string
 }
 
 // Copied returns the physical offset below which the log is a copy: math.MaxInt64 until the promotion.
@@ -32,8 +34,8 @@ type Standing struct {
 	BrokerID int64
 }
 
-// Settings of the source that the brokers of a mirror take over. The log cannot be read without RequiredSettings. InheritedSettings only
-// replace defaults.
+// Settings of the source that the controllers of a mirror store. The log cannot be read without RequiredSettings. InheritedSettings only
+// replace defaults, until package inherit gets the present values.
 var (
 	RequiredSettings  = []string{"mappedFileSizeCommitLog", "enableLmq", "enableMultiDispatch"}
 	InheritedSettings = []string{"messageDelayLevel", "timerPrecisionMs", "timerMaxDelaySec", "fileReservedTime", "maxMessageSize"}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/inherit"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replication"
@@ -61,6 +62,8 @@ type Deps struct {
 	Background *background.Group
 	Isolated   func()       // is called again and again while Role.Isolation returns an error
 	Reopened   *ReopenError // why the broker is opened again; nil: it is not
+	// Inherit takes over the settings of a master before its log is copied. After an error, the log is not copied.
+	Inherit func(ctx context.Context, master inherit.Call) error
 }
 
 // Role is the role of a broker. The calls are: New, store.Open, LogOpened, state.State.Open, Start, Run.

@@ -37,6 +37,11 @@ func (s *slave) track() {
 	find := s.options.Find
 	s.options.Find = func(ctx context.Context) (replication.Origin, error) {
 		origin, err := find(ctx)
+		if err == nil {
+			err = s.d.Inherit(ctx, func(ctx context.Context, _ time.Duration, req *remoting.Command) (*remoting.Command, error) {
+				return s.call(ctx, req)
+			})
+		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.foundAddr = s.masterAddr

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/config"
 )
 
 // Plan is how a broker group moves to Goddard.
@@ -54,12 +56,6 @@ func (p *Plan) choose() {
 	p.Way = p.Ways[0] // a mirror is always possible
 }
 
-// carried are the settings that decide how stored messages are read, kept and delivered. A new server needs the values of the Java broker.
-var carried = []string{"mappedFileSizeCommitLog", "fileReservedTime", "messageDelayLevel", "maxMessageSize", "timerMaxDelaySec"}
-
-// features are carried if they are on.
-var features = []string{"enableLmq", "enableMultiDispatch", "enablePropertyFilter", "enableRetryTopicV2", "recallMessageEnable", "traceTopicEnable"}
-
 func (p *Plan) commands() []string {
 	nameServers := strings.Join(p.NameServers, ";")
 	if p.Way == Live {
@@ -75,11 +71,14 @@ func (p *Plan) commands() []string {
 		"goddard mirror promote -n MIRROR:9876")
 }
 
-// writeSettings returns the lines of a command that writes the configuration file of the new server.
+// writeSettings returns the lines of a command that writes the configuration file of the new server, with all settings of the data.
 func (p *Plan) writeSettings(settings ...string) []string {
 	settings = append(settings, "brokerClusterName="+p.Cluster)
-	for _, key := range slices.Concat(carried, features) {
-		if value := p.Source.Settings[key]; value != "" && value != "false" {
+	for _, key := range config.DataKeys() {
+		if value := p.Source.Settings[key]; value != "" {
+			if key == CheckLimit {
+				value = ChecksBeforeMove(value)
+			}
 			settings = append(settings, key+"="+value)
 		}
 	}

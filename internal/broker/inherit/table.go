@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package inherit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// kind is that of the state record that announces a change. It has no content, so that an old record cannot bring back old values.
+const kind = "settings"
+
+// Fields of GET_BROKER_CONFIG, Goddard only. A request with originsField gets the other two, which have keys separated by spaces.
+const (
+	originsField = "withOrigins"
+	ownField     = "ownSettings"
+	removedField = "removedSettings"
+)
+
+const (
+	requestTimeout = 5 * time.Second
+	retryPause     = 2 * time.Second
+	// removalPause is the time between two searches for removed settings, at a master that has inherited some.
+	removalPause = 15 * time.Second
+)
+
+// Call sends a request to another broker, like state.Master.Call.
+type Call = func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
+
+// Table returns the entry for the list of the broker's stateful parts.
+func (s *Settings[T]) Table() state.Table {
+	return state.Table{
+		Name: "settings of the data", Kind: kind, Files: []string{fileName}, Derived: true,
+		Apply: func([]byte, int64) error { background.Notify(s.changed); return nil },
+		CaughtUp: func(ctx context.Context, m state.Master) error {
+			s.master.Store(&m)
+			return s.Fetch(ctx, m.Call)
+		},
+		Follow: s.follow, Run: s.lead, Compare: s.compare, LackKind: protocol.LackSettings,
+		Backup: func(to *state.Backup) {
+			if values := s.current().Values; len(values) > 0 { // a restored broker has no own ones yet
+				to.Files[fileName] = encode(content{Values: values})
+			}
+		},
+	}
+}
+
+// AddOrigins adds the fields to a response to GET_BROKER_CONFIG that its request asks for.
+func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
+	if _, asked := req.Fields.Get(originsField); asked {
+		c := s.current()
+		resp.Fields.Add(ownField, strings.Join(c.Own, " "))
+		resp.Fields.Add(removedField, strings.Join(c.Removed, " "))
+	}
+}
+
+// Fetch asks a master for its settings, and adopts them. A master that refuses to show them can still be copied.
+func (s *Settings[T]) Fetch(ctx context.Context, master Call) error {
+	_, err := s.fetch(ctx, master)
+	if protocol.HasCode(err, protocol.RequestCodeNotSupported) || protocol.HasCode(err, protocol.NoPermission) || protocol.HasCode(err, protocol.SystemError) {
+		return nil // compare reports it
+	}
+	return err
+}
+
+func (s *Settings[T]) fetch(ctx context.Context, master Call) ([]config.Difference, error) {
+	var properties []config.Property
+	resp, err := master(ctx, requestTimeout, &remoting.Command{Code: protocol.GetBrokerConfig})
+	if err == nil {
+		properties, err = config.ParseProperties(resp.Body)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("get the settings of the master: %w", err)
+	}
+	values := map[string]string{}
+	for _, p := range properties {
+		values[p.Key] = p.Value
+	}
+	return s.Adopt(values)
+}
+
+func (s *Settings[T]) compare(ctx context.Context, m state.Master) error {
+	left, err := s.fetch(ctx, m.Call)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	return differenceError(left)
+}
+
+func differenceError(differences []config.Difference) error {
+	texts := make([]string, len(differences))
+	for i, d := range differences {
+		texts[i] = d.String()
+	}
+	return errors.New(strings.Join(texts, "; ") + ": give both the same value, or remove the setting from the copy")
+}
+
+// follow fetches the settings whenever the master has announced a change.
+func (s *Settings[T]) follow(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.changed:
+		}
+		if m := s.master.Load(); m != nil && (*m).Copying() && s.Fetch(ctx, (*m).Call) != nil { // a new connection fetches them anyway
+			background.Wait(ctx, retryPause, nil)
+			background.Notify(s.changed)
+		}
+	}
+}
+
+// lead announces changes, and returns removed settings to their defaults.
+func (s *Settings[T]) lead(ctx context.Context) error {
+	for {
+		var search <-chan time.Time
+		if len(inheritedKeys(s.current())) > 0 {
+			search = time.After(removalPause)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.changed:
+			s.d.Announce(kind)
+		case <-search:
+			s.resetRemoved(ctx)
+		}
+	}
+}
+
+// inheritedKeys returns the keys of the inherited values that may return to their defaults.
+func inheritedKeys(c content) (keys []string) {
+	for key := range c.Values {
+		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// resetRemoved returns the settings to their defaults that some broker of the group has removed, and that are own at none. All must respond.
+func (s *Settings[T]) resetRemoved(ctx context.Context) {
+	members, err := s.d.Members()
+	if err != nil {
+		return
+	}
+	group := s.current()
+	for _, call := range members {
+		req := &remoting.Command{Code: protocol.GetBrokerConfig}
+		req.Fields.Add(originsField, "true")
+		resp, err := call(ctx, requestTimeout, req)
+		if err != nil {
+			return
+		}
+		own, known := resp.Fields.Get(ownField)
+		if !known { // a Java broker or an earlier release
+			return
+		}
+		group.Own = append(group.Own, strings.Fields(string(own))...)
+		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(removedField))...)
+	}
+	s.update(func() {
+		for _, key := range inheritedKeys(group) {
+			if slices.Contains(group.Removed, key) && !s.own[key] {
+				s.setLocked(key, s.defaults[key], "removed at all brokers of the group")
+			}
+		}
+	})
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package e2e
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func TestCopiesInheritDataSettings(t *testing.T) {
+	virtual.Test(t, testCopiesInheritDataSettings)
+}
+
+func testCopiesInheritDataSettings(t *testing.T) {
+	const fileSize = "mappedFileSizeCommitLog=8388608"
+	source := start(t, setup{command: "server", set: []string{fileSize, "enableLmq=true", "enableMultiDispatch=true", "enablePropertyFilter=true", "traceTopicEnable=true"}})
+	w := dial(t, source.broker)
+	w.createTopic("chats", 1)
+	w.send(outgoing{topic: "chats", body: []byte("hello"), props: "INNER_MULTI_DISPATCH\x01%LMQ%room\x02"})
+	slave := start(t, setup{nameServers: []string{source.nameServer}, set: []string{fileSize, "brokerRole=SLAVE", "brokerId=1"}})
+	standby := prepareStandby(t, source)
+	standby.broker = address(freePort(t))
+	standby.args = append(standby.args, "--broker-listen", standby.broker)
+	standby.startReady()
+	standby.awaitStandby(brokerName, protocol.MirrorFollowing, "")
+	source.awaitOutput(true, "", "config", "set", "timerMaxDelaySec=900000", "--broker", source.broker, "--yes")
+	source.awaitOutput(true, "900000", "config", "get", "timerMaxDelaySec", "--broker", slave.broker)
+	standby.awaitOutput(true, "900000", "config", "get", "timerMaxDelaySec")
+	source.awaitOutput(true, "", "config", "set", "brokerRole=SYNC_MASTER", "--broker", source.broker, "--yes")
+	source.awaitOutput(true, "", "produce", "chats", "the slave has all before this")
+
+	source.kill()
+	for _, s := range []*server{slave, standby} {
+		s.restart()
+		if got := []string{s.setting("enablePropertyFilter"), s.setting("traceTopicEnable"), s.setting("timerMaxDelaySec")}; !slices.Equal(got, []string{"true", "true", "900000"}) {
+			t.Errorf("%s has the settings %q", s.broker, got)
+		}
+		if got := dial(t, s.broker).maxOffset("%LMQ%room", 0); got != 1 {
+			t.Errorf("%s has %d messages in the light message queue, want 1", s.broker, got)
+		}
+	}
+}
