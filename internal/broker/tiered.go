@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -105,7 +104,7 @@ func (h *queryHandler) addArchived(ctx context.Context, found *store.QueryResult
 	records, more, err := h.tier.Query(ctx, q)
 	found.Records, found.More = append(records, found.Records...), found.More || more
 	if err != nil && len(found.Records) == 0 {
-		if strings.Contains(err.Error(), protocol.TierFetching) {
+		if errors.Is(err, protocol.ErrTierFetching) {
 			err = fmt.Errorf("%w. A shorter time range needs fewer objects", err)
 		}
 		return fmt.Errorf("query topic %s by key: %w", q.Topic, err)

@@ -78,7 +78,7 @@ func (n *node) openMirror(ctx context.Context) error {
 		}
 		dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := key.Dial(ctx, addr)
-			if err != nil && strings.Contains(err.Error(), "--cluster-key-file") {
+			if clusterkey.IsMismatch(err) {
 				err = fmt.Errorf("--mirror-key-file must have the cluster key of the source: %w", err)
 			}
 			return conn, err

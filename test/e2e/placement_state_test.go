@@ -148,7 +148,8 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 
 	// The first group is removed. No definition may bring it back, or miss it.
 	o.must("", "topic delete once")
-	if out, ok := o.try("", "cluster", "remove-group", "broker-a"); ok || !strings.Contains(out, "topic archive: no group consumes the topic, and the queues have 200 messages") {
+	if out, ok := o.try("", "cluster", "remove-group", "broker-a"); ok || !strings.Contains(out, "topic archive: no group consumes the topic, and the queues have 200 messages") ||
+		!strings.Contains(out, "topic archive has tiered history") {
 		t.Fatalf("the removal of a group with messages that nobody has read: success %v: %s", ok, out)
 	}
 	o.must("", "consume archive --group archivists --from beginning --max 400")
