@@ -64,9 +64,8 @@ type consensus struct {
 	contradicted faultlog.Fault
 	paused       bool // the disk was full, see stored
 
-	mutedUntil time.Time // no message is sent before, see checkLead
-	ledTerm    uint64    // the last term in which this server knew a leader
-	ticks      uint64
+	ledTerm uint64 // the last term in which this server knew a leader
+	ticks   uint64
 
 	reading  []func(leads bool)            // of confirm, not sent yet
 	reads    map[uint64][]func(leads bool) // likewise, sent to the other voters
@@ -230,9 +229,7 @@ func (c *consensus) handleReady(ctx context.Context) error {
 			return fmt.Errorf("the controller cannot store its state: %w", err)
 		}
 		for _, m := range rd.Messages {
-			if time.Now().After(c.mutedUntil) {
-				c.machine.send(m)
-			}
+			c.machine.send(m)
 		}
 		for _, e := range rd.CommittedEntries {
 			if err := c.apply(ctx, e); err != nil {

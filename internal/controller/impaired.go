@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -62,15 +63,8 @@ func (c *Controller) impairmentLocked(server string) protocol.Impairment {
 	return out
 }
 
-const (
-	// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, for up to transferTime.
-	transferPause = 3 * time.Second
-	transferTime  = (electionTicks + 2) * tick
-	// A transfer needs round trips, which a full link may not allow. Then the leader sends nothing for muteTime, so that the other voters elect
-	// one of them. They may be unable to, so this is not repeated within mutePause.
-	muteTime  = 3 * time.Second
-	mutePause = 30 * time.Second
-)
+// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, which takes up to 0.5 s.
+const transferPause = 3 * time.Second
 
 // checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It reports whether this
 // controller can tell which brokers have failed.
@@ -81,12 +75,7 @@ func (c *Controller) checkLead(now time.Time) (trust bool) {
 		c.trusted = now
 	}
 	unfit := c.live.verdict[nodeName(c.storage.nodeID)].Impaired || now.Sub(c.trusted) > masterTimeout
-	since := now.Sub(c.transferred)
-	if unfit && since > transferTime && since < transferPause && now.Sub(c.consensus.mutedUntil) > mutePause {
-		c.consensus.mutedUntil = now.Add(muteTime)
-		c.log.Info("the lead could not be passed on: this controller pauses, so that the others elect a leader")
-	}
-	if !unfit || since < transferPause {
+	if !unfit || now.Sub(c.transferred) < transferPause {
 		return trust
 	}
 	var next, longest uint64
@@ -115,4 +104,43 @@ func (c *Controller) takesLeadLocked(now time.Time, server string) bool {
 			return r.Server == server && c.live.runs(now, g, r) && !c.live.contactOf(now, g, r).Health.Measured
 		})
 	})
+}
+
+// An impaired leader has ignoreAfter to pass on the lead. The other voters may be unable to elect one of them, so they ignore it only until
+// ignoreUntil, and try again after ignorePause.
+const (
+	ignoreAfter = 500 * time.Millisecond
+	ignoreUntil = 6 * time.Second
+	ignorePause = 30 * time.Second
+)
+
+// ignores reports whether a message is from an impaired leader that the other voters can do without. They then elect another one. A
+// transfer of the lead needs round trips, which a full link does not allow, while the heartbeats in its queue prevent an election.
+func (c *Controller) ignores(now time.Time, m *raftpb.Message) bool {
+	if t := m.GetType(); t != raftpb.MsgHeartbeat && t != raftpb.MsgApp {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.live.verdict[nodeName(m.GetFrom())].Impaired {
+		return false
+	}
+	others := 0
+	for _, id := range c.voters {
+		server := nodeName(id)
+		runs := id == c.storage.nodeID || slices.ContainsFunc(c.state.Groups, func(g *Group) bool {
+			return slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Server == server && c.live.runs(now, g, r) })
+		})
+		if runs && c.takesLeadLocked(now, server) {
+			others++
+		}
+	}
+	if others <= len(c.voters)/2 {
+		return false
+	}
+	if now.Sub(c.misled) > ignorePause {
+		c.misled = now
+	}
+	since := now.Sub(c.misled)
+	return since > ignoreAfter && since < ignoreUntil
 }

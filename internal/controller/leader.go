@@ -41,6 +41,7 @@ type leading struct {
 	beginning   bool                 // the event that begins the metadata is not applied yet
 	finishing   int                  // events that finish the upgrade and are not applied yet
 	trusted     time.Time            // when it last heard of most servers, see checkLead
+	misled      time.Time            // when it noticed that the leader is impaired, see ignores
 	transferred time.Time            // when it last tried to give up the lead
 	leaderless  bool                 // it was logged that there is none
 }

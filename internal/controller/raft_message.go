@@ -79,7 +79,7 @@ func decodeMessage(b []byte) (*raftpb.Message, error) {
 
 // receive passes a message to raft. from is the address from which it came.
 func (c *Controller) receive(m *raftpb.Message, q *protocol.ControllerRaftHeader, from string) {
-	if q.ClusterID != c.storage.cluster {
+	if q.ClusterID != c.storage.cluster || c.ignores(time.Now(), m) {
 		return
 	}
 	if err := c.consensus.check(m); err != nil {
