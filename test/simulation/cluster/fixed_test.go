@@ -30,7 +30,7 @@ var fixedRuns = []struct {
 	{1, "one-group,pop,timed,transactions,tiered,lost-file,stale-file"},
 	{1, "two-replicas,rebalance,idle,compacted,expiry,full-disk"},
 	{1, "three-groups,resize,reset,drain,dead-letters,one-way-cut"},
-	{1, "three-groups,grpc,lite,cut,kill"},
+	{1, "three-groups,grpc,lite,inherited-settings,cut,kill"},
 	{1, "one-group,journals,pop,tiered,definitions,power-loss,lost-file,stale-file"},
 	{1, "one-group,mirror,pop,timed,transactions,dedup,users,kill"},
 	{1, "single,lost-site,normal,pop,timed,settings,grpc"},

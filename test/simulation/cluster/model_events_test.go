@@ -124,7 +124,7 @@ func (w *world) readLog(line []byte) {
 	case has("old log file removed"):
 		o.locked(func() {
 			o.removedAt = time.Now()
-			lastResort := !replicated(w.shape) || !o.redundantLocked() || knownFaults.fullMasterCleans
+			lastResort := !replicated(w.shape) || !o.redundantLocked()
 			if has("disk is full") && w.has("full-disk") && lastResort {
 				o.cleanedAt = time.Now()
 			}

@@ -100,7 +100,7 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 			file.Add(backup.SettingsFile, p.Key, p.Value)
 		}
 	}
-	for key, value := range s.w.settings {
+	for key, value := range s.settings() {
 		file.Add("file", key, value)
 	}
 	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.Host}, {Key: "brokerIP1", Value: s.String()}}, own...) {

@@ -10,22 +10,13 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/node"
 )
 
+// See server.settings.
 var _ = register(
-	feature{name: "async-flush", share: 0.25, configure: func(s *server, c *node.Config) {
-		if s.flushesLater() {
-			s.set(c, "flushDiskType", "ASYNC_FLUSH")
-		}
-	}},
-	feature{name: "mixed-settings", share: 0.4, settings: map[string]string{"mappedFileSizeConsumeQueueExt": "8192"}, configure: func(s *server, c *node.Config) {
-		for _, key := range slices.Sorted(maps.Keys(ownSettings)) {
-			if rng := s.w.random(key + s.Host); rng.IntN(2) == 0 {
-				s.set(c, key, pick(rng, ownSettings[key]))
-			}
-		}
-	}},
+	feature{name: "async-flush", share: 0.25},
+	feature{name: "mixed-settings", share: 0.4, settings: map[string]string{"mappedFileSizeConsumeQueueExt": "8192"}},
+	feature{name: "inherited-settings", share: 0.4, fits: func(s shape) bool { return !placed(s) }},
 )
 
 // ownSettings has values that a server may have although the others do not.
@@ -46,11 +37,33 @@ var ownSettings = map[string][]string{
 	"useSeparateRetryQueue":             {"true"},
 }
 
-// set changes a setting of a broker before its start.
-func (s *server) set(c *node.Config, key, value string) {
-	if known, err := config.Set(c.Broker, key, value); !known || err != nil {
-		s.w.failf("cannot set %s=%s (known: %t): %v", key, value, known, err)
+// settings returns the configuration file of the server.
+func (s *server) settings() map[string]string {
+	file := maps.Clone(s.w.settings)
+	if s.flushesLater() {
+		file["flushDiskType"] = "ASYNC_FLUSH"
 	}
+	for key, values := range ownSettings {
+		if rng := s.w.random(key + s.Host); s.w.has("mixed-settings") && rng.IntN(2) == 0 {
+			file[key] = pick(rng, values)
+		}
+	}
+	if s.inherits() { // the sizes of log files and messages have to fit each other at the start
+		maps.DeleteFunc(file, func(key, _ string) bool {
+			return config.OfData(key) && key != "mappedFileSizeCommitLog" && key != "maxMessageSize"
+		})
+	}
+	return file
+}
+
+// inherits reports whether the server starts without the settings of the data: a mirror, or one replica once the cluster is in use.
+func (s *server) inherits() (inherits bool) {
+	if !s.w.has("inherited-settings") {
+		return false
+	}
+	replica := !s.w.restored && slices.Index(s.w.servers(), s) == 1
+	s.w.model.locked(func() { inherits = s.source != nil || replica && len(s.w.model.restarts) > 0 })
+	return inherits
 }
 
 // flushesLater reports whether the server has ASYNC_FLUSH.
