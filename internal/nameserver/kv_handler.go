@@ -26,7 +26,7 @@ func (h *kvHandler) put(x *remoting.Exchange) (*remoting.Command, error) {
 	if q.Namespace == nil || q.Key == nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "namespace or key is null"}
 	}
-	shared, err := h.shared.change(*q.Namespace, *q.Key, q.Value)
+	shared, err := h.changeShared(x, *q.Namespace, *q.Key, q.Value)
 	if err == nil && (!shared || q.Value == nil) { // without a value, it creates the namespace
 		err = h.kv.put(*q.Namespace, *q.Key, q.Value)
 	}
@@ -36,6 +36,15 @@ func (h *kvHandler) put(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	h.log.Info("key-value setting changed", "namespace", *q.Namespace, "key", *q.Key, "addr", x.Conn.RemoteAddr())
 	return mark(&remoting.Command{}, shared), nil
+}
+
+// changeShared is sharedKV.change, unless the request may be outdated. Tools send a change to all name servers of a cluster, and give up on
+// one that does not respond. When that server recovers, the request would undo later changes in the whole cluster.
+func (h *kvHandler) changeShared(x *remoting.Exchange, namespace, key string, value *string) (shared bool, err error) {
+	if h.shared.store.Shared() && !x.Request.IsOneway() && x.Conn.PeerClosed() {
+		return false, protocol.Errorf(protocol.SystemError, "the sender has disconnected, so the request may be outdated")
+	}
+	return h.shared.change(namespace, key, value)
 }
 
 func (h *kvHandler) get(x *remoting.Exchange) (*remoting.Command, error) {
@@ -56,7 +65,7 @@ func (h *kvHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
 	}
-	shared, err := h.shared.change(q.Namespace, q.Key, nil)
+	shared, err := h.changeShared(x, q.Namespace, q.Key, nil)
 	if err == nil && !shared {
 		err = h.kv.remove(q.Namespace, q.Key)
 	}

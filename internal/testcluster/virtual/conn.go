@@ -134,6 +134,17 @@ func (c *conn) closeLocked() {
 	}
 }
 
+// PeerClosed reports whether the end of the connection has arrived, also behind unread data, as TCP_INFO does on Linux.
+func (c *conn) PeerClosed() bool {
+	c.owner.mu.Lock()
+	defer c.owner.mu.Unlock()
+	if len(c.incoming) == 0 || c.owner.dropsLocked(c.peer.owner.host, c.owner.host) {
+		return false
+	}
+	last := c.incoming[len(c.incoming)-1]
+	return last.data == nil && passed(last.arrives)
+}
+
 func (c *conn) LocalAddr() net.Addr  { return c.addr }
 func (c *conn) RemoteAddr() net.Addr { return c.peer.addr }
 

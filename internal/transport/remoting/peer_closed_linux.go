@@ -15,9 +15,8 @@ const (
 	tcpCloseWait = 8
 )
 
-// PeerClosed reports whether the peer has closed the connection. Requests that it sent before may still arrive from the socket, but nobody
-// waits for their responses. Without support by the system, the result is Closed.
-func (c *Conn) PeerClosed() bool {
+// socketPeerClosed is PeerClosed for a socket of the system.
+func (c *Conn) socketPeerClosed() bool {
 	s, ok := c.nc.(syscall.Conn)
 	if !ok || c.Closed() {
 		return c.Closed()

@@ -5,5 +5,5 @@
 
 package remoting
 
-// PeerClosed reports whether the peer has closed the connection, as far as the system supports this.
-func (c *Conn) PeerClosed() bool { return c.Closed() }
+// socketPeerClosed reports whether the peer has closed the connection, as far as the system supports this.
+func (c *Conn) socketPeerClosed() bool { return c.Closed() }

@@ -87,6 +87,20 @@ func TestFailedReadsSkipNoMessage(t *testing.T) {
 	}
 }
 
+// The requests wait in the backlog of the server's port, after the tool has given up on that server.
+func TestServerWithoutDescriptorsUndoesNoSettingLater(t *testing.T) {
+	scenario(t, "one-group", func(w *world) {
+		repair, rng := noDescriptors(w.serverIn("follower"), nil), w.random("values")
+		for range 4 {
+			w.connectOperator()
+			changeSettings(w, rng)
+		}
+		repair()
+		w.awaitHealth()
+		w.verify("the key-value setting")
+	})
+}
+
 func TestFullFollowerHoldsUpNeitherRetentionNorCompaction(t *testing.T) {
 	for _, percent := range []int{88, 100} {
 		scenario(t, "one-group,compacted,timed", func(w *world) {
