@@ -6,6 +6,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -167,6 +168,31 @@ func TestWayBackOfServerWithMirror(t *testing.T) {
 	source.awaitOutput(true, "is in use", finishUpgrade...)
 	awaitFormat(t, dataformat.Current, source, standby)
 	copies()
+}
+
+// The last release restores a backup that was made before the upgrade was finished. This version restores the settings of the data, too.
+func TestWayBackThroughBackup(t *testing.T) {
+	t.Parallel()
+	old, current, archive := lastRelease(t), goddard(t), "file://"+t.TempDir()
+	s := prepare(t, setup{command: "server", set: []string{"mappedFileSizeCommitLog=8388608", "enablePropertyFilter=true"}})
+	s.args[0] = old
+	s.startReady()
+	s.restartAs(current)
+	s.awaitOutput(true, "", "produce", "orders", "first-order")
+	s.restart() // saves how long the upgrade has waited
+	s.awaitOutput(true, "", "backup", "create", archive)
+	for program, filters := range map[string]string{old: "false", current: "true"} {
+		restored := prepare(t, setup{command: "server"})
+		if out, err := exec.CommandContext(t.Context(), program, "backup", "restore", archive, "--data", restored.data).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", program, err, out)
+		}
+		restored.args[0] = program
+		restored.startReady()
+		restored.awaitOutput(true, "first-order", "consume", "orders")
+		if got := restored.setting("enablePropertyFilter"); got != filters {
+			t.Errorf("%s: enablePropertyFilter=%s, want %s", program, got, filters)
+		}
+	}
 }
 
 // startUpgraded starts a server on a directory that looks like that of an earlier release.

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package migration
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/config"
+)
+
+func TestPlanHasAllSettingsOfTheData(t *testing.T) {
+	t.Parallel()
+	p := Plan{Source: &Source{Settings: map[string]string{"listenPort": "10911"}}}
+	for _, key := range config.DataKeys() {
+		p.Source.Settings[key] = "false"
+	}
+	script := strings.Join(p.writeSettings(), "\n")
+	for key := range p.Source.Settings {
+		if got := strings.Contains(script, " "+key+"="); got != (key != "listenPort") {
+			t.Errorf("%s is in the plan: %t", key, got)
+		}
+	}
+}
