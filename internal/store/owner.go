@@ -58,7 +58,8 @@ type Group interface {
 	Refusal() error
 	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired, because the disk is
 	// full or the store too large. It can take some time.
-	MayRemoveEarly() int64
+	// With diskFull false, the store is larger than fileReservedBytes, which another master would not change.
+	MayRemoveEarly(diskFull bool) int64
 	// HasSuccessor reports whether this broker is the master, and another one could be elected. It does not block.
 	HasSuccessor() bool
 	// Damaged is called by Open when it finds that records are missing from a physical offset on that had been on disk: see Store.Damage.
@@ -115,9 +116,9 @@ func (NoState) Cleaned()                 {}
 // NoGroup implements Group for a store that cannot ask other brokers.
 type NoGroup struct{}
 
-func (NoGroup) Refusal() error         { return nil }
-func (NoGroup) HasSuccessor() bool     { return false }
-func (NoGroup) MayRemoveEarly() int64  { return math.MaxInt64 }
-func (NoGroup) Damaged(int64) error    { return nil }
-func (NoGroup) KnownDamage(int64) bool { return false }
-func (NoGroup) Repair(int64) error     { return ErrNoMessage }
+func (NoGroup) Refusal() error            { return nil }
+func (NoGroup) HasSuccessor() bool        { return false }
+func (NoGroup) MayRemoveEarly(bool) int64 { return math.MaxInt64 }
+func (NoGroup) Damaged(int64) error       { return nil }
+func (NoGroup) KnownDamage(int64) bool    { return false }
+func (NoGroup) Repair(int64) error        { return ErrNoMessage }

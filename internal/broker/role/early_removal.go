@@ -13,10 +13,10 @@ import (
 // a broker whose disk has space.
 const handOverWait = 5 * time.Second
 
-// mayRemoveEarly returns the physical offset up to which messages may be removed before they are expired, because the disk is full. Only the
+// mayRemoveEarly returns the physical offset up to which messages may be removed before they are expired, see store.Group. Only the
 // master decides that. If another broker of the group removed them, and became the master later, consumers would miss messages that the
 // others still have. The cleaner of the store calls it.
-func (f *failover) mayRemoveEarly() int64 {
+func (f *failover) mayRemoveEarly(diskFull bool) int64 {
 	if f.mirroring.Load() { // a mirror has no master. A planned cut-over names the messages that only the source has
 		return math.MaxInt64
 	}
@@ -30,7 +30,7 @@ func (f *failover) mayRemoveEarly() int64 {
 		return info.LogBegin
 	}
 	advice, _ := f.vitals.currentAdvice()
-	if advice.RoomElsewhere { // that broker becomes the master instead
+	if diskFull && advice.RoomElsewhere { // that broker becomes the master instead
 		return 0
 	}
 	f.mu.Lock()

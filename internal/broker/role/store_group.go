@@ -6,11 +6,11 @@ package role
 // storeGroup implements store.Group for a group with controllers.
 type storeGroup struct{ f *failover }
 
-func (g storeGroup) Refusal() error                { return g.f.refusalOfGroup() }
-func (g storeGroup) MayRemoveEarly() int64         { return g.f.mayRemoveEarly() }
-func (g storeGroup) Damaged(offset int64) error    { return g.f.damaged(offset) }
-func (g storeGroup) KnownDamage(offset int64) bool { return g.f.lostLog.Contains(offset) }
-func (g storeGroup) Repair(offset int64) error     { return g.f.repair(offset) }
+func (g storeGroup) Refusal() error                     { return g.f.refusalOfGroup() }
+func (g storeGroup) MayRemoveEarly(diskFull bool) int64 { return g.f.mayRemoveEarly(diskFull) }
+func (g storeGroup) Damaged(offset int64) error         { return g.f.damaged(offset) }
+func (g storeGroup) KnownDamage(offset int64) bool      { return g.f.lostLog.Contains(offset) }
+func (g storeGroup) Repair(offset int64) error          { return g.f.repair(offset) }
 
 func (g storeGroup) HasSuccessor() bool {
 	f := g.f

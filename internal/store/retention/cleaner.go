@@ -57,7 +57,7 @@ type Options struct {
 	Free func(end int64) (keep bool)
 	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired. It can take some
 	// time. nil: there is no limit.
-	MayRemoveEarly func() int64
+	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // nil: none
 	// Removed is called after messages were removed, and Cleaned at the end of a round in which that happened. Both may
 	// be nil.
@@ -112,6 +112,7 @@ type round struct {
 	kept       error                    // why the tier or the broker needs the first log file, which would be removed otherwise
 	removed    bool                     // messages were removed
 	earlyEnd   *int64                   // result of MayRemoveEarly; nil: not needed yet
+	earlyCause Cause                    // for which earlyEnd applies
 }
 
 // Clean does one round of cleaning. It hides expired messages of topics with their own retention time, removes log
@@ -274,8 +275,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	if c.o.MayRemoveEarly == nil {
 		return why
 	}
-	if r.earlyEnd == nil {
-		r.earlyEnd = new(c.o.MayRemoveEarly())
+	if r.earlyEnd == nil || r.earlyCause != why {
+		r.earlyEnd, r.earlyCause = new(c.o.MayRemoveEarly(why == CauseDisk)), why
 	}
 	if next <= *r.earlyEnd {
 		return why
