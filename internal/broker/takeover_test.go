@@ -56,6 +56,11 @@ func TestTopicThatAJavaMasterHasCreatedAgain(t *testing.T) {
 	}
 	slave.copyLog(master)
 	slave.noError(slave.state.CopyNow(t.Context(), java))
+	withoutLog := start(t)
+	for name := range want {
+		withoutLog.topic(func(c *protocol.TopicConfig) { c.TopicName = name })
+	}
+	slave.noError(slave.state.CopyNow(t.Context(), undated{rocketMQ4{withoutLog, protocol.RequestCodeNotSupported}})) // deletes nothing
 	for _, when := range []string{"at once", "after a restart"} {
 		for name, ends := range want {
 			if got := [2]int64{slave.store.NextOffset(name, 0), slave.store.NextOffset(name, 1)}; got != ends {

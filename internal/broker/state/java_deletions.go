@@ -77,6 +77,9 @@ func (s *State) removeJavaDeletions(ctx context.Context, m Master, last bool) er
 			return nil
 		}
 		at, alive, err := s.findDeletion(ctx, m, name, dispatched)
+		if isRefusal(err) { // one topic must not stop the copy of all tables. A planned move names it
+			return nil
+		}
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		for _, id := range alive {
@@ -110,6 +113,10 @@ func (s *State) dispatchedAt(ctx context.Context, m Master) (int64, error) {
 	behind, err := strconv.ParseInt(info.Table["dispatchBehindBytes"], 10, 64)
 	if err != nil {
 		return 0, fmt.Errorf("read dispatchBehindBytes of the master: %w", err)
+	}
+	const framing = 48 // that a DLedger log has between two records
+	if theirs, err := strconv.ParseInt(info.Table["commitLogMaxOffset"], 10, 64); err != nil || theirs+framing < end {
+		return 0, nil // the master has lost messages, which is no deletion
 	}
 	return end - max(behind, 0), nil
 }

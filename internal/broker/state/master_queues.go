@@ -7,6 +7,7 @@ package state
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -28,6 +29,12 @@ func QueuesAt(ctx context.Context, m Master, topic string) (stats protocol.Topic
 		return stats, fmt.Errorf("get the offsets of topic %s: %w", topic, err)
 	}
 	return stats, nil
+}
+
+// isRefusal reports whether a master has answered with an error that a repeated request would get again.
+func isRefusal(err error) bool {
+	_, answered := errors.AsType[*protocol.Error](err)
+	return answered && !protocol.HasCode(err, protocol.SystemBusy)
 }
 
 // OffsetAt adds a queue to a request such as GET_MAX_OFFSET, and returns the offset in the response of a master.

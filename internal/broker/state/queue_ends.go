@@ -172,7 +172,7 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 			continue
 		}
 		stats, err := QueuesAt(ctx, m, name)
-		if _, refused := errors.AsType[*protocol.Error](err); refused && !protocol.HasCode(err, protocol.SystemBusy) {
+		if isRefusal(err) {
 			continue
 		}
 		if err != nil {
