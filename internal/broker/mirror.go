@@ -18,7 +18,7 @@ import (
 func (b *Broker) createMirror(_ context.Context, d *Deps) error {
 	if cfg := b.cfg.Load(); d.Mirror != nil {
 		b.mirror = mirror.New(mirror.Deps{
-			Inherit: func(settings map[string]string) error { _, err := b.inherited.Adopt(settings); return err },
+			Inherit: b.inherited.Adopt,
 			Site:    *d.Mirror, Logger: b.log, FS: d.inventory.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, FileSize: cfg.Store.LogFileBytes,
 			TierURL: cfg.Tier.URL, Format: b.format, State: b.state, Tier: b.tier.Tier, Java: javasource.Open,
 		})

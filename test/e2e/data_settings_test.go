@@ -11,6 +11,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+func TestCutoverNamesOtherDataSetting(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source := start(t, setup{command: "server", set: []string{"mappedFileSizeCommitLog=8388608", "enablePropertyFilter=true"}})
+		standby := prepareStandby(t, source, "--set", "enablePropertyFilter=false")
+		standby.startReady()
+		promote := []string{"mirror", "promote", "--settle", "1s", "--yes"}
+		standby.awaitOutput(false, "enablePropertyFilter is true at the source, and false at the copy", promote...)
+		standby.args = append(standby.args, "--set", "enablePropertyFilter=true")
+		standby.restart()
+		standby.awaitOutput(true, "", promote...)
+	})
+}
+
 func TestCopiesInheritDataSettings(t *testing.T) {
 	virtual.Test(t, testCopiesInheritDataSettings)
 }

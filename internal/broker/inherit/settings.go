@@ -64,9 +64,10 @@ type Settings[T any] struct {
 	d        Deps[T]
 	keys     []string
 	defaults map[string]string
-	master   atomic.Pointer[state.Master] // nil until the tables were copied
-	changed  chan struct{}                // has an element after a change here, or at the master
-	reopen   chan string                  // has the key of an inherited setting that is read at the start only
+	master   atomic.Pointer[state.Master]        // nil until the tables were copied
+	left     atomic.Pointer[[]config.Difference] // after the last Adopt
+	changed  chan struct{}                       // has an element after a change here, or at the master
+	reopen   chan string                         // has the key of an inherited setting that is read at the start only
 
 	mu           vsync.Mutex
 	values       map[string]string // as last seen in Config
@@ -198,10 +199,10 @@ func (s *Settings[T]) setLocked(key, value, why string) bool {
 // ErrReopen means that the log must not be copied before the broker is opened again, see AwaitReopen.
 var ErrReopen = errors.New("the broker is opened again with the settings of its master")
 
-// Adopt takes over the settings of the master, by key. It returns the differences that remain. The error is ErrReopen.
-func (s *Settings[T]) Adopt(master map[string]string) (left []config.Difference, err error) {
+// Adopt takes over the settings of the master, by key. The error is ErrReopen.
+func (s *Settings[T]) Adopt(master map[string]string) (err error) {
 	if s.d.Leads() { // a late response
-		return nil, nil
+		return nil
 	}
 	if checks, found := master[migration.CheckLimit]; found {
 		master = maps.Clone(master)
@@ -220,11 +221,12 @@ func (s *Settings[T]) Adopt(master map[string]string) (left []config.Difference,
 				}
 			}
 		}
-		if left = config.DataDifferences(master, s.valuesIn(s.d.Config.Load())); len(left) > 0 && err == nil {
+		left := config.DataDifferences(master, s.valuesIn(s.d.Config.Load()))
+		if s.left.Store(&left); len(left) > 0 && err == nil {
 			s.differing.FailedBecause(s.d.Logger, slog.LevelWarn, "this broker would not behave as its master does if it took over", differenceError(left))
 		}
 	})
-	return left, err
+	return err
 }
 
 // inheritedLocked returns the value that a setting gets from a master, and whether it gets one.

@@ -72,19 +72,18 @@ func (b *broker) serve(_ context.Context, _ time.Duration, req *remoting.Command
 }
 
 // copies adopts the settings of a master, and opens the broker again if it asks for that.
-func (b *broker) copies(master map[string]string) []config.Difference {
-	left, err := b.Adopt(master)
+func (b *broker) copies(master map[string]string) {
+	err := b.Adopt(master)
 	if errors.Is(err, ErrReopen) {
 		b.AwaitReopen(b.t.Context())
 		d := b.d
 		d.Config, d.Reopened = config.NewLive(*d.Config.Configured()), true
 		b.Settings = Open(d)
-		left, err = b.Adopt(master)
+		err = b.Adopt(master)
 	}
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	return left
 }
 
 func (b *broker) has(when, settings string) {
@@ -100,23 +99,24 @@ func TestAdopt(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		master, own, want string
-		differences       int
+		differs           bool
 	}{
 		"not set here":          {master: "enablePropertyFilter=true messageDelayLevel=5s", want: "enablePropertyFilter=true messageDelayLevel=5s"},
 		"of the machine":        {master: "listenPort=7", want: "listenPort=0"},
-		"own value":             {master: "messageDelayLevel=5s", own: "messageDelayLevel=9s", want: "messageDelayLevel=9s", differences: 1},
-		"own default":           {master: "fileReservedTime=100", own: "fileReservedTime=72", want: "fileReservedTime=72", differences: 1},
+		"own value":             {master: "messageDelayLevel=5s", own: "messageDelayLevel=9s", want: "messageDelayLevel=9s", differs: true},
+		"own default":           {master: "fileReservedTime=100", own: "fileReservedTime=72", want: "fileReservedTime=72", differs: true},
 		"own value allows more": {master: "fileReservedTime=100", own: "fileReservedTime=1000", want: "fileReservedTime=1000"},
 		"longer retention":      {master: "fileReservedTime=100", want: "fileReservedTime=100"},
 		"shorter retention":     {master: "fileReservedTime=1", want: "fileReservedTime=72"},
 		"index":                 {master: "enableLmq=true", want: "enableLmq=true"},
 		"index switched off":    {master: "enableLmq=true", own: "enableLmq=false", want: "enableLmq=true"},
-		"invalid here":          {master: "transactionCheckMax=many", want: "transactionCheckMax=15", differences: 1},
+		"invalid here":          {master: "transactionCheckMax=many", want: "transactionCheckMax=15", differs: true},
 		"Java during a move":    {master: "transactionCheckMax=1000000020", want: "transactionCheckMax=20"},
 	} {
 		b := newBroker(t, row.own)
-		if left := b.copies(parse(row.master)); len(left) != row.differences {
-			t.Errorf("%s: differences %v, want %d", name, left, row.differences)
+		b.copies(parse(row.master))
+		if err := b.Table().Lacks(); (err != nil) != row.differs {
+			t.Errorf("%s: the copy lacks: %v", name, err)
 		}
 		b.has(name, row.want)
 		b.deps.Decides = true

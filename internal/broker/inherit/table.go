@@ -47,7 +47,7 @@ func (s *Settings[T]) Table() state.Table {
 			s.master.Store(&m)
 			return s.Fetch(ctx, m.Call)
 		},
-		Follow: s.follow, Run: s.lead, Compare: s.compare, LackKind: protocol.LackSettings,
+		Follow: s.follow, Run: s.lead, Compare: s.compare, Lacks: s.lacks, LackKind: protocol.LackSettings,
 		Backup: func(to *state.Backup) {
 			if values := s.current().Values; len(values) > 0 { // a restored broker has no own ones yet
 				to.Files[fileName] = encode(content{Values: values})
@@ -67,21 +67,21 @@ func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
 
 // Fetch asks a master for its settings, and adopts them. A master that refuses to show them can still be copied.
 func (s *Settings[T]) Fetch(ctx context.Context, master Call) error {
-	_, err := s.fetch(ctx, master)
+	err := s.fetch(ctx, master)
 	if protocol.HasCode(err, protocol.RequestCodeNotSupported) || protocol.HasCode(err, protocol.NoPermission) || protocol.HasCode(err, protocol.SystemError) {
 		return nil // compare reports it
 	}
 	return err
 }
 
-func (s *Settings[T]) fetch(ctx context.Context, master Call) ([]config.Difference, error) {
+func (s *Settings[T]) fetch(ctx context.Context, master Call) error {
 	var properties []config.Property
 	resp, err := master(ctx, requestTimeout, &remoting.Command{Code: protocol.GetBrokerConfig})
 	if err == nil {
 		properties, err = config.ParseProperties(resp.Body)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("get the settings of the master: %w", err)
+		return fmt.Errorf("get the settings of the master: %w", err)
 	}
 	values := map[string]string{}
 	for _, p := range properties {
@@ -90,12 +90,15 @@ func (s *Settings[T]) fetch(ctx context.Context, master Call) ([]config.Differen
 	return s.Adopt(values)
 }
 
-func (s *Settings[T]) compare(ctx context.Context, m state.Master) error {
-	left, err := s.fetch(ctx, m.Call)
-	if err != nil || len(left) == 0 {
-		return err
+// compare brings the result of lacks up to date.
+func (s *Settings[T]) compare(ctx context.Context, m state.Master) error { return s.fetch(ctx, m.Call) }
+
+// lacks names the differences from the last master. It does not block.
+func (s *Settings[T]) lacks() error {
+	if left := s.left.Load(); left != nil && len(*left) > 0 && !s.d.Leads() {
+		return differenceError(*left)
 	}
-	return differenceError(left)
+	return nil
 }
 
 func differenceError(differences []config.Difference) error {
