@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // Up to twenty members join and leave a group all the time. No message is lost. Only messages whose handler runs while their
@@ -80,7 +81,10 @@ func TestTwentyMembersComeAndGo(t *testing.T) {
 
 // Brokers stop and start again while two members consume in order. The order of each key is kept, and nothing is lost.
 func TestOrderlyGroupWhileBrokersRestart(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testOrderlyGroupWhileBrokersRestart)
+}
+
+func testOrderlyGroupWhileBrokersRestart(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	p := producer(t, c, client.SendTimeout(patience))
 	setTopic(t, newAdmin(t, c), admin.Target{}, "Restarts", 2)

@@ -25,6 +25,8 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // These tests run against Goddard's own name server and broker in this process.
@@ -32,11 +34,20 @@ import (
 // patience is how long tests wait for what has to happen.
 const patience = time.Minute
 
+// connectTo returns the option that connects a client to a cluster. In real time, the client keeps its own dialer.
+func connectTo(t *testing.T, c *testcluster.Cluster) client.Option {
+	servers := client.NameServers(c.NameServerText())
+	if virtual.Active(t) {
+		return client.Options(servers, client.Dialer(testport.Dialer(t)))
+	}
+	return servers
+}
+
 // producer returns a producer that is closed when the test ends. Without TryTimeout, a busy machine does not cause second copies of messages.
 func producer(t *testing.T, c *testcluster.Cluster, options ...client.ProducerOption) *client.Producer {
 	t.Helper()
 	p, err := client.NewProducer(append([]client.ProducerOption{
-		client.NameServers(c.NameServerText()), client.SendTimeout(patience), client.TryTimeout(0), client.CallTimeout(patience),
+		connectTo(t, c), client.SendTimeout(patience), client.TryTimeout(0), client.CallTimeout(patience),
 	}, options...)...)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +59,7 @@ func producer(t *testing.T, c *testcluster.Cluster, options ...client.ProducerOp
 // readAll returns all messages of a topic.
 func readAll(t *testing.T, c *testcluster.Cluster, topic string, options ...client.ReaderOption) []*client.Received {
 	t.Helper()
-	r, err := client.NewReader(topic, append([]client.ReaderOption{client.NameServers(c.NameServerText()), client.UntilEnd()}, options...)...)
+	r, err := client.NewReader(topic, append([]client.ReaderOption{connectTo(t, c), client.UntilEnd()}, options...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -351,7 +362,7 @@ func consumer(t *testing.T, c *testcluster.Cluster, group, topic string, handler
 func member(t *testing.T, c *testcluster.Cluster, group string, options ...client.ConsumerOption) *client.Consumer {
 	t.Helper()
 	m, err := client.NewConsumer(group, append([]client.ConsumerOption{
-		client.NameServers(c.NameServerText()),
+		connectTo(t, c),
 		client.StartAt(client.Beginning()), client.CommitInterval(50 * time.Millisecond), client.CallTimeout(patience),
 	}, options...)...)
 	if err != nil {

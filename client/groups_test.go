@@ -19,12 +19,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newAdmin(t *testing.T, c *testcluster.Cluster) *admin.Conn {
 	t.Helper()
-	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}})
+	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Dial: testport.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -29,8 +31,7 @@ func TestPullLeavesFailedBroker(t *testing.T) {
 		{"frozen master, another is elected", false, silence, false},
 		{"frozen master, a call has timed out", false, silence, true},
 	} {
-		t.Run(test.situation, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, test.situation, func(t *testing.T) {
 			s := newScripted(t, "a")
 			first, other := s.brokers["a"], newScriptedServer(t, "other")
 			var brokers atomic.Pointer[map[int64]string]
@@ -67,7 +68,7 @@ func TestPullLeavesFailedBroker(t *testing.T) {
 			}
 			failed.on(protocol.HeartBeat, silence)
 
-			r, err := NewReader("T", NameServers(s.ns.addr), StartAt(Beginning()), PullHold(time.Hour))
+			r, err := NewReader("T", NameServers(s.ns.addr), Dialer(testport.Dialer(t)), StartAt(Beginning()), PullHold(time.Hour))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -23,7 +25,7 @@ import (
 // reader returns a reader that is closed when the test ends.
 func (s *scripted) reader(options ...ReaderOption) *Reader {
 	s.t.Helper()
-	r, err := NewReader("T", append([]ReaderOption{NameServers(s.ns.addr), CallTimeout(time.Minute)}, options...)...)
+	r, err := NewReader("T", append([]ReaderOption{NameServers(s.ns.addr), Dialer(testport.Dialer(s.t)), CallTimeout(time.Minute)}, options...)...)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -293,8 +295,7 @@ func TestReaderStartErrors(t *testing.T) {
 		{"the broker does not tell the begin", func(s *scripted) { s.brokers["a"].on(protocol.GetMinOffset, code(protocol.SystemError)) }, CodeSystemError},
 		{"the broker does not answer", func(s *scripted) { s.brokers["a"].on(protocol.GetMinOffset, silence) }, CodeTimeout},
 	} {
-		t.Run(test.situation, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, test.situation, func(t *testing.T) {
 			s := newScripted(t, "a").withMessages(0, "a")
 			test.change(s)
 			r := s.reader(CallTimeout(5*time.Second), ReadQueues(queue0)) // long enough for what is answered

@@ -4,13 +4,13 @@
 package client
 
 import (
-	"net"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -48,10 +48,7 @@ func newScripted(t testing.TB, brokers ...string) *scripted {
 
 func newScriptedServer(t testing.TB, name string) *scriptedServer {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	s := &scriptedServer{name: name, addr: l.Addr().String(), answer: map[int32]func(*remoting.Exchange){}}
 	s.server = remoting.NewServer(s, remoting.DefaultConfig())
 	served := make(chan error, 1)

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // A producer ends with open transactions, and the brokers are restarted. Another producer of the group, which sends
@@ -105,8 +106,9 @@ func TestBrokerRestartsDuringTransaction(t *testing.T) {
 	}
 }
 
-func TestRecallBeforeDelivery(t *testing.T) {
-	t.Parallel()
+func TestRecallBeforeDelivery(t *testing.T) { virtual.Test(t, testRecallBeforeDelivery) }
+
+func testRecallBeforeDelivery(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Broker: func(b *broker.Config) { b.Timer.Recall = true }})
 	p := producer(t, c)
 	later := send(t, p, &client.Message{Topic: "Reminders", Body: []byte("later"), Delivery: client.At(time.Now().Add(time.Hour))})

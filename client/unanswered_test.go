@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -110,8 +111,7 @@ func TestProgressRequestIsRetriedAfterTimeout(t *testing.T) {
 func TestBrokerRestartWhileConsuming(t *testing.T) {
 	t.Parallel()
 	for _, brokers := range []int{1, 2} {
-		t.Run(fmt.Sprintf("one of %d brokers", brokers), func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, fmt.Sprintf("one of %d brokers", brokers), func(t *testing.T) {
 			c := testcluster.Start(t, testcluster.Config{Brokers: brokers})
 			setTopic(t, newAdmin(t, c), admin.Target{}, "Restarts", 4)
 			p := producer(t, c, client.SendRetries(1000))

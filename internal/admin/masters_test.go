@@ -20,14 +20,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // One of two groups has lost its master. Changes name the group, because it does not have them.
 func TestChangesOfAGroupWithoutAMaster(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testChangesOfAGroupWithoutAMaster)
+}
+
+func testChangesOfAGroupWithoutAMaster(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2, Slaves: 1})
 	a, ctx := open(t, c.NameServerText()), t.Context()
 	topic, group := protocol.NewTopicConfig("T"), protocol.NewSubscriptionGroupConfig("G")
@@ -95,12 +100,13 @@ func TestChangeWhileTheMasterMoves(t *testing.T) {
 }
 
 // The broker whose address is in an offset id does not respond. That does not mean that the message does not exist.
-func TestOffsetIDOfAFrozenBroker(t *testing.T) {
-	t.Parallel()
+func TestOffsetIDOfAFrozenBroker(t *testing.T) { virtual.Test(t, testOffsetIDOfAFrozenBroker) }
+
+func testOffsetIDOfAFrozenBroker(t *testing.T) {
 	c, frozen := testcluster.Start(t, testcluster.Config{}), testcluster.StartFreezer(t)
 	frozen.Freeze(func(int32) bool { return true })
 	frozen.Register(t, c.NameServers[0].Addr, "DefaultCluster", "second", "T", "U")
-	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Timeout: time.Second})
+	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Timeout: time.Second, Dial: testport.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,8 +118,9 @@ func TestOffsetIDOfAFrozenBroker(t *testing.T) {
 }
 
 // The master whose address is in an offset id is frozen, and its slave becomes the master while the request waits.
-func TestOffsetIDAtTheNextMaster(t *testing.T) {
-	t.Parallel()
+func TestOffsetIDAtTheNextMaster(t *testing.T) { virtual.Test(t, testOffsetIDAtTheNextMaster) }
+
+func testOffsetIDAtTheNextMaster(t *testing.T) {
 	c, frozen := testcluster.Start(t, testcluster.Config{Slaves: 1}), testcluster.StartFreezer(t)
 	frozen.Freeze(func(int32) bool { return true })
 	master, slave := c.Brokers[0], c.Slaves[0]
@@ -147,7 +154,7 @@ func TestOffsetIDAtTheNextMaster(t *testing.T) {
 				replace()
 				addr = frozen.Addr
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+			return testport.Dialer(t)(ctx, addr)
 		},
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -66,8 +67,7 @@ func TestDamagedFieldWithoutChecksum(t *testing.T) {
 		{"higher queue offset at the master of two", 2, 0, message.PosQueueOffset + 6, true},
 		{"queue offset 0 at the master of two", 2, 0, message.PosQueueOffset + 7, true},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, tt.name, func(t *testing.T) {
 			g := startReplicas(t, tt.brokers)
 			for _, body := range bodies {
 				g.accepts(g.replicas[0], body)
@@ -97,8 +97,9 @@ func TestDamagedFieldWithoutChecksum(t *testing.T) {
 }
 
 // The master was killed, and has loaded the damaged record into memory at its start.
-func TestDamagedFieldInMemory(t *testing.T) {
-	t.Parallel()
+func TestDamagedFieldInMemory(t *testing.T) { virtual.Test(t, testDamagedFieldInMemory) }
+
+func testDamagedFieldInMemory(t *testing.T) {
 	g := startReplicas(t, 3)
 	g.accepts(g.replicas[0], "first message")
 	checkpoint := filepath.Join(g.replicas[0].cfg.Store.Root, "checkpoint")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -76,7 +77,7 @@ func TestDamagedQueueEntry(t *testing.T) {
 		{"normal, with a damaged record", "T", "TAGS=a", bodies[1:2]},
 		{"delayed", protocol.TopicSchedule, "DELAY=1", nil},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
+		virtual.Run(t, tt.name, func(t *testing.T) {
 			g := startReplicas(t, 2, func(c *Config) { c.Send.DelayLevels = "2s" })
 			for _, body := range bodies {
 				g.replicas[0].send(g.topic, body, props(tt.properties))
@@ -94,7 +95,10 @@ func TestDamagedQueueEntry(t *testing.T) {
 
 // A slave has no index of timed messages. It reads them from their queue when it becomes the master.
 func TestDamagedQueueEntryOfATimedMessage(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDamagedQueueEntryOfATimedMessage)
+}
+
+func testDamagedQueueEntryOfATimedMessage(t *testing.T) {
 	g := startReplicas(t, 2)
 	bodies := []string{"first message", "second message", "third message"}
 	for _, body := range bodies {
@@ -113,7 +117,10 @@ func TestDamagedQueueEntryOfATimedMessage(t *testing.T) {
 }
 
 func TestDamagedQueueEntryOfAHalfMessage(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDamagedQueueEntryOfAHalfMessage)
+}
+
+func testDamagedQueueEntryOfAHalfMessage(t *testing.T) {
 	g := startReplicas(t, 2)
 	bodies := []string{"first message", "second message", "third message"}
 	var halves []half

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -314,8 +315,9 @@ func TestWindowShrinks(t *testing.T) {
 	isNew(t, r.send(large, "a", props("UNIQ_KEY=U0")))
 }
 
-func TestWindowSurvivesFailover(t *testing.T) {
-	t.Parallel()
+func TestWindowSurvivesFailover(t *testing.T) { virtual.Test(t, testWindowSurvivesFailover) }
+
+func testWindowSurvivesFailover(t *testing.T) {
 	g := startReplicas(t, 2)
 	old, next := g.replicas[0], g.replicas[1]
 	old.success(protocol.UpdateAndCreateTopic, topicExt(g.topic, ext{"attributes": "+dedup.window=1h"}))

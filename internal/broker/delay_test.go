@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -82,7 +83,10 @@ func TestDelayedMessageWakesAHeldPull(t *testing.T) {
 }
 
 func TestDelayedMessageSurvivesARestart(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDelayedMessageSurvivesARestart)
+}
+
+func testDelayedMessageSurvivesARestart(t *testing.T) {
 	r := start(t)
 	topic := r.topic()
 	r.send(topic, "later", props("DELAY=1"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -109,7 +110,10 @@ func TestFailedDeletionIsFinishedBeforeTheNameIsUsedAgain(t *testing.T) {
 }
 
 func TestDeletedLiteTopicsDoNotReturnAtReplicas(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDeletedLiteTopicsDoNotReturnAtReplicas)
+}
+
+func testDeletedLiteTopicsDoNotReturnAtReplicas(t *testing.T) {
 	master, slave := startGroup(t, lightQueues)
 	for _, parent := range []string{"kept", "again", "gone"} {
 		master.liteParent(parent)

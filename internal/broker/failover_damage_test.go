@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -28,8 +29,9 @@ func damageLog(t *testing.T, r *replica, text string) {
 
 // A message is damaged everywhere, and consumers have skipped it. Later the next one is damaged, only at the master. A new replica copies that
 // from the master all the same.
-func TestDamageBehindALostMessage(t *testing.T) {
-	t.Parallel()
+func TestDamageBehindALostMessage(t *testing.T) { virtual.Test(t, testDamageBehindALostMessage) }
+
+func testDamageBehindALostMessage(t *testing.T) {
 	g := startReplicas(t, 2)
 	for _, body := range []string{"first message", "second message", "third message", "fourth message"} {
 		g.accepts(g.replicas[0], body)
@@ -52,8 +54,9 @@ func TestDamageBehindALostMessage(t *testing.T) {
 
 // A client ends transactions at offsets where no message begins. The master does not take that for damage, which it would look for at the
 // other brokers, and store that they have no copy.
-func TestTransactionAtAWrongOffset(t *testing.T) {
-	t.Parallel()
+func TestTransactionAtAWrongOffset(t *testing.T) { virtual.Test(t, testTransactionAtAWrongOffset) }
+
+func testTransactionAtAWrongOffset(t *testing.T) {
 	g := startReplicas(t, 2)
 	master := g.replicas[0]
 	g.accepts(master, "first message")
@@ -69,8 +72,9 @@ func TestTransactionAtAWrongOffset(t *testing.T) {
 }
 
 // A slave asks for damage at offsets within undamaged messages. The master does not take them for lost.
-func TestDamagedLogAtAWrongOffset(t *testing.T) {
-	t.Parallel()
+func TestDamagedLogAtAWrongOffset(t *testing.T) { virtual.Test(t, testDamagedLogAtAWrongOffset) }
+
+func testDamagedLogAtAWrongOffset(t *testing.T) {
 	g := startReplicas(t, 2)
 	alone := start(t)
 	alone.send(alone.topic(), "first message", nil)
@@ -98,8 +102,9 @@ func TestDamagedLogAtAWrongOffset(t *testing.T) {
 }
 
 // A follower compares the end of its log with that of the master, which is damaged. The master gets the message from the follower.
-func TestFollowerOfADamagedMaster(t *testing.T) {
-	t.Parallel()
+func TestFollowerOfADamagedMaster(t *testing.T) { virtual.Test(t, testFollowerOfADamagedMaster) }
+
+func testFollowerOfADamagedMaster(t *testing.T) {
 	g := startReplicas(t, 2)
 	for _, body := range []string{"first message", "second message", "third message"} {
 		g.accepts(g.replicas[0], body)
@@ -118,8 +123,9 @@ func TestFollowerOfADamagedMaster(t *testing.T) {
 }
 
 // The same message is damaged in both logs, but not the same byte.
-func TestLogsAreDamagedDifferently(t *testing.T) {
-	t.Parallel()
+func TestLogsAreDamagedDifferently(t *testing.T) { virtual.Test(t, testLogsAreDamagedDifferently) }
+
+func testLogsAreDamagedDifferently(t *testing.T) {
 	g := startReplicas(t, 2)
 	for _, body := range []string{"first message", "second message", "third message"} {
 		g.accepts(g.replicas[0], body)
@@ -138,8 +144,9 @@ func TestLogsAreDamagedDifferently(t *testing.T) {
 }
 
 // Damage of the last messages is found after a crash. The follower copies them from the master.
-func TestDamagedFollower(t *testing.T) {
-	t.Parallel()
+func TestDamagedFollower(t *testing.T) { virtual.Test(t, testDamagedFollower) }
+
+func testDamagedFollower(t *testing.T) {
 	g := startReplicas(t, 2)
 	master, follower := g.replicas[0], g.replicas[1]
 	for _, body := range []string{"first message", "second message", "third message"} {
@@ -274,8 +281,9 @@ func TestMissingFilesAreReported(t *testing.T) {
 
 // A single broker has continued with a damaged log, and another one replaces it later. It removes what follows the damage, to copy it again.
 // Until then it must not be elected.
-func TestDamagedMasterIsReplaced(t *testing.T) {
-	t.Parallel()
+func TestDamagedMasterIsReplaced(t *testing.T) { virtual.Test(t, testDamagedMasterIsReplaced) }
+
+func testDamagedMasterIsReplaced(t *testing.T) {
 	g := startReplicas(t, 1)
 	only := g.replicas[0]
 	for _, body := range []string{"first message", "second message", "third message"} {

@@ -14,13 +14,17 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // All replicas lose power. The next master does not know from its disk how far its log was readable, so the queue of delayed messages is short
 // until another replica has confirmed the log. Messages that were delivered before are not delivered again.
 func TestDelayedMessagesAfterPowerCut(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testDelayedMessagesAfterPowerCut)
+}
+
+func testDelayedMessagesAfterPowerCut(t *testing.T) {
 	g := startReplicas(t, 2, syncFlush)
 	other, next := g.replicas[0], g.replicas[1]
 	g.accepts(other, "a")
@@ -58,8 +62,9 @@ func TestDelayedMessagesAfterPowerCut(t *testing.T) {
 }
 
 // The disk of the master fails once. Another broker takes over, and the old master copies what may not be on its disk.
-func TestDiskOfMasterFails(t *testing.T) {
-	t.Parallel()
+func TestDiskOfMasterFails(t *testing.T) { virtual.Test(t, testDiskOfMasterFails) }
+
+func testDiskOfMasterFails(t *testing.T) {
 	var broken atomic.Bool
 	g := startWithDisk(t, 0, func(op faultfs.Op) error {
 		if op.Kind == faultfs.OpSync && strings.Contains(op.Path, "commitlog") && broken.CompareAndSwap(true, false) {
@@ -83,8 +88,9 @@ func TestDiskOfMasterFails(t *testing.T) {
 }
 
 // The disk of a follower does not work for some time. The process goes on, because it may have other brokers and a controller.
-func TestDiskOfFollowerFails(t *testing.T) {
-	t.Parallel()
+func TestDiskOfFollowerFails(t *testing.T) { virtual.Test(t, testDiskOfFollowerFails) }
+
+func testDiskOfFollowerFails(t *testing.T) {
 	var broken atomic.Bool
 	g := startWithDisk(t, 1, func(op faultfs.Op) error {
 		if strings.Contains(op.Path, "commitlog") && broken.Load() {
@@ -131,7 +137,10 @@ func TestFullDiskOfReplacedMaster(t *testing.T) {
 
 // A broker that is elected while its process has no file descriptors left keeps running, and can be the master later.
 func TestElectedWithoutFileDescriptors(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testElectedWithoutFileDescriptors)
+}
+
+func testElectedWithoutFileDescriptors(t *testing.T) {
 	var exhausted atomic.Bool
 	g := startWithDisk(t, 1, func(op faultfs.Op) error {
 		if op.Kind == faultfs.OpCreate && exhausted.Load() {
@@ -155,8 +164,9 @@ func TestElectedWithoutFileDescriptors(t *testing.T) {
 }
 
 // The disk of the only broker fails for good. It tries to find another master again and again, but logs this once.
-func TestDiskOfOnlyBrokerFails(t *testing.T) {
-	t.Parallel()
+func TestDiskOfOnlyBrokerFails(t *testing.T) { virtual.Test(t, testDiskOfOnlyBrokerFails) }
+
+func testDiskOfOnlyBrokerFails(t *testing.T) {
 	disk := faultfs.NewDisk()
 	var broken atomic.Bool
 	disk.FailWrites(func(op faultfs.Op) error {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -84,8 +85,9 @@ func TestCommitIsRemovedAtShortLivedMaster(t *testing.T) {
 
 // With asynchronous replication, a commit is lost with its master. When that is the master again, the transaction is pending. Those that
 // have ended before the removed part of the log are not.
-func TestAcknowledgedCommitIsRemoved(t *testing.T) {
-	t.Parallel()
+func TestAcknowledgedCommitIsRemoved(t *testing.T) { virtual.Test(t, testAcknowledgedCommitIsRemoved) }
+
+func testAcknowledgedCommitIsRemoved(t *testing.T) {
 	g := startReplicas(t, 2, func(c *Config) { c.Replication.AllAck, c.Replication.Replicas = false, 1 })
 	a, b := g.replicas[0], g.replicas[1]
 	h := a.sendHalf(g.topic, "P", "half", "UNIQ_KEY=K")
@@ -163,7 +165,10 @@ func TestNextMasterHasFewerDelayLevels(t *testing.T) {
 
 // A master that is cut off delivers messages, and removes them from its log later. It is elected before it gets the progress of another master.
 func TestUnconfirmedDeliveriesAreRemoved(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testUnconfirmedDeliveriesAreRemoved)
+}
+
+func testUnconfirmedDeliveriesAreRemoved(t *testing.T) {
 	g := startReplicas(t, 2, func(c *Config) { c.Send.DelayLevels = "2s" })
 	a, b := g.replicas[0], g.replicas[1]
 	a.send(g.topic, "delayed", props("DELAY=1"))

@@ -25,14 +25,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A master that is cut off from the others acknowledges nothing. When it returns, it removes what the others do not have, and follows.
-func TestIsolatedMaster(t *testing.T) {
-	t.Parallel()
+func TestIsolatedMaster(t *testing.T) { virtual.Test(t, testIsolatedMaster) }
+
+func testIsolatedMaster(t *testing.T) {
 	g := startReplicas(t, 2, func(c *Config) { c.Store.Flush = store.SyncFlush })
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "a")
@@ -89,8 +91,9 @@ func TestIsolatedMaster(t *testing.T) {
 }
 
 // A message becomes due while the master is cut off from the others. The master stores it once, although nobody confirms it for some time.
-func TestIsolatedMasterDeliversOnce(t *testing.T) {
-	t.Parallel()
+func TestIsolatedMasterDeliversOnce(t *testing.T) { virtual.Test(t, testIsolatedMasterDeliversOnce) }
+
+func testIsolatedMasterDeliversOnce(t *testing.T) {
 	g := startReplicas(t, 2)
 	master, other := g.replicas[0], g.replicas[1]
 	g.accepts(master, "a")
@@ -109,8 +112,9 @@ func TestIsolatedMasterDeliversOnce(t *testing.T) {
 
 // A transaction is committed at a master that is cut off from the others. The next master does not have the commit. So the old one must
 // accept it again when it becomes the master once more.
-func TestUnconfirmedCommitIsRepeated(t *testing.T) {
-	t.Parallel()
+func TestUnconfirmedCommitIsRepeated(t *testing.T) { virtual.Test(t, testUnconfirmedCommitIsRepeated) }
+
+func testUnconfirmedCommitIsRepeated(t *testing.T) {
 	g := startReplicas(t, 2)
 	old, next := g.replicas[0], g.replicas[1]
 	h := old.sendHalf(g.topic, "P", "committed", "UNIQ_KEY=K")
@@ -137,8 +141,9 @@ func TestUnconfirmedCommitIsRepeated(t *testing.T) {
 }
 
 // Changes of the progress of groups are not acknowledged by a master that is cut off from the others: the next one does not have them.
-func TestResetAtIsolatedMaster(t *testing.T) {
-	t.Parallel()
+func TestResetAtIsolatedMaster(t *testing.T) { virtual.Test(t, testResetAtIsolatedMaster) }
+
+func testResetAtIsolatedMaster(t *testing.T) {
 	g := startReplicas(t, 2)
 	master, other := g.replicas[0], g.replicas[1]
 	for _, group := range []string{"G", "H"} {
@@ -182,8 +187,9 @@ func TestOffsetsAtEmptyReplica(t *testing.T) {
 
 // The first master of a group is killed soon after the others have joined it. When it is elected again, it has the offsets and the queue locks
 // that it has acknowledged.
-func TestFirstMasterIsKilled(t *testing.T) {
-	t.Parallel()
+func TestFirstMasterIsKilled(t *testing.T) { virtual.Test(t, testFirstMasterIsKilled) }
+
+func testFirstMasterIsKilled(t *testing.T) {
 	g := startReplicas(t, 2)
 	master := g.replicas[0]
 	if err := master.server.Broker().groups.Update(protocol.NewSubscriptionGroupConfig("G")); err != nil {
@@ -261,8 +267,9 @@ func TestReplicaIsNotStartedAlone(t *testing.T) {
 }
 
 // An operator has made a broker the master that lacks an acknowledged message. The old master returns, removes it, and follows.
-func TestMasterThatLacksMessages(t *testing.T) {
-	t.Parallel()
+func TestMasterThatLacksMessages(t *testing.T) { virtual.Test(t, testMasterThatLacksMessages) }
+
+func testMasterThatLacksMessages(t *testing.T) {
 	g := startReplicas(t, 2)
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "a")
@@ -287,8 +294,9 @@ func TestMasterThatLacksMessages(t *testing.T) {
 }
 
 // A master fails before the deletion of a topic is confirmed. The next one removes its queues, although the others confirm the deletion late.
-func TestDeletionIsConfirmedLate(t *testing.T) {
-	t.Parallel()
+func TestDeletionIsConfirmedLate(t *testing.T) { virtual.Test(t, testDeletionIsConfirmedLate) }
+
+func testDeletionIsConfirmedLate(t *testing.T) {
 	g := startReplicas(t, 3)
 	old, next, third := g.replicas[0], g.replicas[1], g.replicas[2]
 	g.accepts(old, "a")
@@ -553,8 +561,9 @@ func TestRequestsWhileMasterStops(t *testing.T) {
 }
 
 // A replica returns after its master has removed the messages that it needs next.
-func TestReplicaWasAwayForLong(t *testing.T) {
-	t.Parallel()
+func TestReplicaWasAwayForLong(t *testing.T) { virtual.Test(t, testReplicaWasAwayForLong) }
+
+func testReplicaWasAwayForLong(t *testing.T) {
 	g := startReplicas(t, 2, removeSoon)
 	master, away := g.replicas[0], g.replicas[1]
 	g.accepts(master, "first")

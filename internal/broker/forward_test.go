@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -197,8 +198,9 @@ func TestReplacedMasterForwardsOnlyOneway(t *testing.T) {
 
 // The last messages of the old master are not readable at the new one yet. The end of a transaction waits for them, instead of not finding its
 // message.
-func TestCommitWaitsForNewMaster(t *testing.T) {
-	t.Parallel()
+func TestCommitWaitsForNewMaster(t *testing.T) { virtual.Test(t, testCommitWaitsForNewMaster) }
+
+func testCommitWaitsForNewMaster(t *testing.T) {
 	g := startReplicas(t, 1)
 	master := g.replicas[0]
 	h := master.sendHalf(g.topic, "P", "committed", "UNIQ_KEY=K")

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -97,7 +98,10 @@ func TestSingleServerNamesALostOrStaleCatalog(t *testing.T) {
 }
 
 func TestReplicaFetchesALostFileBeforeItLeads(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testReplicaFetchesALostFileBeforeItLeads)
+}
+
+func testReplicaFetchesALostFileBeforeItLeads(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	g.joinTiered(t, tiers.use)
 	next := g.joinTiered(t, tiers.use)

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -72,7 +73,10 @@ func (c liteConsumer) lags(unread, inFlight int64) {
 }
 
 func TestIdleLiteTopicsLoseTheirPopState(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testIdleLiteTopicsLoseTheirPopState)
+}
+
+func testIdleLiteTopicsLoseTheirPopState(t *testing.T) {
 	const topics = 1100
 	disk := faultfs.NewDisk()
 	r := startWith(t, testConfig(t, lightQueues, packedIndex), func(d *Deps) { d.FS = disk })

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -61,8 +62,9 @@ func TestPopSurvivesRestartAndCrash(t *testing.T) {
 	second(r)
 }
 
-func TestPopSurvivesFailover(t *testing.T) {
-	t.Parallel()
+func TestPopSurvivesFailover(t *testing.T) { virtual.Test(t, testPopSurvivesFailover) }
+
+func testPopSurvivesFailover(t *testing.T) {
 	g := startReplicas(t, 2)
 	master, follower := g.replicas[0], g.replicas[1]
 	p := &popper{running: &master.running, topicName: g.topic, groupName: "G"}
@@ -224,7 +226,10 @@ func TestPopAckWithoutLeaseNeedsACommittedRecord(t *testing.T) {
 }
 
 func TestPopAfterRetentionHasRemovedAMessage(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testPopAfterRetentionHasRemovedAMessage)
+}
+
+func testPopAfterRetentionHasRemovedAMessage(t *testing.T) {
 	p := start(t, func(c *Config) { c.Store.LogFileBytes = 64 << 10 }).popper()
 	ordered := &popper{p.running, p.topicName, p.group(), ext{"order": true}}
 	p.sends("old")
@@ -262,7 +267,9 @@ func TestPopAckSomeLeaveSome(t *testing.T) {
 	t.Parallel()
 	c := newClock()
 	p := startWith(t, testConfig(t, func(c *Config) { c.Store.LogFileBytes = 64 << 20 }), c.set).popper()
-	const total, perBatch = 110_000, 1000
+	const perBatch = 1000
+	left := testrun.Cases(10, 10) * 10_000
+	total := left / 10 * 11
 	for i := range total / perBatch {
 		var batch []byte
 		for j := range perBatch {
@@ -283,12 +290,12 @@ func TestPopAckSomeLeaveSome(t *testing.T) {
 	for part := range slices.Chunk(acked, 500) {
 		p.batchAck(part)
 	}
-	if got, _ := p.Pop().Progress(p.groupName, p.topicName, 0); got.InFlight != 100_000 {
+	if got, _ := p.Pop().Progress(p.groupName, p.topicName, 0); int(got.InFlight) != left {
 		t.Fatalf("%d messages are in flight", got.InFlight)
 	}
 	c.pass(time.Hour + time.Second)
 	seen := map[int]bool{}
-	for len(seen) < 100_000 {
+	for len(seen) < left {
 		list := p.take(ext{"pollTime": testTimeout.Milliseconds() / 2})
 		for _, m := range list {
 			n, _ := strconv.Atoi(string(m.Body))
@@ -299,8 +306,8 @@ func TestPopAckSomeLeaveSome(t *testing.T) {
 		}
 		p.batchAck(list) // fails if there are none
 	}
-	p.until("the lag is 0", func() bool { at, _ := p.offsets.Query(p.topicName, p.groupName, 0); return at == total })
-	if at, _ := p.offsets.Query(protocol.RetriedV1.Topic(p.groupName, p.topicName), p.groupName, 0); at != 100_000 {
+	p.until("the lag is 0", func() bool { at, _ := p.offsets.Query(p.topicName, p.groupName, 0); return at == int64(total) })
+	if at, _ := p.offsets.Query(protocol.RetriedV1.Topic(p.groupName, p.topicName), p.groupName, 0); at != int64(left) {
 		t.Errorf("the offset in the retry topic is %d", at)
 	}
 	p.gets("")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -71,8 +72,7 @@ func TestIdleQueuesKeepTheirOffsets(t *testing.T) {
 			return startWith(t, master.cfg)
 		},
 	} {
-		t.Run(situation, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, situation, func(t *testing.T) {
 			r := startMaster(t, removeSoon, lightQueues)
 			group, lite := r.group(), protocol.LiteQueue("quiet", "a")
 			for _, topic := range []string{"quiet", "again"} {

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -190,7 +191,10 @@ func TestRegistration(t *testing.T) {
 
 // A topic is registered when the response to its creation is sent, and 2,000 new topics do not cause 2,000 full registrations.
 func TestNewTopicsAreRegisteredBeforeTheResponse(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testNewTopicsAreRegisteredBeforeTheResponse)
+}
+
+func testNewTopicsAreRegisteredBeforeTheResponse(t *testing.T) {
 	n := startNames(t, nil)
 	r := start(t, at(n.addr))
 	n.knows(r, protocol.TopicDefault)

@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -149,8 +150,9 @@ func TestSlaveCopiesMaster(t *testing.T) {
 }
 
 // The master registers after its slave. The slave finds it with the next attempt, not with the one after it.
-func TestSlaveStartsFirst(t *testing.T) {
-	t.Parallel()
+func TestSlaveStartsFirst(t *testing.T) { virtual.Test(t, testSlaveStartsFirst) }
+
+func testSlaveStartsFirst(t *testing.T) {
 	names := startNames(t, nil)
 	slave := start(t, func(c *Config) {
 		c.Identity.Role, c.Identity.ID = Slave, 1
@@ -192,8 +194,9 @@ func TestSlaveWithFailedSync(t *testing.T) {
 }
 
 // The log of a master without a controller is damaged. A slave copies it as it is, and delivers the other messages.
-func TestSlaveCopiesDamagedMaster(t *testing.T) {
-	t.Parallel()
+func TestSlaveCopiesDamagedMaster(t *testing.T) { virtual.Test(t, testSlaveCopiesDamagedMaster) }
+
+func testSlaveCopiesDamagedMaster(t *testing.T) {
 	master := startMaster(t)
 	topic := master.topic()
 	for _, body := range []string{"one", "damaged", "three"} {
@@ -230,8 +233,9 @@ func TestSlaveCopiesDamagedMaster(t *testing.T) {
 }
 
 // An empty slave gets everything that its master still has.
-func TestMasterHasRemovedFiles(t *testing.T) {
-	t.Parallel()
+func TestMasterHasRemovedFiles(t *testing.T) { virtual.Test(t, testMasterHasRemovedFiles) }
+
+func testMasterHasRemovedFiles(t *testing.T) {
 	small := func(c *Config) { c.Store.LogFileBytes = 64 << 10 }
 	master := startMaster(t, small, func(c *Config) {
 		c.Store.Retention.Reserved, c.Store.Retention.Interval = 0, 100*time.Millisecond
@@ -275,7 +279,7 @@ func TestOtherMaster(t *testing.T) {
 		{"with a shorter log", 1},
 		{"with a longer log", 50},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
+		virtual.Run(t, tt.name, func(t *testing.T) {
 			master, other := startMaster(t), startMaster(t)
 			topic := master.topic()
 			master.fill(topic, 20, "")

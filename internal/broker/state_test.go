@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -125,8 +126,9 @@ func TestAnsweredChangesSurviveSwitch(t *testing.T) {
 
 // The master stops while it delivers delayed and timed messages. The slave becomes the master and delivers the others: each message comes
 // exactly once.
-func TestDelayedMessagesAcrossSwitch(t *testing.T) {
-	t.Parallel()
+func TestDelayedMessagesAcrossSwitch(t *testing.T) { virtual.Test(t, testDelayedMessagesAcrossSwitch) }
+
+func testDelayedMessagesAcrossSwitch(t *testing.T) {
 	master, slave := startGroup(t)
 	topic := master.topic()
 	const n = 300

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -68,7 +69,10 @@ func TestNewReplicaKeepsTheOffsetsInArchivedQueues(t *testing.T) {
 }
 
 func TestReplicasWithoutTheTieredStoreKeepTheirLog(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testReplicasWithoutTheTieredStoreKeepTheirLog)
+}
+
+func testReplicasWithoutTheTieredStoreKeepTheirLog(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	g.joinTiered(t, tiers.use)
 	other, none := g.joinTiered(t, newTieredStore(t).use), g.joinTiered(t)
@@ -185,7 +189,10 @@ func TestTieredTopicKeepsItsDeduplicationWindow(t *testing.T) {
 
 // If each pop, and each lease that ends, waited for the store, this would take minutes.
 func TestSilentTieredStoreDoesNotHoldUpPop(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testSilentTieredStoreDoesNotHoldUpPop)
+}
+
+func testSilentTieredStoreDoesNotHoldUpPop(t *testing.T) {
 	tiers := newTieredStore(t)
 	r := startWith(t, testConfig(t, smallTieredFiles), tiers.use)
 	topic, waiting := r.topic(tieredTopic(1)), r.group()
@@ -223,7 +230,10 @@ func TestSilentTieredStoreDoesNotHoldUpPop(t *testing.T) {
 
 // The documented way out of a full disk works in a replica group, too.
 func TestTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testTopicThatIsNoLongerTieredFreesTheDisk)
+}
+
+func testTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	tiers.disturb(func(context.Context, string, string) error { return errors.New("the service is down") })
 	for range 2 {

@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -323,7 +324,10 @@ func (d usedDisk) Usage(string) (vfs.Usage, error) {
 }
 
 func TestFailingTieredStoreLosesNothing(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testFailingTieredStoreLosesNothing)
+}
+
+func testFailingTieredStoreLosesNothing(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	tiers.corrupt.Store(true)
 	for range 2 {
@@ -381,8 +385,9 @@ func (g *replicaGroup) leadTiered() *running {
 	return r
 }
 
-func TestConsumersWaitForTieredStore(t *testing.T) {
-	t.Parallel()
+func TestConsumersWaitForTieredStore(t *testing.T) { virtual.Test(t, testConsumersWaitForTieredStore) }
+
+func testConsumersWaitForTieredStore(t *testing.T) {
 	tiers := newTieredStore(t)
 	r := startWith(t, testConfig(t, smallTieredFiles), tiers.use)
 	topic, group := r.topic(tieredTopic(1)), r.group()

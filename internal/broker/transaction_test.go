@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -519,8 +520,9 @@ func TestCheckIntervalIsChanged(t *testing.T) {
 }
 
 // A producer gets no more checks than it can answer.
-func TestChecksWaitForAnswers(t *testing.T) {
-	t.Parallel()
+func TestChecksWaitForAnswers(t *testing.T) { virtual.Test(t, testChecksWaitForAnswers) }
+
+func testChecksWaitForAnswers(t *testing.T) {
 	r := start(t, quickChecks, func(c *Config) { c.Transactions.CheckInterval = time.Hour }) // no round but that of the test
 	const all = 1500
 	topic, group := r.topic(), name("P")

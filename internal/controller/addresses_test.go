@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -46,8 +47,7 @@ func TestControllersMove(t *testing.T) {
 		{"both of two", 2, 2, 2, false},
 		{"the only one", 1, 1, 0, false},
 	} {
-		t.Run(c.what, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, c.what, func(t *testing.T) {
 			servers := startCluster(t, c.servers)
 			waitPeers(t, newClient(t), servers)
 			var listeners []net.Listener
@@ -71,8 +71,9 @@ func TestControllersMove(t *testing.T) {
 }
 
 // A copy of the directory of a server that runs is started at another address. The others keep the original.
-func TestCopyDoesNotDisplaceServer(t *testing.T) {
-	t.Parallel()
+func TestCopyDoesNotDisplaceServer(t *testing.T) { virtual.Test(t, testCopyDoesNotDisplaceServer) }
+
+func testCopyDoesNotDisplaceServer(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	waitPeers(t, c, servers)

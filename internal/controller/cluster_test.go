@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -112,7 +113,10 @@ func startCluster(t *testing.T, n int, change ...func(*controller.Config)) []*se
 // Servers that the others do not have in their lists start at the same time, such as brokers next to three controllers. They join, and do
 // not create a cluster of their own.
 func TestUnlistedServersCreateNoCluster(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testUnlistedServersCreateNoCluster)
+}
+
+func testUnlistedServersCreateNoCluster(t *testing.T) {
 	var listeners []net.Listener
 	var join []string
 	for i := range 8 {
@@ -134,8 +138,9 @@ func TestUnlistedServersCreateNoCluster(t *testing.T) {
 }
 
 // Of two controllers, only one can elect masters. When it has ended, the other one logs what to do.
-func TestOnlyVoterEnds(t *testing.T) {
-	t.Parallel()
+func TestOnlyVoterEnds(t *testing.T) { virtual.Test(t, testOnlyVoterEnds) }
+
+func testOnlyVoterEnds(t *testing.T) {
 	var mu sync.Mutex
 	var log strings.Builder
 	servers := startCluster(t, 2, func(c *controller.Config) {
@@ -422,8 +427,9 @@ func TestClusterElectsAndSwitches(t *testing.T) {
 
 // A server that has messages becomes the first one of a cluster. Its broker needs longer to open its files than the brokers of the others.
 // One of those must not become the master: all messages of the first server would be lost to consumers.
-func TestFirstMasterHasTheMessages(t *testing.T) {
-	t.Parallel()
+func TestFirstMasterHasTheMessages(t *testing.T) { virtual.Test(t, testFirstMasterHasTheMessages) }
+
+func testFirstMasterHasTheMessages(t *testing.T) {
 	var mu sync.Mutex
 	var log strings.Builder
 	logged := slog.New(slog.NewTextHandler(writerFunc(func(p []byte) (int, error) {

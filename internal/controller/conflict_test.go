@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -114,8 +115,9 @@ func TestOutdatedServersDoNotRun(t *testing.T) {
 }
 
 // A recovery is refused while another member runs.
-func TestRecoverWhileOthersRun(t *testing.T) {
-	t.Parallel()
+func TestRecoverWhileOthersRun(t *testing.T) { virtual.Test(t, testRecoverWhileOthersRun) }
+
+func testRecoverWhileOthersRun(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	waitPeers(t, c, servers)

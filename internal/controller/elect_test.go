@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -15,8 +16,7 @@ import (
 func TestChosenMasterReplacesAnother(t *testing.T) {
 	t.Parallel()
 	for name, resigns := range map[string]bool{"the master resigns": true, "it does not": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, name, func(t *testing.T) {
 			servers := startCluster(t, 1)
 			c := newClient(t)
 			eventually(t, "there is a leader", func() bool { return c.metadata(servers[0]).LeaderAddr != "" })

@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Only the leader extends the lease of a master, only while it can reach a majority, and never while another master is to be elected.
-func TestLeases(t *testing.T) {
-	t.Parallel()
+func TestLeases(t *testing.T) { virtual.Test(t, testLeases) }
+
+func testLeases(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	needsLease := func(q *protocol.RegisterReplicaRequest) { q.Lease = true }

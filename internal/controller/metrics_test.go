@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -41,8 +42,9 @@ func (s *server) series(t *testing.T) map[string]float64 {
 	return values
 }
 
-func TestMetrics(t *testing.T) {
-	t.Parallel()
+func TestMetrics(t *testing.T) { virtual.Test(t, testMetrics) }
+
+func testMetrics(t *testing.T) {
 	servers := startCluster(t, 1)
 	c := newClient(t)
 	b := startBroker(t, c, servers, testport.Listen(t), 0, 1)

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -53,8 +54,9 @@ func storedVoters(s *server) int {
 }
 
 // A cluster of three shrinks to one server, which then works alone.
-func TestRemoveServers(t *testing.T) {
-	t.Parallel()
+func TestRemoveServers(t *testing.T) { virtual.Test(t, testRemoveServers) }
+
+func testRemoveServers(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	waitPeers(t, c, servers)
@@ -82,8 +84,9 @@ func TestRemoveServers(t *testing.T) {
 
 // A server is removed with its brokers, but not with those of other servers on the same host. If a broker cannot be removed, the server remains, and
 // the request can be repeated.
-func TestRemoveServerWithBrokers(t *testing.T) {
-	t.Parallel()
+func TestRemoveServerWithBrokers(t *testing.T) { virtual.Test(t, testRemoveServerWithBrokers) }
+
+func testRemoveServerWithBrokers(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	waitPeers(t, c, servers)
@@ -125,8 +128,9 @@ func TestRemoveServerWithBrokers(t *testing.T) {
 
 // A group is removed only when all of its brokers have stopped: the master could not acknowledge messages any longer, and nobody would know which
 // brokers have all of them.
-func TestRemoveGroup(t *testing.T) {
-	t.Parallel()
+func TestRemoveGroup(t *testing.T) { virtual.Test(t, testRemoveGroup) }
+
+func testRemoveGroup(t *testing.T) {
 	servers := startCluster(t, 1)
 	c := newClient(t)
 	b := startBroker(t, c, servers, testport.Listen(t), 0, 1)
@@ -147,8 +151,9 @@ func TestRemoveGroup(t *testing.T) {
 func nobodyRuns(string, string) bool { return false }
 
 // Two of three controllers are lost. The third one continues with what it knows about the brokers, and new ones join.
-func TestRecover(t *testing.T) {
-	t.Parallel()
+func TestRecover(t *testing.T) { virtual.Test(t, testRecover) }
+
+func testRecover(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	waitPeers(t, c, servers)

@@ -15,14 +15,16 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Requests of a client that is no controller must neither end a controller nor change the members, even if it knows the cluster's id.
-func TestRequestsOfStrangers(t *testing.T) {
-	t.Parallel()
+func TestRequestsOfStrangers(t *testing.T) { virtual.Test(t, testRequestsOfStrangers) }
+
+func testRequestsOfStrangers(t *testing.T) {
 	servers := startCluster(t, 3)
 	c := newClient(t)
 	var before protocol.ControllerMetadata

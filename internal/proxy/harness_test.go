@@ -103,7 +103,6 @@ func start(t *testing.T, o options) *rig {
 		o.timings(&timings)
 	}
 	cfg := node.Defaults(o.brokers == 0, o.brokers == 0)
-	cfg.Env = testenv.Of(t)
 	cfg.Proxy = &node.ProxyConfig{Listen: "127.0.0.1:0", Timings: &timings}
 	if o.brokers == 0 {
 		oneProcess(t, &cfg, o.broker)
@@ -125,6 +124,7 @@ func (r *rig) run(cfg node.Config) {
 	t := r.t
 	t.Helper()
 	started, ended := make(chan node.Addresses, 1), make(chan error, 1)
+	cfg.Env = testenv.Of(t)
 	cfg.Logger, cfg.Started = slog.New(slog.NewTextHandler(&r.log, nil)), func(a node.Addresses) { started <- a }
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)

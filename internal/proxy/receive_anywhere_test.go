@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -106,7 +107,10 @@ func TestWaitingReceivesLeaseOnlyWhatTheyReturn(t *testing.T) {
 }
 
 func TestFrozenGroupGetsOnePopAndDelaysNoOther(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testFrozenGroupGetsOnePopAndDelaysNoOther)
+}
+
+func testFrozenGroupGetsOnePopAndDelaysNoOther(t *testing.T) {
 	r := start(t, options{brokers: 2})
 	r.topic("T", 1, "")
 	isPop := func(code int32) bool { return code == protocol.PopMessage }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/proxy"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -334,7 +335,10 @@ func TestReceiveThatIsNeverReadReleasesItsMessages(t *testing.T) {
 }
 
 func TestRenewedHandleIsValidAtAnotherServer(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testRenewedHandleIsValidAtAnotherServer)
+}
+
+func testRenewedHandleIsValidAtAnotherServer(t *testing.T) {
 	r := start(t, options{brokers: 1, timings: func(t *proxy.Timings) { t.Renewal = 6 * time.Second }})
 	r.topic("T", 1, "")
 	c, other := r.connect(), r.another().connect()

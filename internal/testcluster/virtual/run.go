@@ -28,7 +28,7 @@ func (l *localhost) Env() environ.Env {
 }
 
 // Test runs a test in virtual time, in parallel with others. Package testport gives it a loopback network in memory, so the usual
-// helpers start and reach its servers. Files are real. The test cannot have subtests: call Test in each subtest instead.
+// helpers start and reach its servers. Files are real. The test cannot have subtests: see Run.
 //
 //	func TestElection(t *testing.T) { virtual.Test(t, testElection) }
 func Test(t *testing.T, test func(*testing.T)) {
@@ -40,6 +40,11 @@ func Test(t *testing.T, test func(*testing.T)) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		test(t)
 	})
+}
+
+// Run runs a subtest with Test. t itself runs in real time.
+func Run(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { Test(t, test) })
 }
 
 // Active reports whether Test runs the test.
