@@ -322,7 +322,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.topics.SetHooks(topic.Hooks{
 		Record: b.state.Recorder(statelog.Topic), Committed: b.state.WaitCommitted,
 		LogEnd:   b.store.LogEnd,
-		Created:  func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
+		Created:  func(c *topic.Config) { b.state.TopicCreated(c.TopicName, c.ReadQueueNums) },
 		Expanded: b.startInNewQueues,
 		Changed:  b.topicsChanged,
 	})

@@ -73,6 +73,8 @@ func (s *State) WaitCommitted() error {
 
 // commits are the callers that wait until the slaves have the offsets.
 type commits struct {
+	appending vsync.Mutex // held while changes are taken and appended, so that their records keep their order
+
 	mu      vsync.Mutex
 	waiting []func(error)
 	stopped bool          // no more records are written
@@ -124,15 +126,31 @@ func (c *commits) take(stop bool) []func(error) {
 // writeOffsets writes the offsets that have changed, and blocks until they are committed if somebody waits for them.
 func (s *State) writeOffsets() {
 	waiting := s.commits.take(false)
-	for change := s.d.Offsets.TakeChanges(); change != nil; change = s.d.Offsets.TakeChanges() {
-		s.recorder.Append(statelog.Offsets, change)
-	}
+	s.appendOffsets()
 	if len(waiting) == 0 {
 		return
 	}
 	err := s.recorder.Wait()
 	for _, use := range waiting {
 		use(err)
+	}
+}
+
+// appendOffsets appends the offsets that have changed to the log. It does not block.
+func (s *State) appendOffsets() {
+	s.commits.appending.Lock()
+	defer s.commits.appending.Unlock()
+	for change := s.d.Offsets.TakeChanges(); change != nil; change = s.d.Offsets.TakeChanges() {
+		s.recorder.Append(statelog.Offsets, change)
+	}
+}
+
+// TopicCreated sends the groups that have read a deleted topic of that name to the start. A master records that ahead of the topic. Otherwise
+// the log could end with the removal of their old offsets, and applying that record after a crash would undo the reset.
+func (s *State) TopicCreated(name string, queues int32) {
+	s.d.Offsets.TopicCreated(name, queues)
+	if s.leads.Load() && s.Recording() && len(s.d.Offsets.GroupsOf(name)) > 0 {
+		s.appendOffsets()
 	}
 }
 
