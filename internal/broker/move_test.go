@@ -205,6 +205,9 @@ func TestMovedMessagesSurviveFailover(t *testing.T) {
 			next := startReplica(t, g.testController, testConfig(t, smallLogFiles), c.set)
 			master.until("both replicas are in the in-sync set", func() bool { return len(g.members()) == 2 })
 			if joins == "before" {
+				if !(state.ForStore{State: next.server.Broker().state}).Free(smallLogFile) {
+					t.Error("a replica whose disk has space gives up messages that its master has not moved")
+				}
 				master.moveWaiting()
 			}
 			next.until("the replica can remove the old file", func() bool { return next.server.Broker().state.Needs() >= smallLogFile })

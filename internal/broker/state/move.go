@@ -29,9 +29,16 @@ func (s *State) moveTable() Table {
 	}
 }
 
-// Free implements store.State. A slave gets the copies from its master.
+// Free implements store.State. A slave gets the copies from its master, which may be later than its own limits allow. It gives up
+// the messages only when its disk is full: otherwise it could never copy their move or their delivery.
 func (s ForStore) Free(end int64) (keep bool) {
-	return !s.known.Load() || s.leads.Load() && s.mover.Free(end)
+	switch {
+	case !s.known.Load():
+		return true
+	case s.leads.Load():
+		return s.mover.Free(end)
+	}
+	return s.store.Writable() == nil
 }
 
 func (s *State) waitingBytes(end int64) (total int64, err error) {
