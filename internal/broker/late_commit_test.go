@@ -16,7 +16,8 @@ func TestLateCommitOfSlaveIsIgnored(t *testing.T) {
 	t.Parallel()
 	reset := func(master *running, topic, group string) {
 		master.success(protocol.InvokeBrokerToResetOffset, ext{"topic": topic, "group": group, "timestamp": 0, "isForce": true})
-		master.pull(topic, group, 5, nil) // the group has received the reset
+		master.pull(topic, group, 5, nil)
+		master.pull(topic, group, 0, nil) // the group has followed the reset
 	}
 	remove := func(master *running, _, group string) {
 		master.success(protocol.DeleteSubscriptionGroup, ext{"groupName": group, "cleanOffset": true})

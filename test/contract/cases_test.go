@@ -163,6 +163,8 @@ var cases = []tableCase{{
 }, {
 	table: "journals of state files", stateless: "its task raises the data format, without which checkFiles would find no journal",
 }, {
+	table: "copies of tiered objects", stateless: "it only reports the objects that a mirror lacks",
+}, {
 	table: "ranges of queues", stateless: "it only compares the queues with those of the master",
 }, {
 	table: "held pulls", stateless: "they end with their connections",
@@ -221,6 +223,11 @@ var cases = []tableCase{{
 		return s.mentions(fmt.Sprint(`"finishedFormat":`, dataformat.Current), protocol.GetState, fields{"table": "upgrade"})
 	}),
 	except: map[trait]string{deletes: "an upgrade belongs to no topic or group"},
+}, {
+	table:  "settings of the data",
+	change: func(s *subject) { s.ask(protocol.UpdateBrokerConfig, nil, []byte("timerMaxDelaySec=900000")...) },
+	kept:   shows("true", func(s *subject) string { return s.mentions("timerMaxDelaySec=900000", protocol.GetBrokerConfig, nil) }),
+	except: map[trait]string{deletes: "a setting belongs to no topic or group"},
 }, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {

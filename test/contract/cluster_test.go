@@ -202,7 +202,13 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	for _, kv := range append([]config.KV{{Key: "bindAddress", Value: s.Host}, {Key: "brokerIP1", Value: s.Host}}, own...) {
 		flags.Add("flag", kv.Key, kv.Value)
 	}
-	_, err := config.Load(cfg.Targets(), cfg.Layout(dataDir), file, flags)
+	if _, err := config.Load(cfg.Targets(), cfg.Layout(dataDir), file, flags); err != nil {
+		return cfg, err
+	}
+	kept, err := cfg.Kept()
+	if err == nil {
+		_, err = config.Load(cfg.Targets(), append(kept, flags)...)
+	}
 	return cfg, err
 }
 

@@ -12,17 +12,20 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// realTables returns the list of tables of a broker.
+// realTables returns the list of tables of a broker of a mirror, which has the most.
 func realTables(t *testing.T) (tables []*state.Table) {
 	cfg := broker.DefaultConfig()
 	cfg.Identity.IP, cfg.Store.Root, cfg.Store.LogFileBytes = "127.0.0.1", dataDir, 8<<20
 	cfg.Store.Index.Slots, cfg.Store.Index.Entries = 100, 1000
-	b, err := broker.New(t.Context(), cfg, broker.Deps{FS: faultfs.NewDisk()})
+	cfg.Replication.Controller, cfg.Replication.Controllers = true, []string{"127.77.1.1:9876"} // the broker does not run, so it asks nobody
+	site := &mirror.Site{Standing: func() mirror.Standing { return mirror.Standing{} }}
+	b, err := broker.New(t.Context(), cfg, broker.Deps{FS: faultfs.NewDisk(), Mirror: site})
 	if err == nil {
 		tables, err = b.StateTables(), b.Shutdown(t.Context())
 	}
@@ -98,7 +101,7 @@ func (e *event) test(c *cluster, tables []*state.Table, list []tableCase) {
 	}
 	subjects := make([]subject, len(list))
 	for i, tc := range list {
-		subjects[i] = subject{cluster: c, name: fmt.Sprint(strings.ReplaceAll(tc.table, " ", "-"), "-", i), attributes: tc.attributes}
+		subjects[i] = subject{cluster: c, name: fmt.Sprint(strings.ReplaceAll(tc.table, " ", "-"), "-", i), attributes: tc.attributes, concurrent: true}
 	}
 	each := func(step func(*tableCase, *subject)) {
 		var running sync.WaitGroup

@@ -24,6 +24,7 @@ var rules = []struct {
 	{with: "Apply", needs: "Kind"},
 	{with: "Page", needs: "Kind"},
 	{with: "Page", needs: "Restore"},
+	{with: "Journaled", needs: "Apply"},
 	{with: "Restore", needs: "Page"},
 	{with: "Incomplete", needs: "CaughtUp"},
 	{with: "Flush", needs: "Files"},
@@ -75,10 +76,11 @@ func TestTablesDeclareWhatTheyNeed(t *testing.T) {
 
 // undeclared has the files of the config directory that belong to no table, with the reason.
 var undeclared = map[string]string{
-	"replica.json":     "it is the identity of one broker, and must not be copied",
-	"tieredStore.json": "it repeats a setting of one broker, and each start writes it again",
-	"timercheck":       "the timer index is derived from the log",
-	"timermetrics":     "the timer index is derived from the log",
+	"replica.json":      "it is the identity of one broker, and must not be copied",
+	"tieredStore.json":  "it repeats a setting of one broker, and each start writes it again",
+	"broker.properties": "it has the changed settings of one broker; others get them as settings of the data",
+	"timercheck":        "the timer index is derived from the log",
+	"timermetrics":      "the timer index is derived from the log",
 }
 
 // stateFiles returns the names of the master's state files, and of those that have a journal.

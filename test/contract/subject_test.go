@@ -22,11 +22,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// subject is a topic with one queue and a consumer group, both of the same name, at the present master. A failure ends the calling goroutine.
+// subject is a topic with one queue and a consumer group, both of the same name, at the present master.
 type subject struct {
 	*cluster
 	name       string
 	attributes string
+	concurrent bool   // its steps run in goroutines of their own, which a failure ends. Otherwise a failure ends the test
 	saved      fields // by a change, for the checks
 }
 
@@ -44,7 +45,10 @@ func request(code int32, f fields) *remoting.Command {
 func (s *subject) check(err error) {
 	if s.t.Helper(); err != nil {
 		s.t.Errorf("%s: %v", s.name, err)
-		runtime.Goexit()
+		if s.concurrent {
+			runtime.Goexit()
+		}
+		s.t.FailNow()
 	}
 }
 
