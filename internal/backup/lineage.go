@@ -5,6 +5,7 @@ package backup
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,8 +38,19 @@ func Lineages(list []Listed) []int {
 	return numbers
 }
 
+// restoredPrefix begins the id of a store that a restore has made.
+const restoredPrefix = "restored-"
+
+func newRestoredID() string { return restoredPrefix + rand.Text() }
+
+// isOfRestored reports whether the backup is known to be of a cluster that began with a restore.
+func (m *Manifest) isOfRestored() bool {
+	return slices.ContainsFunc(m.Groups, func(g Group) bool { return strings.HasPrefix(g.Origin.Store, restoredPrefix) })
+}
+
 // FindForRestore is like Find, but needs an id if another cluster with the same name has backups in the archive. The newest backup may be
-// that of a server that has lost its disk and has started empty.
+// that of a server that has lost its disk and has started empty. A restored cluster replaces the clusters that have made no backup
+// since its first one, because the user has chosen its data.
 func FindForRestore(ctx context.Context, a *archive.Archive, id string) (*Manifest, error) {
 	m, err := Find(ctx, a, id)
 	if err != nil || id != "" {
@@ -53,11 +65,15 @@ func FindForRestore(ctx context.Context, a *archive.Archive, id string) (*Manife
 			return nil, err
 		}
 	}
-	newest := map[int]*Manifest{}
+	newest, highest := map[int]*Manifest{}, 0
 	for i, number := range Lineages(list) {
-		if number > 0 && list[i].Manifest.Cluster == m.Cluster {
-			newest[number] = list[i].Manifest
+		if number == 0 || list[i].Manifest.Cluster != m.Cluster {
+			continue
 		}
+		if number > highest && list[i].Manifest.isOfRestored() {
+			clear(newest)
+		}
+		newest[number], highest = list[i].Manifest, max(highest, number)
 	}
 	if len(newest) < 2 {
 		return m, nil
@@ -66,6 +82,6 @@ func FindForRestore(ctx context.Context, a *archive.Archive, id string) (*Manife
 	for _, number := range slices.Sorted(maps.Keys(newest)) {
 		fmt.Fprintf(&choices, "\n  --id %s  origin %d, %s", newest[number].ID(), number, textvalue.FormatBytes(newest[number].Bytes()))
 	}
-	return nil, fmt.Errorf("%s has backups of %d clusters with the name %s, as after a start with an empty disk or after a restore. "+
+	return nil, fmt.Errorf("%s has backups of %d clusters with the name %s, as after a start with an empty disk. "+
 		"Choose one with --id. 'goddard backup list' shows all backups, and these are the newest of each cluster:%s", a, len(newest), m.Cluster, &choices)
 }

@@ -21,12 +21,14 @@ func TestRestoreNeedsAChoiceBetweenClusters(t *testing.T) {
 		backups string // NAME/CLUSTER/STORE of each backup
 		want    []int
 	}{
-		"one server":                    {"n//a n//a", []int{1, 1}},
-		"a start with an empty disk":    {"n//a n//a n//b", []int{1, 1, 2}},
-		"two clusters in turn":          {"n/C/a n/D/b n/C/c", []int{1, 2, 1}},
-		"a server has become a cluster": {"n//a n/C/a n/C/b", []int{1, 1, 1}},
-		"an upgrade":                    {"n// n/C/a", []int{0, 1}},
-		"other names":                   {"n//a o//b", []int{1, 1}},
+		"one server":                          {"n//a n//a", []int{1, 1}},
+		"a start with an empty disk":          {"n//a n//a n//b", []int{1, 1, 2}},
+		"two clusters in turn":                {"n/C/a n/D/b n/C/c", []int{1, 2, 1}},
+		"a server has become a cluster":       {"n//a n/C/a n/C/b", []int{1, 1, 1}},
+		"a restored server":                   {"n//a n//b n//restored-c", []int{1, 2, 3}},
+		"a restored copy beside the original": {"n//a n//restored-b n//a", []int{1, 2, 1}},
+		"an upgrade":                          {"n// n/C/a", []int{0, 1}},
+		"other names":                         {"n//a o//b", []int{1, 1}},
 	} {
 		must := func(err error) {
 			t.Helper()
@@ -54,7 +56,7 @@ func TestRestoreNeedsAChoiceBetweenClusters(t *testing.T) {
 			t.Errorf("%s: origins %v, want %v", name, got, tt.want)
 		}
 		_, err = FindForRestore(t.Context(), a, "")
-		if !slices.Contains(tt.want, 2) {
+		if slices.Max(tt.want) != 2 {
 			must(err)
 		} else if err == nil || !strings.Contains(err.Error(), "--id "+list[1].ID) || !strings.Contains(err.Error(), "--id "+list[2].ID) {
 			t.Errorf("%s: the error does not name the choice: %v", name, err)

@@ -55,6 +55,7 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 			return err
 		}
 	}
+	files[protocol.BackupStoreIDFile] = []byte(newRestoredID())
 	for name, content := range files {
 		if err := vfs.ReplaceFile(vfs.OS, filepath.Join(r.root, filepath.FromSlash(name)), content); err != nil {
 			return err

@@ -13,11 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// storeIDFile is in the directory of the store. Backups leave it out, so a restored store gets another id.
-const storeIDFile = "storeId"
-
 func (s *Source) origin() protocol.BackupOrigin {
-	o := protocol.BackupOrigin{Store: s.storeID.get(s.d.FS, filepath.Join(s.d.Root, storeIDFile))}
+	o := protocol.BackupOrigin{Store: s.storeID.get(s.d.FS, filepath.Join(s.d.Root, protocol.BackupStoreIDFile))}
 	if s.d.Metadata.Shared() {
 		o.Cluster = s.d.Metadata.Position().Source
 	}

@@ -32,6 +32,9 @@ type BackupOrigin struct {
 	Store   string `json:"store,omitempty"`
 }
 
+// BackupStoreIDFile is the file in the directory of a store that has BackupOrigin.Store. Backups leave it out.
+const BackupStoreIDFile = "storeId"
+
 // BackupNameServer is the request of 'goddard backup create' to a name server. The body of the response is NameServerState.
 const BackupNameServer int32 = 900600
 
