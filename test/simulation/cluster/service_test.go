@@ -105,7 +105,7 @@ func TestServiceWithOneImpairedServer(t *testing.T) {
 		{"clock-drift", "master", "one-group,timed", false},
 	} {
 		t.Run(c.impairment+"/"+c.role, func(t *testing.T) {
-			if switchedOff(c.impairment) {
+			if switchedOff(c.impairment) && !c.dies { // the others must continue after its death in any case
 				t.Skip("needs -all-faults")
 			}
 			i := impairments[slices.IndexFunc(impairments, func(i impairment) bool { return i.name == c.impairment })]
