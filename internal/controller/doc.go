@@ -19,7 +19,7 @@
 //   - A broker is recognized by the random texts of its last starts, not by a counter (controller.State.register). Reason: the counter of a
 //     restored backup became high enough by starting twice.
 //   - A change of the in-sync set that was refused is refused forever (controller.State.alter). Reason: its sender may forget it, although
-//     copies may still arrive. So the controller does not check whether members are alive.
+//     copies may still arrive. So a request that would leave a master alone is amended instead (Controller.proposeSet).
 //   - The first master of a group is the only broker with messages; if several have some, an operator decides (Liveness.chooseFirst).
 //     Reason: the others copy its log, and their own messages may differ.
 //   - A server that has moved is found by its id without a leader, and its address is stored later (addresses.go). Reason: all servers may
