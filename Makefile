@@ -42,7 +42,7 @@ test-alerts: ## test the alert rules; needs promtool of Prometheus 2.42 or later
 	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml
 
 race: ## run the tests with the race detector, with fewer random cases, and without the end-to-end tests, whose servers lack it
-	$(GO) test -race -short -parallel 4 -timeout 30m $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
+	GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
 
 lint: ## run gofmt, go vet and the linters in tools/ (see tools/README.md)
 	@unformatted=$$(git ls-files --cached --others --exclude-standard '*.go' | xargs gofmt -l); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted" >&2; exit 1; }
