@@ -140,10 +140,7 @@ func testRecoveredServerChangesItsAddress(t *testing.T) {
 
 // All that is left of a cluster is the data directory of one server, without its controller. It starts together with two empty servers.
 func TestEmptyServersDoNotBecomeMasters(t *testing.T) {
-	virtual.Test(t, testEmptyServersDoNotBecomeMasters)
-}
-
-func testEmptyServersDoNotBecomeMasters(t *testing.T) {
+	t.Parallel()
 	old, bodies := filledCluster(t)
 	for _, s := range old.servers {
 		s.kill()

@@ -13,7 +13,10 @@ import (
 )
 
 func TestScheduledBackupsSurviveTheirServer(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testScheduledBackupsSurviveTheirServer)
+}
+
+func testScheduledBackupsSurviveTheirServer(t *testing.T) {
 	const created = "scheduled backup created"
 	dir := t.TempDir()
 	url := "file://" + dir

@@ -16,6 +16,10 @@ import (
 // runAs runs a command with the key of a user, and returns all its output.
 func runAs(t *testing.T, user, secret, in string, args ...string) (output string, ok bool) {
 	t.Helper()
+	if user == "" && secret == "" { // also works in virtual time
+		r := run(t, in, args...)
+		return r.out + r.err, r.code == 0
+	}
 	cmd := exec.CommandContext(t.Context(), goddard(t), args...)
 	cmd.Env, cmd.Stdin = append(environ(), "GODDARD_ACCESS_KEY="+user, "GODDARD_SECRET_KEY="+secret), strings.NewReader(in)
 	out, err := cmd.CombinedOutput()

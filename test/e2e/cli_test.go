@@ -403,7 +403,9 @@ func lastLine(text string) string {
 // An idle server uses little memory and starts quickly.
 func TestIdleServerResources(t *testing.T) {
 	t.Parallel()
-	s := start(t, setup{command: "server"})
+	s := prepare(t, setup{command: "server"})
+	s.env = []string{"GOGC=", "GOMEMLIMIT=", "GOMAXPROCS=2"} // the memory of the runtime depends on them
+	s.startReady()
 	all, heap := s.rss(), s.memory("RssAnon") // the difference is pages of the binary
 	t.Logf("%d KiB resident, %d KiB of them anonymous", all>>10, heap>>10)
 	if heap > 16<<20 {

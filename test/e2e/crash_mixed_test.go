@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -87,10 +86,8 @@ func (s *server) verify(set []string) {
 	for _, kv := range set {
 		args = append(args, "--set", kv)
 	}
-	cmd := exec.Command(goddard(s.t), args...)
-	cmd.Env = environ()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Errorf("goddard verify: %v\n%s", err, tail(string(out), 4000))
+	if r := run(s.t, "", args...); r.code != 0 {
+		s.t.Errorf("goddard verify: exit code %d\n%s", r.code, tail(r.out+r.err, 4000))
 	}
 }
 

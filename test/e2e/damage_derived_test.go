@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // path returns the path of a file or directory in the broker's store.
@@ -126,8 +128,7 @@ func TestDamagedDerivedFiles(t *testing.T) {
 		}},
 	} {
 		for _, ended := range []string{"kill", "stop"} {
-			t.Run(row.name+", "+ended, func(t *testing.T) {
-				t.Parallel()
+			virtual.Run(t, row.name+", "+ended, func(t *testing.T) {
 				const queues = 2
 				set := []string{"mappedFileSizeCommitLog=65536", "mappedFileSizeConsumeQueue=2000", "maxIndexNum=200", "maxHashSlotNum=50"}
 				s := start(t, setup{set: set})

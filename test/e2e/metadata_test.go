@@ -242,7 +242,10 @@ groups:
 
 // What was defined on a single server becomes the metadata of the cluster into which it grows.
 func TestGrowingServerSharesItsDefinitions(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testGrowingServerSharesItsDefinitions)
+}
+
+func testGrowingServerSharesItsDefinitions(t *testing.T) {
 	first := start(t, setup{command: "server"})
 	c := &cluster{t: t, servers: []*server{first}}
 	file := "settings:\n  fileReservedTime: 720\ntopics:\n  - name: orders\n    queues: 2\n    attributes:\n      reserve.time: 24\ngroups:\n  - name: readers\n    enable: false\n"
@@ -341,8 +344,9 @@ func testResentDeadLettersAreKnownEverywhere(t *testing.T) {
 }
 
 // A file is one decision for all groups. The long variant has 10,000 topics and as many groups.
-func TestApplyManyDefinitions(t *testing.T) {
-	t.Parallel()
+func TestApplyManyDefinitions(t *testing.T) { virtual.Test(t, testApplyManyDefinitions) }
+
+func testApplyManyDefinitions(t *testing.T) {
 	c := newCluster(t, 3, setup{groups: 3})
 	c.startAll()
 	c.awaitSharing(c.servers, brokerName, "broker-b", "broker-c")

@@ -159,7 +159,10 @@ func testUnfenceAfterTheMirrorIsLost(t *testing.T) {
 }
 
 func TestForcedPromotionIgnoresOffsetsOfTheTail(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testForcedPromotionIgnoresOffsetsOfTheTail)
+}
+
+func testForcedPromotionIgnoresOffsetsOfTheTail(t *testing.T) {
 	const queue = "topic=orders queueId=0 consumerGroup=%s "
 	const pull = queue + "queueOffset=%d commitOffset=%[2]d maxMsgNums=1 sysFlag=5 suspendTimeoutMillis=0 subVersion=0 subscription=*"
 	east, west := startWithStandby(t)

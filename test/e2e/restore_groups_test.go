@@ -63,7 +63,7 @@ func TestRestoreGivesTheGroupsOfTheBackup(t *testing.T) {
 		}
 		return c
 	}
-	t.Run("each on its own server", func(t *testing.T) {
+	virtual.Run(t, "each on its own server", func(t *testing.T) {
 		c := restored(t, three, groups...)
 		c.servers[1].args = append(c.servers[1].args, "--set", "brokerName="+brokerName) // the first group, as in the old settings
 		for range 2 {
@@ -75,7 +75,7 @@ func TestRestoreGivesTheGroupsOfTheBackup(t *testing.T) {
 			}
 		}
 	})
-	t.Run("the servers join one by one", func(t *testing.T) {
+	virtual.Run(t, "the servers join one by one", func(t *testing.T) {
 		c := restored(t, three, "broker-b", "broker-c", "broker-a")
 		for _, s := range c.servers {
 			s.args[slices.Index(s.args, "--join")+1] = c.servers[0].nameServer
@@ -83,7 +83,7 @@ func TestRestoreGivesTheGroupsOfTheBackup(t *testing.T) {
 		}
 		c.awaitBodies("t", bodies)
 	})
-	t.Run("a removed group does not return", func(t *testing.T) {
+	virtual.Run(t, "a removed group does not return", func(t *testing.T) {
 		c := restored(t, two, "")
 		c.startAll()
 		c.awaitSharing(c.servers, "broker-a", "broker-c")
