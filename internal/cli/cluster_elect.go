@@ -67,6 +67,7 @@ func newClusterElect() *cobra.Command {
 			if err := clusteradmin.CheckElection(&state, chosen, lossy); err != nil {
 				return err
 			}
+			accepted = append(accepted, protocol.LackSettings) // a rolling change of a setting elects the replica that has the new value
 			// Without a master that answers, any broker that is in sync is better than none.
 			if master := clusteradmin.RunningMaster(&state); master != nil && clusteradmin.Ping(cmd.Context(), a, master.BrokerAddr) == nil {
 				if err := clusteradmin.AwaitTakeover(cmd.Context(), a, chosen.BrokerAddr, accepted); errors.Is(err, clusteradmin.ErrIncomplete) {

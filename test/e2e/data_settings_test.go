@@ -4,6 +4,7 @@
 package e2e
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -56,4 +57,22 @@ func testCopiesInheritDataSettings(t *testing.T) {
 			t.Errorf("%s has %d messages in the light message queue, want 1", s.broker, got)
 		}
 	}
+}
+
+func TestElectionNamesOtherDataSetting(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3, "enablePropertyFilter=false")
+		master := c.master()
+		for _, s := range c.servers {
+			if s != master {
+				c.waitInSync()
+				s.args = append(s.args, "--set", "enablePropertyFilter=true")
+				s.restart()
+			}
+		}
+		c.waitInSync()
+		state, _ := c.state(master)
+		follower := fmt.Sprint(*state.MasterID%3 + 1)
+		master.awaitOutput(true, "enablePropertyFilter is false", "cluster", "elect", brokerName, "--id", follower, "--yes")
+	})
 }

@@ -44,7 +44,13 @@ func checkTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []s
 	if err != nil {
 		return err
 	}
-	return refuseLacks(addr, *lacks, accepted)
+	if err := refuseLacks(addr, *lacks, accepted); err != nil {
+		return err
+	}
+	for _, l := range *lacks {
+		a.Notice("%s differs from its master: %s", addr, l.Text)
+	}
+	return nil
 }
 
 func refuseLacks(addr string, lacks []protocol.Lack, accepted []string) error {
