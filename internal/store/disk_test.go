@@ -276,7 +276,7 @@ func TestSyncTimeout(t *testing.T) {
 	}
 	for i, o := range all {
 		want := []Status{FlushDiskTimeout, UnknownError}[i]
-		if a := o.wait(t); a.Status != want || (want == FlushDiskTimeout && a.QueueOffset != 1) {
+		if a := o.wait(t); a.Status != want || a.Undecided() != (want == UnknownError) || (want == FlushDiskTimeout && a.QueueOffset != 1) {
 			t.Errorf("message %d: %+v, want %v", i, a, want)
 		}
 	}

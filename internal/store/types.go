@@ -129,6 +129,9 @@ type Appended = commitlog.Appended
 // Waiter receives the result of an append, once, on the goroutine that committed it. Its methods must not block.
 type Waiter = commitlog.Waiter
 
+// Patient is embedded in a Waiter that must know whether its message is in the log, however long the disk hangs.
+type Patient = commitlog.Patient
+
 // ReadStatus is the outcome of a read (RocketMQ: GetMessageStatus).
 type ReadStatus uint8
 

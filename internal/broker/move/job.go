@@ -76,8 +76,8 @@ func (j *Job) Append(ctx context.Context, batch []store.Message) error {
 	if len(batch) == 0 {
 		return j.store.Sync()
 	}
-	result := make(outcome, 1)
-	j.store.AppendTogether(batch, result)
+	result := make(chan store.Appended, 1)
+	j.store.AppendTogether(batch, outcome{result: result})
 	j.store.Commit()
 	a := <-result
 	if !a.InLog() {
@@ -93,7 +93,10 @@ func (j *Job) Append(ctx context.Context, batch []store.Message) error {
 }
 
 // outcome receives the outcome of an append (store.Waiter).
-type outcome chan store.Appended
+type outcome struct {
+	store.Patient
+	result chan<- store.Appended
+}
 
-func (o outcome) Appended(a *store.Appended) { o <- *a }
+func (o outcome) Appended(a *store.Appended) { o.result <- *a }
 func (o outcome) Flush()                     {}

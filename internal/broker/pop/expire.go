@@ -135,6 +135,7 @@ func (e *expirer) round() (removed int, full bool, err error) {
 
 // copying is the copy of one message (store.Waiter).
 type copying struct {
+	store.Patient
 	expiry
 	s       *Service
 	message store.Message

@@ -53,7 +53,7 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Code, r.Remark = h.outcome(a)
 	r.Header = protocol.SendResponse{MessageID: r.Header.MessageID[:0], Region: p.cfg.RegionID, TraceOn: p.cfg.TraceOn, Refused: !stored}
-	r.Header.MaybeStored = a.Unconfirmed() || h.d.Role.Deposed(a.Err)
+	r.Header.MaybeStored = a.Unconfirmed() || a.Undecided() || h.d.Role.Deposed(a.Err)
 	if stored && !p.oneway {
 		r.Header.MessageID, r.Header.TransactionID, r.Header.RecallHandle = appendIDs(r.Header.MessageID, h.d.StoreHost, a), p.uniqueID, p.handle
 		r.Header.QueueID, r.Header.QueueOffset = p.queueID, a.QueueOffset

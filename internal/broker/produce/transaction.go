@@ -121,6 +121,7 @@ func notStoredHalf(name []byte) bool {
 // ending is the end of one transaction, from the request to the response. Like a sending it is the store.Waiter of the append and is
 // reused.
 type ending struct {
+	store.Patient
 	handler *Sender
 	reply   redelivery.Reply
 	inline  bool

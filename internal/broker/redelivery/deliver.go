@@ -117,6 +117,7 @@ type batch struct {
 
 // delivery is one message of a batch. It is the store.Waiter of its append.
 type delivery struct {
+	store.Patient
 	batch   *batch
 	message store.Message
 	settled bool // stored, skipped or dropped

@@ -121,8 +121,8 @@ func (s *Scheduler) cancel(ctx context.Context, h protocol.RecallHandle, group s
 		return a, err
 	}
 	by = cancellationOf(&t, h, group, by)
-	result := make(outcome, 1)
-	s.store.Append(&by, result)
+	result := make(chan store.Appended, 1)
+	s.store.Append(&by, outcome{result: result})
 	s.store.Commit()
 	a = <-result
 	err = a.Err
@@ -171,9 +171,12 @@ func skipCancelled(t *timed, r *message.Record) (store.Message, error) {
 }
 
 // outcome receives the outcome of an append (store.Waiter).
-type outcome chan store.Appended
+type outcome struct {
+	store.Patient
+	result chan<- store.Appended
+}
 
-func (o outcome) Appended(a *store.Appended) { o <- *a }
+func (o outcome) Appended(a *store.Appended) { o.result <- *a }
 func (o outcome) Flush()                     {}
 
 // maxCopies is the number of records that are examined to find a message. A message that is due in a year has fewer.

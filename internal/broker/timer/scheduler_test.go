@@ -124,8 +124,8 @@ func (b *bench) failOver(p Progress) {
 }
 
 func (b *bench) append(m *store.Message) store.Appended {
-	result := make(outcome, 1)
-	b.store.Append(m, result)
+	result := make(chan store.Appended, 1)
+	b.store.Append(m, outcome{result: result})
 	b.store.Commit()
 	return <-result
 }
@@ -298,10 +298,10 @@ func TestStopWhileDelivering(t *testing.T) {
 		})
 		defer func() { b.stop() }()
 		const count = 10
-		result := make(outcome, count)
+		result := make(chan store.Appended, count)
 		for i := range count { // all are late, and are stored together
 			m := b.timed(strconv.Itoa(i), b.now().Add(-time.Millisecond))
-			b.store.Append(&m, result)
+			b.store.Append(&m, outcome{result: result})
 		}
 		b.store.Commit()
 		synctest.Wait()

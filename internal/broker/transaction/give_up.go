@@ -34,6 +34,7 @@ func (e *ends) wait() {
 }
 
 type endWaiter struct {
+	store.Patient
 	ends        *ends
 	queueOffset int64
 	duplicates  []redelivery.Reply

@@ -76,6 +76,20 @@ func (a *Appended) Unconfirmed() bool { return errors.Is(a.Err, ErrUnconfirmed) 
 // it again.
 func (a *Appended) InLog() bool { return a.Status.Stored() || a.Unconfirmed() }
 
+// Undecided reports whether the disk hangs, and the message will be stored if its write succeeds. A Patient waiter never gets this result.
+func (a *Appended) Undecided() bool { return errors.Is(a.Err, errNotWritten) }
+
+// Patient is embedded in a Waiter that must know whether its message is in the log, because the message is appended again otherwise. Such a
+// waiter waits for the write beyond SyncTimeout.
+type Patient struct{}
+
+func (Patient) awaitsWrite() {}
+
+func isPatient(w Waiter) bool {
+	_, patient := w.(interface{ awaitsWrite() })
+	return patient
+}
+
 // Waiter is notified of the result of an append exactly once, on any goroutine. Its methods must not block. Appended is
 // called for all waiters of a group first, then Flush for each. So each connection is written to once per group.
 type Waiter interface {

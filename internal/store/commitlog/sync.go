@@ -173,7 +173,7 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 
 // expire notifies waiters whose SyncTimeout expired, and runs again while the disk hangs. A record that was written is in
 // the log and will be delivered: its sender gets FlushDiskTimeout. A record that was not written may still be lost, so its
-// sender must not treat it as stored.
+// sender must not treat it as stored. It may also still be stored, so a Patient waiter is not notified.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -182,12 +182,13 @@ func (l *Log) expire() {
 	}
 	limit := time.Since(l.epoch) - l.cfg.SyncTimeout
 	overdue := func(e *Entry) bool { return e.start <= limit }
+	givesUp := func(e *Entry) bool { return overdue(e) && !isPatient(e.waiter) }
 	if g := l.inFlight.Load(); g != nil && g.notifying.TryLock() {
 		if !g.notified && l.inFlight.Load() == g {
 			if g.end <= l.written.Load() {
 				l.notifySome(g, FlushDiskTimeout, nil, overdue)
 			} else {
-				l.notifySome(g, UnknownError, errNotWritten, overdue)
+				l.notifySome(g, UnknownError, errNotWritten, givesUp)
 			}
 		}
 		g.notifying.Unlock()
@@ -196,7 +197,7 @@ func (l *Log) expire() {
 	var waiters []Waiter
 	if l.pending != nil {
 		for i := range l.pending.entries {
-			if e := &l.pending.entries[i]; e.waiter != nil && overdue(e) {
+			if e := &l.pending.entries[i]; e.waiter != nil && givesUp(e) {
 				waiters = append(waiters, e.waiter)
 				e.waiter = nil
 			}

@@ -64,6 +64,23 @@ func TestDiskOfAnIdleServerHangs(t *testing.T) {
 	})
 }
 
+// The disk hangs for longer than syncFlushTimeout while commits and timed messages wait for their write.
+func TestHungDiskStoresNothingTwice(t *testing.T) {
+	scenario(t, "single,transactions,timed", func(w *world) {
+		s := w.servers()[0]
+		for range 8 {
+			w.sleep(5 * time.Second)
+			repair := hungDisk(s, nil) // the model is not told, so it excuses nothing
+			w.sleep(12 * time.Second)
+			repair()
+		}
+		w.finishProducers()
+		for name, topic := range w.model.topics {
+			w.eventually("topic "+name+" has each message once", func() error { return w.auditTopic(topic) })
+		}
+	})
+}
+
 // A reader that is behind must wait for the disk or for the next master.
 func TestFailedReadsSkipNoMessage(t *testing.T) {
 	for _, c := range []struct{ shape, dir string }{{"single", ""}, {"one-group", "store/consumequeue"}, {"one-group", "store/commitlog"}} {
