@@ -70,9 +70,15 @@ func (h *topicHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+		if req.New && before != nil {
+			return h.topics.Preview(before, topic.KeepReadable(before, c), changes)
+		}
 		return h.topics.Preview(before, c, changes)
 	}
 	return h.sharing.serve(x, h.sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
+		if req.New {
+			return h.topics.Define(c, changes)
+		}
 		_, err := h.topics.Update(c, changes)
 		return err
 	}))

@@ -59,7 +59,7 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil {
 		return nil, err
 	}
-	return setTopicAtAll(ctx, a, missing, cfg)
+	return setTopicAtAll(ctx, a, missing, cfg, true)
 }
 
 // isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.

@@ -89,12 +89,13 @@ func SetTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 	if err != nil {
 		return nil, err
 	}
-	return setTopicAtAll(ctx, a, masters, cfg)
+	return setTopicAtAll(ctx, a, masters, cfg, false)
 }
 
-func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+// setTopicAtAll sets a topic at masters. isNew is protocol.CreateTopicHeader.New.
+func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig, isNew bool) ([]admin.Broker, error) {
 	order := OrderConfOf(ctx, a, cfg.TopicName)
-	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, TopicRequest(cfg))
+	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, topicRequest(cfg, isNew))
 	err = attr.Topic.Explain(err, cfg.Attributes)
 	AwaitRoute(ctx, a, cfg, done)
 	if len(done) > 0 {
@@ -147,7 +148,7 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 				cfg.TopicName, b.Name, q.WriteQueueNums, cfg.WriteQueueNums)
 		}
 	}
-	_, err = setTopicAtAll(ctx, a, missing, cfg)
+	_, err = setTopicAtAll(ctx, a, missing, cfg, true)
 	return err
 }
 
@@ -209,7 +210,9 @@ func SetTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protoc
 }
 
 // TopicRequest returns the request that creates or changes a topic.
-func TopicRequest(cfg *protocol.TopicConfig) *remoting.Command {
+func TopicRequest(cfg *protocol.TopicConfig) *remoting.Command { return topicRequest(cfg, false) }
+
+func topicRequest(cfg *protocol.TopicConfig, isNew bool) *remoting.Command {
 	flag := cfg.TopicSysFlag
 	return &remoting.Command{
 		Code: protocol.UpdateAndCreateTopic,
@@ -217,7 +220,7 @@ func TopicRequest(cfg *protocol.TopicConfig) *remoting.Command {
 			Topic: cfg.TopicName, DefaultTopic: protocol.TopicDefault,
 			ReadQueueNums: cfg.ReadQueueNums, WriteQueueNums: cfg.WriteQueueNums, Perm: cfg.Perm,
 			TopicFilterType: string(cmp.Or(cfg.TopicFilterType, protocol.SingleTag)),
-			TopicSysFlag:    &flag, Order: cfg.Order, Attributes: attributeChanges(cfg.Attributes),
+			TopicSysFlag:    &flag, Order: cfg.Order, Attributes: attributeChanges(cfg.Attributes), New: isNew,
 		}),
 	}
 }
@@ -259,14 +262,34 @@ func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 	left := protocol.TopicRouteData{QueueDatas: slices.DeleteFunc(old.QueueDatas, func(q protocol.QueueData) bool {
 		return slices.ContainsFunc(masters, func(b admin.Broker) bool { return b.Name == q.BrokerName })
 	})}
-	if err = deleteTopicInNameServers(ctx, a, topic, masters[0].Cluster); err != nil || len(left.QueueDatas) == 0 {
+	if err = deleteTopicInNameServers(ctx, a, topic, masters[0].Cluster); err != nil {
 		return done, err
+	}
+	if left.QueueDatas = append(left.QueueDatas, createdAgain(ctx, a, topic, done)...); len(left.QueueDatas) == 0 {
+		return done, nil
 	}
 	// Name servers can only remove the queues of a whole cluster.
 	return done, changeRoute(ctx, a, "restore the route of topic "+topic, topic, &remoting.Command{
 		Code: protocol.RegisterTopicInNameServer, Header: header.Of(&protocol.RegisterTopicInNameServerRequest{Topic: topic}),
 		Body: javajson.Marshal(&left, javajson.Bare),
 	})
+}
+
+// createdAgain returns the queues of the masters that have a topic again after its deletion. They may have registered these queues before the
+// name servers removed the route, and would repeat that only with their next periodic registration.
+func createdAgain(ctx context.Context, a *admin.Conn, topic string, masters []admin.Broker) (queues []protocol.QueueData) {
+	configs, _ := admin.Each("ask for topic "+topic, masters, func(b admin.Broker) (*protocol.TopicConfig, error) {
+		return topicConfigAt(ctx, a, b.Addr, topic) // usually fails, because the topic is gone
+	})
+	for i, c := range configs {
+		if c != nil {
+			a.Notice("a client has created topic %s again at %s", topic, masters[i].Name)
+			queues = append(queues, protocol.QueueData{
+				BrokerName: masters[i].Name, ReadQueueNums: c.ReadQueueNums, WriteQueueNums: c.WriteQueueNums, Perm: c.Perm, TopicSysFlag: c.TopicSysFlag,
+			})
+		}
+	}
+	return queues
 }
 
 func deleteTopicInNameServers(ctx context.Context, a *admin.Conn, topic, cluster string) error {

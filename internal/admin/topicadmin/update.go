@@ -37,7 +37,7 @@ func UpdateTopic(ctx context.Context, a *admin.Conn, t admin.Target, configs map
 		}
 	}
 	return UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
-		return setTopicAtAll(ctx, a, masters, cfg)
+		return setTopicAtAll(ctx, a, masters, cfg, false)
 	})
 }
 

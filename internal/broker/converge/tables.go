@@ -115,6 +115,9 @@ func (m *Master) take(list []*compared) error {
 	for _, c := range list {
 		if c.kind == metadata.Topics {
 			if next, err := metadata.TopicConfig(c.name, c.desired); err == nil {
+				if c.topic != nil && (c.agreed == nil || c.deletedAt > c.agreed.DeletedAt) { // created by use, and not reported yet
+					next = topic.KeepReadable(&c.topic.TopicConfig, next)
+				}
 				topics = append(topics, topic.Replacement{Old: c.topic, New: next})
 			}
 		} else if next, err := metadata.GroupConfig(c.name, c.desired); err == nil {

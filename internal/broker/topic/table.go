@@ -210,7 +210,25 @@ func (t *Table) After(name string, limit int) (version protocol.DataVersion, par
 // them. changed is false if the topic had these settings. If the error is not a *protocol.Error, the change is effective
 // but may be lost in a crash.
 func (t *Table) Update(c *protocol.TopicConfig, changes Changes) (changed bool, err error) {
-	n, err := t.update(c, changes)
+	return t.updateDurably(c, changes, false)
+}
+
+// Define is Update for an administrator who has found no such topic: see KeepReadable.
+func (t *Table) Define(c *protocol.TopicConfig, changes Changes) error {
+	_, err := t.updateDurably(c, changes, true)
+	return err
+}
+
+// KeepReadable returns the settings for a topic that a send has created just before an administrator. They are the defined settings, but all
+// queues stay readable, because they may have acknowledged messages.
+func KeepReadable(byUse, defined *protocol.TopicConfig) *protocol.TopicConfig {
+	c := *defined
+	c.ReadQueueNums = max(c.ReadQueueNums, byUse.ReadQueueNums)
+	return &c
+}
+
+func (t *Table) updateDurably(c *protocol.TopicConfig, changes Changes, keepReadable bool) (changed bool, err error) {
+	n, err := t.update(c, changes, keepReadable)
 	if err != nil {
 		return false, err
 	}
@@ -229,7 +247,7 @@ func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 	for _, c := range list {
 		settings := *c
 		settings.Attributes = nil
-		n, err := t.update(&settings, c.Attributes)
+		n, err := t.update(&settings, c.Attributes, false)
 		if err != nil {
 			fault = err
 			break
@@ -245,7 +263,7 @@ func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 }
 
 // update changes a topic in memory. It returns the number of the change in the journal, or 0 if nothing changed.
-func (t *Table) update(c *protocol.TopicConfig, changes Changes) (n uint64, err error) {
+func (t *Table) update(c *protocol.TopicConfig, changes Changes, keepReadable bool) (n uint64, err error) {
 	if t.isLMQ(c.TopicName) {
 		return 0, nil // their settings are fixed
 	}
@@ -255,6 +273,9 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes) (n uint64, err 
 		return 0, err
 	}
 	before := t.names.Get(c.TopicName)
+	if keepReadable && before != nil {
+		c = KeepReadable(&before.TopicConfig, c)
+	}
 	next, err := t.updated(before, c, changes)
 	if err != nil {
 		return 0, err

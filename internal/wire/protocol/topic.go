@@ -16,6 +16,8 @@ type CreateTopicHeader struct {
 	Order           bool   `header:"order"`
 	Attributes      string `header:"attributes"` // changes: "+key=value,-key"
 	Force           bool   `header:"force"`
+	// New is set if the sender has found no such topic. If a send has created it since, its queues stay readable. Goddard only.
+	New bool `header:"goddardNew,omitempty"`
 }
 
 // CreateTopicListBody is the body of UPDATE_AND_CREATE_TOPIC_LIST (18). The attributes of each topic are changes, as in

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// raceWithSend runs a command on new topics, and sends a message that may create the topic, each time at a later moment of the command.
+// An acknowledged message must be readable afterwards.
+func (w *world) raceWithSend(prefix string, prepare, command func(*topic)) {
+	conns := remoting.NewClient(nil, w.process.Dial, remoting.DefaultConfig())
+	defer func() { _ = conns.Close() }()
+	masters, err := w.admin().Masters(w.ctx, everywhere)
+	w.must(err)
+	defer w.network.Slow(virtual.Around(operatorHost), virtual.Link{Delay: 20 * time.Millisecond})()
+	acknowledged := 0
+	for i := range 20 {
+		t, stored := &topic{name: fmt.Sprint(prefix, i)}, false
+		prepare(t)
+		together(func() { command(t) }, func() {
+			w.sleep(time.Duration(i) * 20 * time.Millisecond)
+			resp, err := conns.Call(w.ctx, masters[0].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: []byte("raced"), Header: &protocol.SendRequest{
+				ProducerGroup: []byte("racers"), Topic: []byte(t.name), DefaultTopic: []byte(protocol.TopicDefault), DefaultTopicQueueNums: 4, QueueID: 3,
+			}})
+			stored = err == nil && resp.Code == protocol.Success
+		})
+		if w.sleep(time.Second); stored {
+			acknowledged++
+			if all, err := w.readTopic(w.ctx, t.name); len(all) != 1 {
+				w.failf("topic %s has %d readable messages, want 1 (error: %v)", t.name, len(all), err)
+			}
+		}
+	}
+	if acknowledged == 0 {
+		w.failf("no send has created a topic")
+	}
+}
+
+// Only a topic that the send has created has the queue of the message, so neither command may hide an acknowledged message.
+func TestCreationByUseDuringACommand(t *testing.T) {
+	for _, shape := range []string{"single", "one-group"} {
+		t.Run(shape, func(t *testing.T) {
+			scenario(t, shape, func(w *world) {
+				create := func(t *topic) {
+					_, err := topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())
+					if _, exists := errors.AsType[*topicadmin.ExistsError](err); !exists {
+						w.must(err)
+					}
+				}
+				remove := func(t *topic) { w.must(errOf(topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name))) }
+				w.raceWithSend("created", func(*topic) {}, create)
+				w.raceWithSend("deleted", create, remove)
+			})
+		})
+	}
+}
