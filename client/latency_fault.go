@@ -7,6 +7,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // LatencyFaultTolerance decides which brokers a producer avoids because they fail or are slow. If all
@@ -25,15 +27,16 @@ type LatencyFaultTolerance interface {
 //
 // Default: RocketMQ's tables. A broker is avoided for 2 s after a response that took 550 ms, for 5 s
 // after 1.8 s, for 6 s after 3 s, for 10 s after 5 s, and for 30 s after 15 s. After a failure it is
-// avoided for 10 s (RocketMQ: sendLatencyFaultEnable, default off).
+// avoided for 10 s (RocketMQ: sendLatencyFaultEnable, default off). A new master is not avoided for the faults of the old one.
 func FaultTolerance(f LatencyFaultTolerance) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.faults = f })
 }
 
 // faults is the default LatencyFaultTolerance (RocketMQ: LatencyFaultToleranceImpl).
 type faults struct {
-	mu    sync.RWMutex
-	until map[string]time.Time // by broker: when its penalty ends
+	mu      sync.RWMutex
+	until   map[string]time.Time // by broker: when its penalty ends
+	masters map[string]string    // by broker: the address in the last route that had a master
 }
 
 // penalties maps the latency of a response to the time for which the broker is avoided (RocketMQ:
@@ -49,7 +52,21 @@ var penalties = []struct{ took, out time.Duration }{
 // failureLatency is the latency that a failed request counts as.
 const failureLatency = 10 * time.Second
 
-func newFaults() *faults { return &faults{until: map[string]time.Time{}} }
+func newFaults() *faults {
+	return &faults{until: map[string]time.Time{}, masters: map[string]string{}}
+}
+
+// routeChanged ends the penalties of brokers that have another master now.
+func (f *faults) routeChanged(r *route.Route) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, b := range r.Brokers {
+		if addr := b.Master(); addr != "" && addr != f.masters[b.Name] {
+			f.masters[b.Name] = addr
+			delete(f.until, b.Name)
+		}
+	}
+}
 
 // Record implements LatencyFaultTolerance.
 func (f *faults) Record(broker string, latency time.Duration, err error) {

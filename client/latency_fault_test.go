@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,5 +55,21 @@ func TestFastResponseDoesNotEndPenalty(t *testing.T) {
 	}
 	if !f.available("unknown", now) {
 		t.Error("a broker that nothing is known of is avoided")
+	}
+}
+
+func TestPenaltyEndsWithANewMaster(t *testing.T) {
+	t.Parallel()
+	f, now := newFaults(), time.Unix(1_000_000, 0)
+	elect := func(addr string) {
+		f.routeChanged(&route.Route{Brokers: []route.Broker{{Name: "a", Addrs: map[int64]string{protocol.MasterID: addr}}}})
+	}
+	elect("old")
+	f.record("a", time.Minute, nil, now)
+	for _, addr := range []string{"old", "", "old", "new"} {
+		elect(addr)
+		if got := f.available("a", now); got != (addr == "new") {
+			t.Errorf("available with the master %q: %t", addr, got)
+		}
 	}
 }

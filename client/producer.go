@@ -60,7 +60,11 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 		c = newChecks(&cfg)
 	}
 	waiting := newReplies()
-	s, err := newSession(cfg.cluster, roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil})
+	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
+	if f, ok := cfg.faults.(*faults); ok {
+		role.changed = f.routeChanged
+	}
+	s, err := newSession(cfg.cluster, role)
 	if err != nil {
 		return nil, err
 	}
@@ -408,18 +412,25 @@ func (p *Producer) sendOnce(ctx context.Context, deadline time.Time, o *outgoing
 	if res.Stored() {
 		p.tracer.messageSent(o, addr, took, resp, &res)
 	}
-	p.attempted(o.topic, q.Broker, took, failed)
+	p.attempted(o.topic, q.Broker, addr, took, failed)
 	return res, failed
 }
 
 // attempted is called after each attempt to send to a broker. Later messages avoid a broker that has failed.
-func (p *Producer) attempted(topic, broker string, took time.Duration, failed *Error) {
-	if p.cfg.faults != nil {
+func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
+	_, isDefault := p.cfg.faults.(*faults) // the rules of an application get each attempt
+	if outdated := isDefault && failed != nil && p.replaced(topic, broker, addr); p.cfg.faults != nil && !outdated {
 		p.cfg.faults.Record(broker, took, asError(failed))
 	}
 	if failed != nil && failed.retryable() {
 		p.s.refreshSoon(topic) // the queue may have moved
 	}
+}
+
+// replaced reports whether a broker has another master than the one at addr.
+func (p *Producer) replaced(topic, broker, addr string) bool {
+	b, _ := p.s.broker(Queue{Topic: topic, Broker: broker})
+	return b.Master() != "" && b.Master() != addr
 }
 
 // asError returns err as an error that is nil if err is nil.

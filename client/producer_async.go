@@ -170,7 +170,7 @@ func (p *Producer) sendOneway(ctx context.Context, m *Message) error {
 	}
 	if err != nil {
 		failed = p.s.failure(opQueue(q), addr, err)
-		p.attempted(o.topic, q.Broker, time.Since(begin), failed)
+		p.attempted(o.topic, q.Broker, addr, time.Since(begin), failed)
 		return failed
 	}
 	return nil

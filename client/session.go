@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -39,6 +40,7 @@ type session struct {
 	stopHeartbeats func() // ends heartbeatLoop and waits for it
 
 	heartbeatNow chan struct{} // requests a heartbeat
+	deposed      chan string   // the address of a broker that has forwarded a request to its master
 	peers        sync.Map      // addresses to which there has been a connection
 	refreshes    limiter       // of routes, by topic
 	warnings     limiter       // by address
@@ -78,7 +80,7 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	rc.Language = remoting.LanguageGo
 	rc.TLS = cfg.tls
 	rc.Logger = cfg.logger
-	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1)}
+	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), deposed: make(chan string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.ConnOpened = s.connected
 	rc.Silent = s.findSuccessor
@@ -104,6 +106,7 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	if cfg.dial == nil {
 		s.work.Go(s.followDNS)
 	}
+	s.work.Go(s.leaveDeposed)
 	return s, nil
 }
 
@@ -233,6 +236,12 @@ func (s *session) roundTrip(ctx context.Context, deadline time.Time, addr string
 		if errors.Is(err, context.DeadlineExceeded) && time.Since(begin) >= suspectAfter && conn.Received() == received {
 			s.conns.Retire(addr, conn)
 		}
+		if err == nil && resp.Fields.Text(protocol.FieldForwarded) != "" {
+			select {
+			case s.deposed <- addr:
+			default:
+			}
+		}
 		return resp, err
 	}
 }
@@ -348,8 +357,22 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 	})
 }
 
-// closeUnlessMaster requests the routes of a silent broker. If it is no longer a master, it closes the connection.
-func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn) {
+// leaveDeposed requests the routes of former masters, until the session is closed. Requests to such a broker succeed, but they pass through a
+// server that may have lost its role for being slow.
+func (s *session) leaveDeposed() {
+	for {
+		select {
+		case addr := <-s.deposed:
+			s.refreshRoutesOf(addr)
+			sleep.For(s.ctx, limiterGap)
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// refreshRoutesOf requests the routes in which an address is that of a master.
+func (s *session) refreshRoutesOf(addr string) {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Second) // the name server in use may be frozen, too
 	defer cancel()
 	for _, topic := range s.routes.Topics() {
@@ -357,6 +380,11 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn) {
 			_, _ = s.routes.Refresh(ctx, topic) // after an error the cached route stays in use
 		}
 	}
+}
+
+// closeUnlessMaster requests the routes of a silent broker. If it is no longer a master, it closes the connection.
+func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn) {
+	s.refreshRoutesOf(addr)
 	if !hasMaster(s.routes.Brokers(), addr) {
 		s.cfg.logger.Warn("a broker does not respond and is not a master, closing the connection", "addr", addr)
 		_ = conn.Close()

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -145,7 +147,11 @@ func (f *forwarder) call(ctx context.Context, addr string, x *remoting.Exchange,
 	if f.mirrorPhase() == protocol.MirrorForwarding {
 		return f.askSource(ctx, x)
 	}
-	return callOnce(ctx, f.d.Client, addr, req)
+	resp, err := callOnce(ctx, f.d.Client, addr, req)
+	if err == nil {
+		resp.Fields = append(slices.Clip(resp.Fields), header.Field{Key: []byte(protocol.FieldForwarded), Value: []byte("true")})
+	}
+	return resp, err
 }
 
 func callOnce(ctx context.Context, client *remoting.Client, addr string, req *remoting.Command) (*remoting.Command, error) {

@@ -49,6 +49,9 @@ func (c Cause) slows() bool {
 	return c == HungDisk || c == SlowDisk || c == SlowNetwork || c == SlowFollower
 }
 
+// ofLink reports whether a link with too little bandwidth can have this symptom.
+func (c Cause) ofLink() bool { return c == SlowNetwork || c == SlowFollower || c == SlowMaster }
+
 // patience returns how long a symptom must last. Brokers measure once per second, so they notice a common fault up to a second apart.
 func (c Cause) patience() time.Duration {
 	if c == HungDisk { // it is measured for each heartbeat

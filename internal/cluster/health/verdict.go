@@ -11,6 +11,7 @@ import (
 
 const (
 	firstProbation = 10 * time.Second // doubles with each relapse
+	linkProbation  = 30 * time.Second // the shortest for a slow link, which shows no symptom while the server has no masters
 	maxProbation   = 30 * time.Minute
 	forgetAfter    = time.Hour   // without symptoms; the next impairment is no relapse
 	loadMemory     = time.Minute // for which lagging followers of one master excuse those of another
@@ -83,6 +84,9 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 		impaired := slices.Contains(blamed, server)
 		if impaired && !r.Impaired {
 			r.probation = min(max(2*r.probation, firstProbation), maxProbation)
+		}
+		if impaired && r.Cause.ofLink() {
+			r.probation = max(r.probation, linkProbation)
 		}
 		r.Impaired = impaired
 		next[server] = r

@@ -131,6 +131,18 @@ func TestProbationGrowsAndIsForgotten(t *testing.T) {
 	relapse(10 * time.Second)
 }
 
+func TestSlowLinkHasALongerProbation(t *testing.T) {
+	t.Parallel()
+	tr := newTrial(3)
+	for _, probation := range []time.Duration{30 * time.Second, time.Minute} {
+		tr.report(1).LagMillis, tr.report(1).LagFloorMillis = 2000, 1800
+		tr.expect(t, 3*time.Second, "1 slow_master")
+		*tr.report(1) = healthy
+		tr.expect(t, probation-time.Second, "1 slow_master")
+		tr.expect(t, 2*time.Second)
+	}
+}
+
 func TestProbationWaitsForReports(t *testing.T) {
 	t.Parallel()
 	tr := newTrial(3)

@@ -54,3 +54,7 @@ type AllOffsetsHeader struct {
 type AllOffsetsResponse struct {
 	Next string `header:"next,omitempty"` // the offsets do not fit into one response: another request gets those that follow
 }
+
+// FieldForwarded is in the header of a response that a broker has fetched from the master of its group. The client's route is outdated.
+// Goddard only.
+const FieldForwarded = "goddardForwarded"

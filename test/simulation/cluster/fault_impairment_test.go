@@ -5,7 +5,6 @@ package cluster
 
 import (
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -14,13 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
-
-// notSurvived are the faults that the product does not survive yet. They run only with -with, -only or -all-faults.
-var notSurvived = []string{
-	"slow-link",
-}
-
-func switchedOff(name string) bool { return !*allFaults && slices.Contains(notSurvived, name) }
 
 // impairment is a fault of a machine whose server continues to run. Each is a feature, and a case for judgeService.
 type impairment struct {

@@ -113,7 +113,7 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	for _, name := range names {
 		f := features[name]
 		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool { return f.excludes(g) || g.excludes(f) })
-		if !exact && !conflicts && !switchedOff(name) && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < density*f.share {
+		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < density*f.share {
 			p.add(f)
 		}
 	}

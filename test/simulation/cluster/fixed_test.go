@@ -63,8 +63,6 @@ func TestFixedRuns(t *testing.T) {
 		run(r.seed, r.features)
 	}
 	for _, name := range slices.Sorted(maps.Keys(untried)) {
-		if !switchedOff(name) {
-			run(1, name+",normal,kill")
-		}
+		run(1, name+",normal,kill")
 	}
 }

@@ -26,9 +26,8 @@ const (
 )
 
 var _ = register(feature{name: "impaired-server", share: 0.15, fits: threeCopies, disaster: func(w *world, rng *rand.Rand) {
-	possible := slices.DeleteFunc(slices.Clone(impairments), func(i impairment) bool { return switchedOff(i.name) })
-	if len(possible) > 0 && len(w.standby) == 0 { // with a mirror, clients may use a site with one server
-		w.judgeService(pick(rng, w.servers()), pick(rng, possible), rng, rng.IntN(3) == 0)
+	if len(w.standby) == 0 { // with a mirror, clients may use a site with one server
+		w.judgeService(pick(rng, w.servers()), pick(rng, impairments), rng, rng.IntN(3) == 0)
 	}
 }})
 
@@ -105,9 +104,6 @@ func TestServiceWithOneImpairedServer(t *testing.T) {
 		{"clock-drift", "master", "one-group,timed", false},
 	} {
 		t.Run(c.impairment+"/"+c.role, func(t *testing.T) {
-			if switchedOff(c.impairment) && !c.dies { // the others must continue after its death in any case
-				t.Skip("needs -all-faults")
-			}
 			i := impairments[slices.IndexFunc(impairments, func(i impairment) bool { return i.name == c.impairment })]
 			scenario(t, c.features+",latency", func(w *world) {
 				w.inject(func() { w.judgeService(w.serverIn(c.role), i, w.random(t.Name()), c.dies) })

@@ -25,7 +25,6 @@ var (
 	only      = flag.String("only", "", "like -with, and all other features are off")
 	logDir    = flag.String("logs", os.TempDir(), "directory for the logs of failed seeds")
 	stall     = flag.Duration("stall", time.Minute, "real time that one virtual second may take")
-	allFaults = flag.Bool("all-faults", false, "also run the faults that the product does not survive yet")
 	always    = flag.Bool("history", false, "print the history of seeds that pass, too")
 )
 
