@@ -11,7 +11,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -169,7 +168,10 @@ func TestMasterResignsDuringRequest(t *testing.T) {
 // A master is replaced, but stays in the in-sync set. The new one waits for it while it is opened again, so a forwarded send would be stored, and
 // get no response. Oneway requests need none.
 func TestReplacedMasterForwardsOnlyOneway(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testReplacedMasterForwardsOnlyOneway)
+}
+
+func testReplacedMasterForwardsOnlyOneway(t *testing.T) {
 	g := startReplicas(t, 2)
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "before")
@@ -180,7 +182,7 @@ func TestReplacedMasterForwardsOnlyOneway(t *testing.T) {
 	g.elect(next.id, old.id)
 	old.until("it knows the new master", func() bool { return b.role.Probe().MasterAddr() == next.addr })
 	old.until("it refuses sends", func() bool { return b.role.Refusal() != nil })
-	if a := old.trySend(g.topic, "refused", nil); a.Remark != role.ErrFollower.Remark {
+	if a := old.trySend(g.topic, "refused", nil); a.Code != protocol.GoAway { // see stallWatch
 		t.Errorf("%s %s", protocol.ResponseName(a.Code), a.Remark)
 	}
 	conn, err := old.client.Conn(t.Context(), old.addr)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,6 +27,7 @@ func TestProgressWaitsForTheLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &Follower{progress: progress{HasTables: true}}
+		f.m.Store = new(store.Store) // for the time of day
 		s := &session{f: f, goddard: true, asks: make(chan chan struct{}, 8)}
 		s.link.Call = func(context.Context, time.Duration, *remoting.Command) (*remoting.Command, error) {
 			return &remoting.Command{}, nil
