@@ -24,9 +24,17 @@ type self struct {
 	checker    *identity.Checker
 }
 
+// signAsServer signs a request if the server has credentials. It must not be called before openAccess; until then, no members are known.
+func (n *node) signAsServer(req *remoting.Command) *remoting.Command {
+	if sign := n.signedWire().Sign; sign != nil {
+		return sign(req)
+	}
+	return req
+}
+
 // checkConnections makes all later connections to other servers check whom they have reached.
 func (n *node) checkConnections() {
-	c := &identity.Checker{Logger: n.log, Lookup: n.key.Lookup, Members: func() []identity.Member {
+	c := &identity.Checker{Logger: n.log, Lookup: n.key.Lookup, Sign: n.signAsServer, Members: func() []identity.Member {
 		if c := n.self.controller.Load(); c != nil {
 			return c.Members()
 		}
@@ -59,10 +67,10 @@ func (n *node) identity() *protocol.ServerIdentity {
 	return id
 }
 
-// identityRoutes returns the route of GET_SERVER_IDENTITY, for all ports. Like the routes of topics, which show the same hosts, it needs no user.
+// identityRoutes returns the route of GET_SERVER_IDENTITY, for all ports.
 func (n *node) identityRoutes() []router.Route {
 	return []router.Route{{
-		Code: protocol.GetServerIdentity, Name: "GET_SERVER_IDENTITY", Access: router.Open.On(router.Cluster),
+		Code: protocol.GetServerIdentity, Name: "GET_SERVER_IDENTITY", Access: router.Get.On(router.Cluster),
 		Handle: func(*remoting.Exchange) (*remoting.Command, error) {
 			return &remoting.Command{Header: header.Of(n.identity())}, nil
 		},

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 const (
@@ -38,6 +39,7 @@ type Checker struct {
 	Members func() []Member // as this server knows them at present
 	Lookup  func(ctx context.Context, host string) ([]netip.Addr, error)
 	Logger  *slog.Logger
+	Sign    func(*remoting.Command) *remoting.Command // see remoting.Config; may be nil
 
 	refused faultlog.Fault
 	watched watched
@@ -95,7 +97,7 @@ func (c *Checker) identify(ctx context.Context, conn net.Conn, addr string) (con
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Addr == addr }) {
 		return false, nil
 	}
-	resp, err := ask(ctx, conn)
+	resp, err := c.ask(ctx, conn)
 	if err != nil {
 		return false, fmt.Errorf("ask which server has answered: %w", err)
 	}

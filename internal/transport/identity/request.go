@@ -36,14 +36,18 @@ func Decode(resp *remoting.Command) (id protocol.ServerIdentity, err error) {
 
 // ask sends GET_SERVER_IDENTITY as the first request of a connection, and reads nothing beyond the response. If ctx ends meanwhile, it closes
 // the connection.
-func ask(ctx context.Context, conn net.Conn) (resp *remoting.Command, err error) {
+func (c *Checker) ask(ctx context.Context, conn net.Conn) (resp *remoting.Command, err error) {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer func() {
 		if !stop() {
 			err = ctx.Err()
 		}
 	}()
-	frame, err := remoting.AppendFrame(nil, &remoting.Command{Code: protocol.GetServerIdentity, Language: remoting.LanguageGo, Version: protocol.CurrentVersion})
+	req := &remoting.Command{Code: protocol.GetServerIdentity, Language: remoting.LanguageGo, Version: protocol.CurrentVersion}
+	if c.Sign != nil {
+		req = c.Sign(req)
+	}
+	frame, err := remoting.AppendFrame(nil, req)
 	if err != nil {
 		return nil, err
 	}
