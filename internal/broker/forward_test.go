@@ -195,6 +195,10 @@ func testReplacedMasterForwardsOnlyOneway(t *testing.T) {
 	g.has(next, "before", "oneway") // when the old master has left the in-sync set
 	unlock()
 	old.until("it is open again", func() bool { return old.server.Broker() != b })
+	old.until("it keeps connections open", func() bool { // see awaitReopening
+		_, err := old.client.Call(t.Context(), old.addr, &remoting.Command{Code: protocol.GetBrokerConfig})
+		return err == nil
+	})
 	old.until("it forwards", func() bool { return old.trySend(g.topic, "after", nil).Code == protocol.Success })
 }
 
