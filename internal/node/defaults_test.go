@@ -13,6 +13,8 @@ import (
 
 // ownKeys are those that RocketMQ does not have. The list keeps a misspelt key of RocketMQ from passing for one.
 var ownKeys = map[string]string{
+	"upgradeFinishDelaySeconds": "an upgrade has a way back",
+
 	"dedupMaxIds":                      "the memory of deduplication windows must have a limit",
 	"autoCreateTopicLimit":             "one client could create topics without end",
 	"autoCreateSubscriptionGroupLimit": "one client could create groups without end",
