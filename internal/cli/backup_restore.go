@@ -103,7 +103,7 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 	case m.KeysLeftOut && o.Key != nil:
 		cmd.PrintErrln("goddard: the secret keys of users are left out, because the backup is of a server without --auth: give each user a new key")
 	case m.SecretCount > 0 && o.Key == nil:
-		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file, or give each user a new key")
+		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file into an empty directory, or give each user a new key")
 	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)
 	if access := o.Manifest.Access(); access != backup.AccessOff {
@@ -124,7 +124,7 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 		}
 	}
 	if others != "" {
-		text += fmt.Sprintf("It reads these settings from %s. Servers that join it need them, too:\n%s", filepath.Join(o.Data, backup.SettingsFile), others)
+		text += fmt.Sprintf("It reads these settings from %s. Servers that join it inherit the settings of the data, and need the others, too:\n%s", filepath.Join(o.Data, backup.SettingsFile), others)
 	}
 	_, err := fmt.Fprint(cmd.OutOrStdout(), text)
 	if err == nil && !m.Complete() {
