@@ -27,7 +27,9 @@ type importFlags struct {
 	fromLine        int
 	skipBad, dryRun bool
 
-	passedOver bool // --source has left out a message
+	compacted  bool  // the topic is
+	outdated   int64 // lines that the last iteration has left out, see messagefile.Newest
+	passedOver bool  // --source has left out a message
 }
 
 // importResult is the result of an import, and its JSON form.
@@ -101,6 +103,7 @@ func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return f.explain(err)
 	}
+	f.compacted = importer.Compacted()
 	result := importResult{Topic: topic, DryRun: f.dryRun}
 	if f.dryRun {
 		result.Imported, result.BadLines, err = f.check(cmd, importer, in)
@@ -117,24 +120,39 @@ func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 // so messages of a second topic are an error unless --source names it. The iteration also ends with ctx while a pipe delivers nothing.
 func (f *importFlags) messages(ctx context.Context, in io.Reader) iter.Seq2[*messagefile.Message, error] {
 	return func(yield func(*messagefile.Message, error) bool) {
-		first := ""
-		for m, err := range messagefile.Read(readerUntil(ctx, in), f.fromLine) {
+		first, from, newest := "", f.fromLine, messagefile.Newest{}
+		if f.outdated = 0; f.compacted { // the lines that are imported already can have newer values
+			from = 1
+		}
+		for m, err := range messagefile.Read(readerUntil(ctx, in), from) {
+			bad, isBad := errors.AsType[*messagefile.LineError](err)
 			switch {
 			case ctx.Err() != nil:
 				yield(nil, errors.New("interrupted"))
 				return
+			case isBad && bad.Line < f.fromLine:
+				continue
 			case err != nil:
 			case len(f.sources) > 0:
 				if !slices.Contains(f.sources, m.Topic) {
 					f.passedOver = true
 					continue
 				}
+			case m.Line < f.fromLine:
 			case first == "":
 				first = m.Topic
 			case m.Topic != "" && m.Topic != first:
 				yield(nil, fmt.Errorf("line %d has a message of topic %s, and those before it are of topic %s: choose with --source, which can be repeated",
 					m.Line, readable(m.Topic), readable(first)))
 				return
+			}
+			if err == nil && f.compacted {
+				if outdated := newest.Outdated(m); m.Line < f.fromLine {
+					continue
+				} else if outdated {
+					f.outdated++
+					continue
+				}
 			}
 			if !yield(m, err) {
 				return
@@ -182,7 +200,7 @@ func (f *importFlags) checkFile(cmd *cobra.Command, importer *messageadmin.Impor
 func (f *importFlags) check(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader) (good, bad int64, err error) {
 	for m, err := range f.messages(cmd.Context(), in) {
 		if err == nil {
-			if fault := importer.CheckSize(cmd.Context(), m); fault != nil {
+			if fault := importer.Check(cmd.Context(), m); fault != nil {
 				err = &messagefile.LineError{Line: m.Line, Err: fault}
 			}
 		}
@@ -244,6 +262,9 @@ func (f *importFlags) print(cmd *cobra.Command, r *importResult) (err error) {
 	} else {
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %s into topic %s\n", verb, counted(r.Imported, "message"), r.Topic)
 	}
+	if f.outdated > 0 {
+		cmd.PrintErrf("goddard: left out %s, because earlier lines have newer values of the same keys\n", counted(f.outdated, "message"))
+	}
 	if r.Unconfirmed > 0 {
 		cmd.PrintErrf("goddard: disks or replicas have not yet confirmed %s: see 'goddard cluster describe'\n", counted(r.Unconfirmed, "message"))
 	}
@@ -253,7 +274,7 @@ func (f *importFlags) print(cmd *cobra.Command, r *importResult) (err error) {
 		err = errors.New(counted(r.BadLines, "bad line"))
 	case r.Imported == 0 && f.passedOver:
 		err = errors.New("--source selects no message: compare it with the fields topic and originalTopic of the lines")
-	case r.Imported == 0 && f.fromLine > 1:
+	case r.Imported+f.outdated == 0 && f.fromLine > 1:
 		err = fmt.Errorf("--from-line=%d: the input has no message from there on", f.fromLine)
 	}
 	return err

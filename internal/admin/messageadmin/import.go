@@ -62,7 +62,7 @@ func NewImporter(ctx context.Context, a *admin.Conn, topic string) (*Importer, e
 	if err != nil {
 		return nil, err
 	}
-	if places != nil { // a file is sorted by queue, so an old tombstone must not follow a newer value into its queue
+	if places != nil {
 		places.once = true
 	}
 	return &Importer{a: a, places: places, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
@@ -98,6 +98,7 @@ func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed
 			return false, err
 		}
 		confirmed = confirmed && durable
+		im.places.sent(properties[message.PropKeys], q, len(m.Body) == 0)
 	}
 	return confirmed, nil
 }
@@ -127,9 +128,20 @@ func (im *Importer) sendPatiently(ctx context.Context, q protocol.MessageQueue, 
 	}
 }
 
-// CheckSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
+// Compacted reports whether the topic is compacted.
+func (im *Importer) Compacted() bool { return im.places != nil }
+
+// Check returns an error if brokers would refuse a message for its size, or for a missing key.
+func (im *Importer) Check(ctx context.Context, m *messagefile.Message) error {
+	if im.Compacted() && m.Properties[message.PropKeys] == "" {
+		return errors.New("the topic is compacted, so each message needs the field keys")
+	}
+	return im.checkSize(ctx, m)
+}
+
+// checkSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
 // to this user.
-func (im *Importer) CheckSize(ctx context.Context, m *messagefile.Message) error {
+func (im *Importer) checkSize(ctx context.Context, m *messagefile.Message) error {
 	if len(m.Body) <= compressAbove {
 		return nil
 	}

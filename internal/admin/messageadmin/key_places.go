@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ type KeyPlaces struct {
 	a       *admin.Conn
 	topic   string
 	configs map[string]*protocol.TopicConfig // by broker group
-	// once is set if only the messages count that the topic had at the first call.
+	// once is set if the topic is read only at the first call. The caller reports its own messages to sent.
 	once bool
 
 	searches int
@@ -123,6 +124,14 @@ func (k *KeyPlaces) Queues(ctx context.Context, key string, tombstone bool) ([]p
 		return withValue, nil
 	}
 	return newest, nil
+}
+
+// sent records that a queue has got the newest message of a key. k may be nil.
+func (k *KeyPlaces) sent(key string, q protocol.MessageQueue, tombstone bool) {
+	if k != nil {
+		others := slices.DeleteFunc(k.keys[key], func(h keyHolder) bool { return h.place.Broker == q.BrokerName && h.place.QueueID == q.QueueID })
+		k.keys[key] = append(others, keyHolder{topicadmin.Place{Broker: q.BrokerName, QueueID: q.QueueID}, math.MaxInt64, tombstone})
+	}
 }
 
 func (k *KeyPlaces) warn(effect string, cause error) {

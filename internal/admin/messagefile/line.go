@@ -30,6 +30,7 @@ type Message struct {
 	Broker     string
 	Queue      int32
 	Born       time.Time // zero if the line has no time
+	Stored     time.Time // zero if the line has no time in the form of an export
 	Flag       int32
 	Properties map[string]string // including id, tag and keys, with RocketMQ's names
 	Body       []byte
@@ -59,6 +60,7 @@ func parse(line []byte) (*Message, error) {
 	f := &fields{values: values}
 	m := &Message{Flag: f.number("flag", 0), Born: f.time("bornAt"), Properties: f.properties(), Body: f.body()}
 	m.Topic, m.Broker, m.Queue = f.text("topic"), f.text("broker"), f.number("queue", -1)
+	_ = json.Unmarshal(values["storedAt"], &m.Stored)
 	if original := f.text("originalTopic"); protocol.IsDeadLetterTopic(m.Topic) || protocol.IsRetryTopic(m.Topic) {
 		m.Topic, m.Broker, m.Queue = cmp.Or(original, m.Topic), "", -1
 	}
