@@ -111,9 +111,9 @@ func TestRestoreContinuesWhereTheBackupWas(t *testing.T) {
 			t.Errorf("%s has %d messages, want %d", topic, len(got), len(want))
 		}
 	}
-	if got := recordBodies(w.query("orders", "o7", 10)); !slices.Equal(got, orders[7:8]) {
-		t.Errorf("by key: %.10q", got)
-	}
+	eventually(t, "the key index, which is built in the background, finds a message", func() bool {
+		return slices.Equal(recordBodies(w.query("orders", "o7", 10)), orders[7:8])
+	})
 	if got := w.committed("billing", "orders", 0); got != 42 {
 		t.Errorf("the offset of the group is %d", got)
 	}

@@ -63,14 +63,15 @@ func TestElectionNamesOtherDataSetting(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := startCluster(t, 3, "enablePropertyFilter=false")
 		master := c.master()
+		awaitSync := func() { eventually(t, "all brokers are in sync", func() bool { return len(c.inSync(master)) == 3 }) }
 		for _, s := range c.servers {
 			if s != master {
-				c.waitInSync()
+				awaitSync()
 				s.args = append(s.args, "--set", "enablePropertyFilter=true")
 				s.restart()
 			}
 		}
-		c.waitInSync()
+		awaitSync()
 		state, _ := c.state(master)
 		follower := fmt.Sprint(*state.MasterID%3 + 1)
 		master.awaitOutput(true, "enablePropertyFilter is false", "cluster", "elect", brokerName, "--id", follower, "--yes")

@@ -22,7 +22,9 @@ func TestIdleGRPCClients(t *testing.T) {
 	if testrun.Long() && openFiles() >= 16_000 {
 		count = 10_000
 	}
-	s := start(t, setup{command: "server"})
+	s := prepare(t, setup{command: "server"})
+	s.env = []string{"GOGC=50"} // otherwise the result has the more garbage the longer a busy machine needs
+	s.startReady()
 	dial(t, s.broker).createTopic("idle", 1)
 	before := s.rss()
 	settings := &pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: &pb.Settings{

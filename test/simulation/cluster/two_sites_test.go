@@ -171,6 +171,7 @@ func TestCutoverChecksTheCopyBeforeTheFence(t *testing.T) {
 	twoSites(t, func(s *sites) {
 		s.createTopic(topic{name: "events"})
 		s.fill("events", 200)
+		s.settings["cleanFileForciblyEnable"] = "false" // the mirror would make room
 		s.startAsMirror(s.west, s.east)
 		s.awaitMirror()
 		together(func() { s.refused(s.move(), "% full") }, func() {
