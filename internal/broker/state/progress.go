@@ -162,7 +162,7 @@ func (s *State) recordProgress(ctx context.Context) error {
 	deliveries, last := int64(-1), int64(0)
 	for {
 		released := s.store.Released()
-		// A slave keeps the log from the last progress record on. With tiered topics, each log file gets a record, so that slaves can
+		// A slave of an earlier release keeps the log from the last progress record on. With tiered topics, each log file gets a record, so that slaves can
 		// remove the files that were uploaded.
 		old := released-last >= progressBytes || len(s.d.Topics.Tiered()) > 0 && released/s.d.LogFileBytes != last/s.d.LogFileBytes
 		if s.progress.searchFrom.Load() < math.MaxInt64 && s.d.Timers.HasAdded() && s.progress.settled.Load() {

@@ -104,7 +104,7 @@ func (s *State) timerTable() Table {
 		},
 		Needs: func() int64 {
 			if p := s.TimerProgress(); p != nil {
-				return p.First
+				return p.FirstWaiting(s.store)
 			}
 			if s.leads.Load() {
 				return timers.FirstUndelivered()

@@ -4,6 +4,8 @@
 package timer
 
 import (
+	"math"
+
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
@@ -64,4 +66,14 @@ func (r *recovery) resume(p *Progress) error {
 		Saved: timerfile.Point{State: State{QueueOffset: r.cfg.QueueOffset, ReadTime: p.ReadTime - p.ReadTime%r.cfg.Precision, Position: noUnit}},
 	}
 	return r.log.cut(0)
+}
+
+// FirstWaiting returns the physical offset of the first timed message that may be undelivered, or math.MaxInt64. First can be far before
+// that message, because a master without deliveries seldom records its progress.
+func (p *Progress) FirstWaiting(st redelivery.Store) int64 {
+	next := redelivery.QueueOffset(st, wheelQueue, p.First)
+	if _, end := st.QueueRange(wheelQueue.Topic, wheelQueue.QueueID); next >= end {
+		return math.MaxInt64
+	}
+	return max(p.First, redelivery.PhysicalOffset(st, wheelQueue, next))
 }
