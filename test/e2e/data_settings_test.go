@@ -61,19 +61,19 @@ func testCopiesInheritDataSettings(t *testing.T) {
 
 func TestElectionNamesOtherDataSetting(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		c := startCluster(t, 3, "enablePropertyFilter=false")
+		c := startCluster(t, 3, "enablePropertyFilter=true")
 		master := c.master()
 		awaitSync := func() { eventually(t, "all brokers are in sync", func() bool { return len(c.inSync(master)) == 3 }) }
 		for _, s := range c.servers {
 			if s != master {
 				awaitSync()
-				s.args = append(s.args, "--set", "enablePropertyFilter=true")
+				s.args = append(s.args, "--set", "enablePropertyFilter=false")
 				s.restart()
 			}
 		}
 		awaitSync()
 		state, _ := c.state(master)
 		follower := fmt.Sprint(*state.MasterID%3 + 1)
-		master.awaitOutput(true, "enablePropertyFilter is false", "cluster", "elect", brokerName, "--id", follower, "--yes")
+		master.awaitOutput(true, "enablePropertyFilter is true", "cluster", "elect", brokerName, "--id", follower, "--yes")
 	})
 }
