@@ -63,7 +63,7 @@ func awaitReopening(ctx context.Context, reopened <-chan struct{}, ports ...net.
 	defer refusing.Wait()
 	for _, port := range ports {
 		if held, ok := newHeldListener(ctx, port).(*heldListener); ok {
-			defer held.Close()
+			defer func() { _ = held.Close() }()
 			refusing.Go(func() {
 				for !held.closed.Load() && ctx.Err() == nil {
 					if conn, err := held.Accept(); err == nil {
