@@ -103,7 +103,7 @@ func TestRestoreContinuesWhereTheBackupWas(t *testing.T) {
 	s.kill()
 	data := restoreBackup(t, url)
 	mustRun(t, "", "verify", data)
-	restored := start(t, setup{command: "server", data: data})
+	restored := start(t, setup{command: "server", data: data, set: []string{"messageIndexEnable=true"}}) // it would inherit false
 	w = dial(t, restored.broker)
 
 	for topic, want := range map[string][]string{"orders": orders, "again": again} {
@@ -111,9 +111,9 @@ func TestRestoreContinuesWhereTheBackupWas(t *testing.T) {
 			t.Errorf("%s has %d messages, want %d", topic, len(got), len(want))
 		}
 	}
-	eventually(t, "the key index, which is built in the background, finds a message", func() bool {
-		return slices.Equal(recordBodies(w.query("orders", "o7", 10)), orders[7:8])
-	})
+	if got := recordBodies(w.query("orders", "o7", 10)); !slices.Equal(got, orders[7:8]) {
+		t.Errorf("by key: %.10q", got)
+	}
 	if got := w.committed("billing", "orders", 0); got != 42 {
 		t.Errorf("the offset of the group is %d", got)
 	}
