@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -98,4 +99,30 @@ func TestIdleQueuesKeepTheirOffsets(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A new replica gets its log from one master, and its tables from the next master, whose log begins earlier.
+func TestIdleQueueBetweenTheLogsOfTwoMasters(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		first := startMaster(t, removeSoon)
+		second := startSlave(t, first, removeSoon, func(c *Config) { c.Store.Retention.Interval = time.Hour })
+		topic := first.topic()
+		first.send(topic, "old", nil)
+		second.copied(first)
+		first.expireAll()
+		first.state.Probe().Remove("ends")
+		third := startSlave(t, first, removeSoon, func(c *Config) { c.Identity.ID = 2 })
+		second.copied(first)
+		third.copied(first)
+		first.stop()
+		second.stop()
+		second = startMaster(t, func(c *Config) { c.Store = second.cfg.Store })
+		third.follow(second)
+		time.Sleep(time.Minute) // it copies the tables again
+		third.copied(second)
+		if begin, _ := second.store.LogRange(); begin != 0 {
+			t.Fatalf("the log of the second master begins at %d", begin)
+		}
+		promote(t, third).endsAt(topic, 1)
+	})
 }

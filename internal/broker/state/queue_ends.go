@@ -13,9 +13,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -46,8 +48,9 @@ type queueEnds struct {
 	ends endsFile
 
 	// Used by State.runCopies only.
-	copied bool // the master has the table
-	asked  bool // a master without it was asked for its queues
+	copied    bool // the master has the table
+	continued bool // the queues of the last copy were created
+	asked     bool // a master without it was asked for its queues
 }
 
 const queueEndsFile = "queueEnds.json"
@@ -122,7 +125,7 @@ func (e *queueEnds) shortenedTopics() (topics []string) {
 }
 
 func (e *queueEnds) restore(pages [][]byte) error {
-	if e.copied = len(pages) > 0; !e.copied {
+	if e.copied, e.continued = len(pages) > 0, false; !e.copied {
 		return nil
 	}
 	all := endLists{}
@@ -142,7 +145,7 @@ func (e *queueEnds) restore(pages [][]byte) error {
 
 func (e *queueEnds) caughtUp(ctx context.Context, m Master) error {
 	if e.copied {
-		return e.continueQueues()
+		return e.completeCopy(ctx, m)
 	}
 	if begin, end := e.s.store.LogRange(); e.asked || begin == 0 && end > 0 {
 		return nil
@@ -152,10 +155,43 @@ func (e *queueEnds) caughtUp(ctx context.Context, m Master) error {
 	return cmp.Or(err, e.flush())
 }
 
-// ask gets the ends of the queues that this broker lacks from a Java master or an earlier release. Their messages may still be on the way, so
+// completeCopy creates the queues in the table of the master. That table has only what has left the master's log. The log here can begin later,
+// because it was first copied from another master. Then queues whose messages all lie in between are missing in both.
+func (e *queueEnds) completeCopy(ctx context.Context, m Master) error {
+	if !e.continued { // a second attempt must not use the results of ask
+		if err := e.continueQueues(); err != nil {
+			return err
+		}
+		e.continued = true
+	}
+	begin, _ := e.s.store.LogRange()
+	if begin == 0 {
+		return nil
+	}
+	if other, err := logBeginAt(ctx, m); err == nil && other >= begin {
+		return nil
+	}
+	return cmp.Or(e.ask(ctx, m), e.flush())
+}
+
+// logBeginAt returns the physical offset at which the log of a master begins.
+func logBeginAt(ctx context.Context, m Master) (int64, error) {
+	resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
+	if err != nil {
+		return 0, err
+	}
+	var info protocol.KVTable
+	if err := javajson.Unmarshal(resp.Body, &info); err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(info.Table["commitLogMinOffset"], 10, 64)
+}
+
+// ask gets the ends of the queues of which this broker has had no message, with a request for each topic. Their messages may still be on the way, so
 // these ends are used only when this broker becomes the master.
 func (e *queueEnds) ask(ctx context.Context, m Master) error {
 	s := e.s
+	begin, _ := s.store.LogRange()
 	_, topics := s.d.Topics.All()
 	topics = slices.Clone(topics)
 	for _, name := range s.d.Offsets.Topics() {
@@ -166,7 +202,7 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 	for _, c := range topics {
 		name, lacks := c.TopicName, false
 		for id := range min(c.Queues(), protocol.MaxQueues) {
-			lacks = lacks || s.store.NextOffset(name, id) == 0
+			lacks = lacks || s.store.NextOffset(name, id) == 0 || s.store.Local().PhysicalEnd(name, id) == begin // as after Local.Continue
 		}
 		if !lacks {
 			continue
