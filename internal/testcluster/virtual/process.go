@@ -77,7 +77,8 @@ func (s *Process) Listen(_ context.Context, _, addr string) (net.Listener, error
 	defer s.mu.Unlock()
 	for choose := at.Port() == 0; choose; choose = s.listeners[at.String()] != nil {
 		s.chosenPorts++
-		at = netip.AddrPortFrom(at.Addr(), uint16(20000+s.chosenPorts*4%12000)) // a broker also opens the ports next to its own
+		// Above the ports of testport.Claim, which must stay free while their server restarts.
+		at = netip.AddrPortFrom(at.Addr(), uint16(40000+s.chosenPorts*4%12000)) // a broker also opens the ports next to its own
 	}
 	switch {
 	case s.exhausted:
