@@ -99,6 +99,10 @@ func (e *event) test(c *cluster, tables []*state.Table, list []tableCase) {
 	for _, s := range c.replicas() {
 		c.awaitInSync(s)
 	}
+	if servers > 1 { // a new group can move to its preferred master after some seconds, which would be a further event
+		time.Sleep(10 * time.Second)
+		c.use(c.servers)
+	}
 	subjects := make([]subject, len(list))
 	for i, tc := range list {
 		subjects[i] = subject{cluster: c, name: fmt.Sprint(strings.ReplaceAll(tc.table, " ", "-"), "-", i), attributes: tc.attributes, concurrent: true}

@@ -105,7 +105,7 @@ func (c *cluster) checkFiles(tables []*state.Table) {
 		switch i := slices.IndexFunc(tables, func(t *state.Table) bool { return slices.Contains(t.Files, name) }); {
 		case i < 0 && undeclared[name] == "":
 			c.t.Errorf("no table has %s in its Files", name)
-		case i >= 0 && !tables[i].Journaled && slices.Contains(journaled, name):
+		case i >= 0 && !tables[i].Journaled && !tables[i].Derived && slices.Contains(journaled, name): // a Derived table may lose its files
 			c.t.Errorf("%s: %s has a journal, but the table is not Journaled", tables[i].Name, name)
 		}
 	}
