@@ -82,9 +82,39 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata") // a server may use the same data directory
 		return s, f.loadConsole(s, flags, environ)
 	}
-	if err := f.checkJoin(r); err != nil {
+	if err := f.loadServer(s, flags, r, environ, flagNames, own); err != nil {
 		return nil, err
 	}
+	return s, nil
+}
+
+// loadServer completes the settings of a process that runs a name server, a broker or a controller.
+func (f *serverFlags) loadServer(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) error {
+	if err := f.checkJoin(r); err != nil {
+		return err
+	}
+	f.setRoleDefaults(s, r)
+	below, above, err := f.layers(s, flags, r, environ, flagNames, own)
+	if err != nil {
+		return err
+	}
+	if err := f.setHTTP(s, flags); err != nil {
+		return err
+	}
+	s.node.RemotePprof = f.remotePprof
+	s.node.ClusterKey = clusterkey.Config{File: f.keyFile, Optional: f.keyOptional}
+	if err := f.applyLayers(s, flags, below, above); err != nil {
+		return err
+	}
+	if err := f.completeNode(s, flags, r, environ); err != nil {
+		return err
+	}
+	f.warnOfCombinations(s, flags, r)
+	return nil
+}
+
+// setRoleDefaults sets the defaults that depend on flags, and the targets to which the layers apply.
+func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	if s.node.NameServer != nil {
 		s.node.NameServer.Listen.Bind = f.defaultHost()
 	}
@@ -94,13 +124,17 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		s.node.Broker.Replication.Controller = f.inCluster(s, r)
 	}
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
-	below, err := f.layersBelow(s, r, environ)
+}
+
+// layers returns the layers below and above the changes made at run time. own is the highest layer.
+func (f *serverFlags) layers(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) (below, above []config.Layer, err error) {
+	below, err = f.layersBelow(s, r, environ)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	above, err := f.layersAbove(s, flags, r, environ, flagNames)
+	above, err = f.layersAbove(s, flags, r, environ, flagNames)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	below, above = f.prepared(s, below), f.prepared(s, above)
 	if len(own) > 0 {
@@ -110,65 +144,78 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		}
 		above = append(above, layer)
 	}
-	if err := f.setHTTP(s, flags); err != nil {
-		return nil, err
-	}
-	s.node.RemotePprof = f.remotePprof
-	s.node.ClusterKey = clusterkey.Config{File: f.keyFile, Optional: f.keyOptional}
+	return below, above, nil
+}
+
+// applyLayers loads the layers into the targets, with the changes made at run time between below and above.
+func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
 	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
-		return nil, err
+		return err
 	}
 	if err := f.controllerOfFile(s, flags); err != nil {
-		return nil, err
+		return err
 	}
 	// The file with changes made at run time is a setting itself.
 	kept, err := s.node.Kept()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if err := s.loaded.Lay(append(kept, above...)...); err != nil {
-		return nil, err
-	}
-	if b := s.node.Broker; b != nil {
-		s.extras.exporter.Type = b.Metrics.Exporter // a request may have changed it
-		for _, kv := range config.List(b) {
-			if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
-				s.node.Pinned = append(s.node.Pinned, kv.Key)
-			} else if source == config.FromFile {
-				s.node.InFile = append(s.node.InFile, kv.Key)
-			}
-		}
-		if source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost"); source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-			b.Identity.MappedHost = "" // --advertise overrides a request for brokerIP1
-		}
-		s.node.MetadataDir = filepath.Join(s.data, "metadata")
-		if b.Store.Root != filepath.Join(s.data, "store") { // several brokers may have the same data directory
-			s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
-		}
+	return s.loaded.Lay(append(kept, above...)...)
+}
+
+// completeNode sets what depends on the loaded settings: paths, TLS, cluster, mirror, gRPC, listeners and access control.
+func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, environ []string) (err error) {
+	if s.node.Broker != nil {
+		s.completeBroker()
 	}
 	s.node.Exporter, s.node.AuditDir, s.node.EventsFile = s.exporterAddr(f), s.auditDir(), s.eventsFile()
 	if err := f.completeTLS(s); err != nil {
-		return nil, err
+		return err
 	}
 	s.node.Remote.Credentials = credentialsInEnvironment()
 	s.warnings = slices.Concat(s.warnings, s.loaded.Warnings, s.loaded.Unused())
 	if err := f.setCluster(s, r); err != nil {
-		return nil, err
+		return err
 	}
 	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {
-		return nil, err
+		return err
 	}
 	if r.proxy {
 		if err := f.addProxy(s, flags, environ); err != nil {
-			return nil, err
+			return err
 		}
 	} else if flags.Changed("grpc-listen") || flags.Changed("grpc-cert-file") {
 		s.warnings = append(s.warnings, "the flags for gRPC have no effect without --enable-proxy")
 	}
 	if err := f.setListeners(s); err != nil {
-		return nil, err
+		return err
 	}
 	f.setAccess(s, environ)
+	return nil
+}
+
+// completeBroker records where the loaded settings of the broker came from, and sets what depends on them.
+func (s *settings) completeBroker() {
+	b := s.node.Broker
+	s.extras.exporter.Type = b.Metrics.Exporter // a request may have changed it
+	for _, kv := range config.List(b) {
+		if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
+			s.node.Pinned = append(s.node.Pinned, kv.Key)
+		} else if source == config.FromFile {
+			s.node.InFile = append(s.node.InFile, kv.Key)
+		}
+	}
+	if source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost"); source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
+		b.Identity.MappedHost = "" // --advertise overrides a request for brokerIP1
+	}
+	s.node.MetadataDir = filepath.Join(s.data, "metadata")
+	if b.Store.Root != filepath.Join(s.data, "store") { // several brokers may have the same data directory
+		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
+	}
+}
+
+// warnOfCombinations adds warnings for combinations of settings that are valid, but probably not intended.
+func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r roles) {
 	s.warnings = append(s.warnings, s.proxyFile.unusedAccess(&s.node)...)
 	if r.nameServer && r.broker && isLocal(s.node.NameServer.Listen.Bind) && !isLocal(s.node.Broker.Identity.Bind) {
 		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, which listens on "+
@@ -177,7 +224,6 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	if f.configFile != "" && !flags.Changed("data") {
 		s.warnings = append(s.warnings, s.otherStore()...)
 	}
-	return s, nil
 }
 
 // auditDir returns the directory of the audit log. The console had its log in its own directory before other entry points had one.
