@@ -214,13 +214,36 @@ func (c *call) problems() []problem {
 		warnings = append(warnings, *p)
 	}
 	stoppedCopies, lateCopies := c.mirrorProblems()
-	errs, warnings = append(errs, stoppedCopies...), slices.Concat(warnings, c.impairedServers(), lateCopies, c.backupProblems(), c.upgradeProblems())
+	brokerErrs, brokerWarnings := c.brokerProblems()
+	missingErrs, missingWarnings := c.missingBrokerProblems()
+	errs = append(errs, slices.Concat(stoppedCopies, c.nameServerProblems(refusing), brokerErrs, missingErrs)...)
+	warnings = slices.Concat(warnings, c.impairedServers(), lateCopies, c.backupProblems(), c.upgradeProblems(), c.protectionProblems(),
+		brokerWarnings, missingWarnings, c.replicaProblems())
+	if stopped := s.groupsThat(s.stopped); len(stopped) > 0 {
+		warnings = append(warnings, problem{levelWarning, c.say("Groups whose consumption is stopped in their settings: %d (%s).", len(stopped), someOf(stopped)), pathOfGroups(stopped)})
+	}
+	if !refusing && s.Mirror == nil { // consumers cannot be judged without their brokers
+		warnings = append(warnings, c.consumerProblems()...)
+	}
+	return append(errs, warnings...)
+}
+
+// protectionProblems returns the gaps in the protection of this server and of the brokers.
+func (c *call) protectionProblems() (warnings []problem) {
+	s := c.snap
 	for _, text := range slices.Concat(c.cfg.Notices, c.users.directory.Notices()) {
 		warnings = append(warnings, problem{Level: levelWarning, Text: c.say("Protection of this server: %s.", text)})
 	}
 	if open := accessadmin.Unprotected(s.Nodes); len(open) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", ")), "/brokers"})
 	}
+	return warnings
+}
+
+// nameServerProblems returns an error if the name servers refuse the console, or if no broker is known. refusing means that an outage
+// already explains the lack of brokers.
+func (c *call) nameServerProblems(refusing bool) (errs []problem) {
+	s := c.snap
 	switch {
 	case protocol.CodeOf(c.fault) == protocol.NoPermission:
 		errs = append(errs, problem{Level: levelError, Text: c.say("The name servers refuse this console. Start its server with --auth like the others, or give a console that runs alone the keys of an administrator.")})
@@ -230,6 +253,12 @@ func (c *call) problems() []problem {
 	default:
 		errs = append(errs, problem{levelError, c.say("No broker is registered at the name servers."), "/brokers"})
 	}
+	return errs
+}
+
+// brokerProblems returns what is wrong with the registered brokers: no response, a full disk, the tiered store, or refused messages.
+func (c *call) brokerProblems() (errs, warnings []problem) {
+	s := c.snap
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		path := "/brokers/" + url.PathEscape(n.Addr)
@@ -251,6 +280,12 @@ func (c *call) problems() []problem {
 			warnings = append(warnings, problem{levelWarning, c.say("Broker %s refused messages %s ago: %d since its start.", nodeTitle(&n.Node), c.since(last), int64(n.Number("putMessageFailedTimes"))), path})
 		}
 	}
+	return errs, warnings
+}
+
+// missingBrokerProblems returns the brokers that are no longer registered. Such a broker is an error if no master of its group responds.
+func (c *call) missingBrokerProblems() (errs, warnings []problem) {
+	s := c.snap
 	absent := s.absent(c.admin.Silent)
 	for _, b := range s.Known {
 		switch {
@@ -261,6 +296,12 @@ func (c *call) problems() []problem {
 			warnings = append(warnings, problem{levelWarning, c.say("Broker %s at %s has been missing for %s. Its group still has a master.", b.title(), b.Address, c.since(b.Seen)), "/brokers"})
 		}
 	}
+	return errs, warnings
+}
+
+// replicaProblems returns the slaves that are not in sync.
+func (c *call) replicaProblems() (warnings []problem) {
+	s := c.snap
 	for _, r := range s.Replicas {
 		for _, slave := range r.Connections {
 			if !slave.InSync && !s.explained(r.Name, r.Addr) {
@@ -272,12 +313,12 @@ func (c *call) problems() []problem {
 			}
 		}
 	}
-	if stopped := s.groupsThat(s.stopped); len(stopped) > 0 {
-		warnings = append(warnings, problem{levelWarning, c.say("Groups whose consumption is stopped in their settings: %d (%s).", len(stopped), someOf(stopped)), pathOfGroups(stopped)})
-	}
-	if refusing || s.Mirror != nil { // consumers cannot be judged without their brokers
-		return append(errs, warnings...)
-	}
+	return warnings
+}
+
+// consumerProblems returns the consumer groups that have a fault, consume nothing, or fall behind.
+func (c *call) consumerProblems() (warnings []problem) {
+	s := c.snap
 	for i, f := range s.Faults {
 		if i == shownFaults {
 			warnings = append(warnings, problem{levelWarning, c.say("%d more faults of consumer groups.", len(s.Faults)-i), "/groups?state=faulty"})
@@ -295,7 +336,7 @@ func (c *call) problems() []problem {
 	if slow = slow[min(len(slow), shownFaults):]; len(slow) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("More groups that consume more slowly than messages arrive: %d (%s).", len(slow), someOf(slow)), pathOfGroups(slow)})
 	}
-	return append(errs, warnings...)
+	return warnings
 }
 
 // pathOfGroups returns the page of a group, or the list of all groups with faults.
