@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // Producer sends messages. Its methods may be called concurrently (RocketMQ: DefaultMQProducer).
@@ -65,6 +66,10 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	}
 	waiting := newReplies()
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
+	// JSON headers would take a fifth of the CPU time of a send. But brokers require the template's field, and a binary header drops empty fields.
+	if cfg.template != "" {
+		role.headers = remoting.Binary
+	}
 	if f, ok := cfg.faults.(*faults); ok {
 		role.changed = f.routeChanged
 	}

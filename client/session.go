@@ -66,6 +66,8 @@ type roles struct {
 	handler remoting.Handler
 	// changed is called for each route that is new or has changed. Optional.
 	changed func(*route.Route)
+
+	headers remoting.Serializer // format of the headers of requests
 }
 
 // unregisterTimeout is short because a broker also removes clients that send no heartbeat.
@@ -78,6 +80,7 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	}
 	rc := remoting.DefaultConfig()
 	rc.Language = remoting.LanguageGo
+	rc.Serializer = r.headers
 	rc.TLS = cfg.tls
 	rc.Logger = cfg.logger
 	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), deposed: make(chan string, 1)}

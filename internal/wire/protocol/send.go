@@ -238,10 +238,12 @@ type SendBackRequest struct {
 // PushReplyRequest is the header of PUSH_REPLY_MESSAGE_TO_CLIENT (326): the broker forwards a reply to the requesting
 // client (RocketMQ: ReplyMessageRequestHeader). The body is the body of the reply. The client responds with SUCCESS or
 // SYSTEM_ERROR.
+//
+// ProducerGroup and DefaultTopic are not required: the replying client may leave them empty, and in a binary header an empty field is absent.
 type PushReplyRequest struct {
-	ProducerGroup         string `header:"producerGroup,required"`
+	ProducerGroup         string `header:"producerGroup"`
 	Topic                 string `header:"topic,required"`
-	DefaultTopic          string `header:"defaultTopic,required"`
+	DefaultTopic          string `header:"defaultTopic"`
 	DefaultTopicQueueNums int32  `header:"defaultTopicQueueNums,required"`
 	QueueID               int32  `header:"queueId,required"`
 	SysFlag               int32  `header:"sysFlag,required"`
