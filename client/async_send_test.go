@@ -131,11 +131,18 @@ func TestWaitingMessagesGoOutTogetherAndEndAlone(t *testing.T) {
 			time.AfterFunc(time.Second, cancel)
 			m.Body = []byte{byte(i)}
 			p.SendAsync(ctx, m, func(r SendResult, err error) { results[i], errs[i] = r, err })
+			if i == 0 {
+				time.Sleep(time.Microsecond) // the first write begins
+			}
 		}
-		flush(t, p)
+		time.Sleep(10 * time.Millisecond) // later, the unanswered request makes the producer ask for the route, which is a write, too
 		requests := s.brokers["a"].requests(protocol.SendMessageV2)
 		if writes.Load() > 2 || len(requests) != total {
 			t.Errorf("%d writes, %d requests", writes.Load(), len(requests))
+		}
+		flush(t, p)
+		if again := len(s.brokers["a"].requests(protocol.SendMessageV2)) - total; again != 0 {
+			t.Errorf("%d messages were sent again", again)
 		}
 		queues := map[string]int{}
 		for _, x := range requests {
