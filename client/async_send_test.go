@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -233,4 +234,47 @@ func goroutinesOfBubble() int {
 	own, _, _ := strings.Cut(text, "\n")
 	_, bubble, _ := strings.Cut(own, "synctest bubble")
 	return strings.Count(text, "synctest bubble"+bubble)
+}
+
+func TestBadMessageFailsAlone(t *testing.T) {
+	withAndWithoutLinger(t, func(t *testing.T, s *scripted, p *Producer) {
+		const illegal, canceled, total, sizeLimit = 7, 12, 21, 1000
+		var copies [total]atomic.Int64
+		answer := func(x *remoting.Exchange) {
+			numbers := x.Request.Body
+			if x.Request.Code == protocol.SendBatchMessage {
+				numbers = nil
+				_ = message.EachBatchItem(x.Request.Body, func(it message.BatchItem) error { numbers = append(numbers, it.Body[0]); return nil })
+			}
+			switch {
+			case len(x.Request.Body) > sizeLimit:
+				code(protocol.SystemError)(x)
+			case slices.Contains(numbers, illegal):
+				code(protocol.MessageIllegal)(x)
+			default:
+				for _, i := range numbers {
+					copies[i].Add(1)
+				}
+				stored(protocol.Success)(x)
+			}
+		}
+		s.all(protocol.SendMessageV2, answer)
+		s.all(protocol.SendBatchMessage, answer)
+		var errs [total]error
+		for i := range total {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if i == canceled {
+				cancel()
+			}
+			p.SendAsync(ctx, &Message{Topic: "T", Body: []byte{byte(i)}}, func(_ SendResult, err error) { errs[i] = err })
+		}
+		flush(t, p)
+		for i, err := range errs {
+			want := map[int]error{illegal: CodeMessageIllegal, canceled: context.Canceled}[i]
+			if n := copies[i].Load(); !errors.Is(err, want) || n > 1 || (n == 1) != (want == nil) {
+				t.Errorf("message %d is stored %d times, with the error %v, want the error %v", i, n, err, want)
+			}
+		}
+	})
 }

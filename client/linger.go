@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // openBatches collects messages into batches, see [Linger] (RocketMQ: ProduceAccumulator). A nil
@@ -32,7 +34,7 @@ type openBatch struct {
 	// done is closed when the fields below are set.
 	done    chan struct{}
 	results []SendResult
-	err     *Error
+	errs    []*Error // by message; nil if none has failed
 }
 
 // lingering is the content of a batch. Its memory is reused.
@@ -80,6 +82,9 @@ func emptied[T any](s []T) []T {
 // add appends a copy of m to a batch and returns its index there: the caller may change m when ctx has ended. It blocks only if the
 // queue depends on the message and the topic's route has to be requested. c, if not nil, is completed with the result.
 func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openBatch, int, *Error) {
+	if err := ctx.Err(); err != nil {
+		return nil, 0, wrap(opSend(m), "", err)
+	}
 	key, err := o.p.keyOf(ctx, time.Now().Add(o.p.cfg.sendTimeout), m)
 	if err != nil {
 		return nil, 0, err
@@ -159,7 +164,7 @@ func (b *openBatch) send(p *Producer) {
 	if b.results = b.spare; b.awaited {
 		b.spare = nil
 	}
-	b.err = p.sendPart(context.Background(), time.Now().Add(p.cfg.sendTimeout), b.part, b.messages, b.results)
+	b.sendOrHalve(p, time.Now().Add(p.cfg.sendTimeout), b.part.messages)
 	close(b.done)
 	for _, c := range b.calls {
 		if c.unwatch == nil || c.unwatch() {
@@ -169,6 +174,33 @@ func (b *openBatch) send(p *Producer) {
 	}
 	b.release()
 	b.lingering = nil
+}
+
+// sendOrHalve sends the messages with the given indexes, and sets their results and errors. A broker refuses a whole batch for one illegal
+// message, or if the batch exceeds the broker's size limit. The halves are then sent one after the other, so that a bad message fails alone.
+func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) {
+	err := p.sendPart(context.Background(), deadline, batchPart{batchKey: b.part.batchKey, messages: indexes}, b.messages, b.results)
+	if err == nil {
+		return
+	}
+	if b.errs == nil {
+		b.errs = make([]*Error, len(b.results))
+	}
+	// Brokers answer a batch that is too large with SYSTEM_ERROR.
+	halve := len(indexes) > 1 && !err.MaybeStored && (err.Code == CodeMessageIllegal || err.Code == Code(protocol.SystemError))
+	var again []int
+	for _, i := range indexes {
+		switch res := &b.results[i]; {
+		case res.Stored() && res.Status == Stored: // by an earlier request of sendPart
+		case halve && !res.Stored():
+			again = append(again, i)
+		default:
+			b.errs[i] = err
+		}
+	}
+	for half := range slices.Chunk(again, max((len(again)+1)/2, 1)) {
+		b.sendOrHalve(p, deadline, half)
+	}
 }
 
 // wait blocks until message i has a result or ctx ends.
@@ -191,10 +223,10 @@ func (b *openBatch) abandoned(ctx context.Context) error {
 // result returns the result of message i of a batch that has been sent.
 func (b *openBatch) result(i int) (SendResult, error) {
 	res := b.results[i]
-	if b.err == nil {
+	if b.errs == nil || b.errs[i] == nil {
 		return res, nil
 	}
-	err := *b.err
+	err := *b.errs[i]
 	if err.Result != nil {
 		err.Result = new(res)
 	}

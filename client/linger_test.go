@@ -125,7 +125,8 @@ func TestLingerTimeAndFailures(t *testing.T) {
 	if _, err := s.producer(Linger(5*time.Millisecond, 10_000)).Send(t.Context(), hello()); err != nil {
 		t.Errorf("a message that no other one follows: %v", err)
 	}
-	p := s.producer(Linger(time.Minute, 2*itemBytes(hello()))) // the second message ends a batch, however late it is
+	s.all(protocol.SendMessageV2, code(protocol.MessageIllegal)) // the messages of the refused batch
+	p := s.producer(Linger(time.Minute, 2*itemBytes(hello())))   // the second message ends a batch, however late it is
 	for _, want := range []error{nil, ErrNotDurable, CodeMessageIllegal} {
 		var wait sync.WaitGroup
 		start := make(chan struct{})

@@ -39,7 +39,8 @@ type Message struct {
 	// Resend is true if the message is sent again on purpose: a deduplication window stores it although it has a message with the same
 	// keys. [Received.Message] sets it.
 	Resend bool
-	// Tombstone is true for a message without a body that deletes its Keys from a compacted topic. Other topics refuse it.
+	// Tombstone is true for a message without a body that deletes its Keys from a compacted topic. Other topics refuse it,
+	// but in a batch they store it as an empty message.
 	Tombstone bool
 
 	// Deprecated: set Delivery to [Level].

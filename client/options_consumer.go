@@ -112,7 +112,7 @@ func RebalanceInterval(d time.Duration) ConsumerOption {
 }
 
 // CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at
-// the limit. Default 1000 (RocketMQ: pullThresholdForQueue).
+// the limit, which the last pull can exceed by [PullBatch]. Default 1000 (RocketMQ: pullThresholdForQueue).
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }
@@ -126,7 +126,7 @@ func CachedSpan(n int) ConsumerOption {
 
 // CachedBytes limits the total body size, in bytes, of the messages that wait for a handler: perQueue in one queue, and
 // total in all queues of the consumer. Pulling pauses at a limit. A queue without waiting messages pulls also when total
-// is exceeded, at most 256 KiB or one message, so that it does not depend on the others. Default 100 MiB and 512 MiB
+// is exceeded, at most 256 KiB or one message, so that it does not depend on the others. At least 1 MiB each. Default 100 MiB and 512 MiB
 // (RocketMQ: pullThresholdSizeForQueue, pullThresholdSizeForTopic).
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })

@@ -95,6 +95,8 @@ func NewTopicQueues(n int) ProducerOption {
 // topic, and send them in one request of at most maxBytes. This costs less CPU time per message and
 // delays each by up to d. Delayed messages and transactions are sent at once. Default: off. Try 5 ms and
 // 256 KiB (RocketMQ: autoBatch, batchMaxDelayMs, batchMaxBytes).
+//
+// If a broker refuses a batch as illegal or too large, its messages are sent in smaller batches, so that a bad message fails alone.
 func Linger(d time.Duration, maxBytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.linger, c.lingerBytes = d, maxBytes })
 }

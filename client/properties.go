@@ -21,10 +21,13 @@ func hasSeparator(text string) bool {
 func checkProperties(m *Message) error {
 	for _, key := range m.Keys {
 		if key == "" || strings.IndexByte(key, ' ') >= 0 || hasSeparator(key) {
-			return fmt.Errorf("key %q is empty or contains a space: keys are separated by spaces", key)
+			return fmt.Errorf("key %q is empty or contains a space or the byte 0x01 or 0x02, which are separators", key)
 		}
 	}
-	if strings.Contains(m.Tag, "||") || hasSeparator(m.Tag) || strings.TrimSpace(m.Tag) != m.Tag {
+	if hasSeparator(m.Tag) {
+		return fmt.Errorf("tag %q contains the byte 0x01 or 0x02", m.Tag)
+	}
+	if strings.Contains(m.Tag, "||") || strings.TrimSpace(m.Tag) != m.Tag {
 		return fmt.Errorf("tag %q contains \"||\" or starts or ends with white space: no filter could match it", m.Tag)
 	}
 	if hasSeparator(m.ShardingKey) {
