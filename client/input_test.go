@@ -5,6 +5,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -34,5 +35,13 @@ func TestChangedBodyLeavesPropertiesAlone(t *testing.T) {
 		if body = append(body, "more"...); properties != want || len(body) != 8 {
 			t.Errorf("properties %q, body %q", properties, body)
 		}
+	}
+}
+
+func TestOnlySpacesSeparateKeys(t *testing.T) {
+	t.Parallel()
+	keys := []string{"a\n\tb", "c\u3000d"}
+	if got := NewReceived(&Message{Keys: keys}).Message().Keys; !slices.Equal(got, keys) {
+		t.Errorf("keys %q, want %q", got, keys)
 	}
 }

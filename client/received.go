@@ -116,7 +116,7 @@ func (r *Received) Properties() map[string]string {
 func (r *Received) allProperties() map[string]string { return maps.Collect(properties(r.properties)) }
 
 // Keys returns the business keys.
-func (r *Received) Keys() []string { return strings.Fields(r.Property(message.PropKeys)) }
+func (r *Received) Keys() []string { return message.SplitKeys(r.Property(message.PropKeys), "") }
 
 // ShardingKey returns the key that selected the queue, or "".
 func (r *Received) ShardingKey() string { return r.Property(message.PropShardingKey) }

@@ -149,7 +149,7 @@ func (t *tracer) flush(ctx context.Context, events []trace.Event) {
 		for keyBytes := 0; n < len(events) && len(m.Body) < traceBytes && keyBytes < traceKeyBytes; n++ {
 			e := &events[n]
 			m.Body = trace.Append(m.Body, e)
-			for _, key := range append(strings.Fields(e.Keys), e.MessageID) {
+			for _, key := range append(message.SplitKeys(e.Keys, ""), e.MessageID) {
 				if key != "" && !known[key] {
 					known[key] = true
 					m.Keys = append(m.Keys, key)

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -97,7 +97,7 @@ func printTimers(cmd *cobra.Command, format string, found []messageadmin.Timer) 
 	rows := table{head: []string{"DELIVERED AT", "TOPIC", "ID", "KEYS", "BROKER"}}
 	for _, t := range found {
 		if format == "json" {
-			line := timerLine{t.UniqueID, t.Topic, strings.Fields(t.Keys), t.Broker.Name, msJSON(t.DeliverAt), msJSON(t.StoreTimestamp), t.RecallHandle}
+			line := timerLine{t.UniqueID, t.Topic, message.SplitKeys(t.Keys, ""), t.Broker.Name, msJSON(t.DeliverAt), msJSON(t.StoreTimestamp), t.RecallHandle}
 			if err := printJSON(cmd.OutOrStdout(), line); err != nil {
 				return err
 			}

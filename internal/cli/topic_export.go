@@ -163,6 +163,7 @@ func exportLineOf(m *messageadmin.Stored) storedLine {
 	line.Tombstone = len(m.Body) == 0
 	delete(line.System, message.PropUniqueKey)
 	delete(line.System, message.PropTags)
+	line.Keys = strings.Fields(m.Property(message.PropKeys)) // an import trims keys, so other white space must stay in System
 	if line.System[message.PropKeys] == strings.Join(line.Keys, message.KeySeparator) {
 		delete(line.System, message.PropKeys)
 	}

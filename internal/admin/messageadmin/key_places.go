@@ -165,7 +165,7 @@ func (k *KeyPlaces) search(ctx context.Context, key string, all bool) (holders k
 	var mu sync.Mutex
 	var gap atomic.Bool
 	found := 0
-	query := KeyQuery{Topic: k.topic, Key: strings.Fields(key)[0], Max: DefaultKeyMax, Gap: func(admin.Broker) { gap.Store(true) }}
+	query := KeyQuery{Topic: k.topic, Key: message.SplitKeys(key, "")[0], Max: DefaultKeyMax, Gap: func(admin.Broker) { gap.Store(true) }}
 	if all || query.Key != key {
 		query.Max = maxKeyVersions
 	}

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -93,7 +92,7 @@ func (m *Stored) OriginID() string { return m.Property(message.PropOriginID) }
 func (m *Stored) Tag() string { return m.Property(message.PropTags) }
 
 // Keys returns the message keys.
-func (m *Stored) Keys() []string { return strings.Fields(m.Property(message.PropKeys)) }
+func (m *Stored) Keys() []string { return message.SplitKeys(m.Property(message.PropKeys), "") }
 
 // OrderKey returns the key within which the message is ordered: its lite topic, message group or sharding key, or "".
 func (m *Stored) OrderKey() string {

@@ -10,12 +10,12 @@ import (
 	"math"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
@@ -158,7 +158,7 @@ func byMessage(events []ClientEvent, q TraceQuery) []*MessageTrace {
 	lives := map[string]*MessageTrace{}
 	var order []*MessageTrace
 	for _, e := range events {
-		if lives[e.MessageID] == nil && (e.MessageID == q.ID || q.ID == "" && slices.Contains(strings.Fields(e.Keys), q.Key)) {
+		if lives[e.MessageID] == nil && (e.MessageID == q.ID || q.ID == "" && slices.Contains(message.SplitKeys(e.Keys, ""), q.Key)) {
 			l := &MessageTrace{ID: e.MessageID}
 			lives[e.MessageID] = l
 			order = append(order, l)
