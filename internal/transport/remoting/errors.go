@@ -27,6 +27,9 @@ var (
 	errStalled  = errors.New("peer has stopped reading")
 	errShutdown = errors.New("shutting down")
 
+	// errServerStops means that the server has sent stopFrame.
+	errServerStops = errors.New("the server stops")
+
 	// errTLSHello means that the peer begins a TLS handshake, which blocks.
 	errTLSHello = errors.New("TLS hello")
 )

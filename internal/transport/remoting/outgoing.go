@@ -177,11 +177,14 @@ func (o *outgoing) hold(held bool) {
 	o.flush()
 }
 
+// stopFrame is what failPending sends. Goddard's servers get it too, because they present themselves as Java peers.
+const stopFrame = "\x00\x00\x00\x04\x00\x00\x00\x01"
+
 // failPending makes a Java client close the connection and repeat all requests without a response at another broker, because the length of the
 // header in this frame is invalid. When the server closes the connection, it waits for the timeouts of these requests instead: always
 // before version 5.0, and in later ones if it has received GO_AWAY.
 func (o *outgoing) failPending() {
-	frame := []byte{0, 0, 0, 4, 0, 0, 0, 1}
+	frame := []byte(stopFrame)
 	o.mu.Lock()
 	if !o.closed {
 		o.growLocked(len(frame))

@@ -126,6 +126,9 @@ func (c *Conn) endBatch() {
 func (c *Conn) handle(frame []byte) error {
 	cmd := &c.x.Request
 	if err := DecodeFrame(cmd, frame); err != nil {
+		if !c.accepted && string(frame) == stopFrame[lengthBytes:] {
+			return errServerStops
+		}
 		return err
 	}
 	if cmd.IsResponse() {
