@@ -128,9 +128,6 @@ func (f *failover) origin(ctx context.Context) (origin replication.Origin, err e
 	origin.Epoch = f.replica.Epoch()
 	f.mu.Unlock()
 	info, err := f.slave.exchangeHA(ctx)
-	if err == nil && info.BrokerName != "" && info.BrokerName != f.d.Broker().Name { // the master has moved, and the controllers elect another one
-		err = fmt.Errorf("a broker of group %s runs at the address of the master, %s", info.BrokerName, info.MasterAddr)
-	}
 	if err == nil {
 		err = f.slave.compareSettings(&info)
 	}

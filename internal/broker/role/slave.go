@@ -138,6 +138,9 @@ func (s *slave) exchangeHA(ctx context.Context) (info protocol.BrokerHAInfo, err
 // compareSettings returns an error if this broker could not replace the master. A broker without a tiered store goes on copying a log that
 // it has begun, because the setting is added to one server after the other.
 func (s *slave) compareSettings(master *protocol.BrokerHAInfo) error {
+	if master.BrokerName != "" && master.BrokerName != s.d.Broker().Name { // the master has moved: controllers or name servers will name another address
+		return fmt.Errorf("a broker of group %s runs at the address of the master, %s", master.BrokerName, master.MasterAddr)
+	}
 	_, configured := s.d.Tier()
 	if begin, end := s.store.LogRange(); master.Tiered && !configured && begin == end {
 		return errors.New("the group has messages in a tiered store, and tieredStoreURL is not set here: start this broker with the value of the master")
