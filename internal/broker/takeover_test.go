@@ -6,9 +6,11 @@ package broker
 import (
 	"bytes"
 	"context"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -85,6 +87,33 @@ func TestReplicaWithAnotherArchiveCannotTakeOver(t *testing.T) {
 		slave.until("the response begins with "+want, func() bool {
 			uploaded, _ := slave.tier.Use()
 			return uploaded && bytes.HasPrefix(slave.success(protocol.CheckTakeover, nil).Body, []byte(want))
+		})
+	}
+}
+
+func TestTakeoverComparesLightQueues(t *testing.T) {
+	for name, row := range map[string]struct {
+		retention time.Duration
+		want      string
+	}{
+		"removed for size": {time.Hour, "of topic %LMQ%direct, queue 0 (removed here"},
+		"expired":          {time.Millisecond, "[]"},
+	} {
+		virtual.Run(t, name, func(t *testing.T) {
+			retention := func(c *Config) { c.Store.Retention.Reserved = row.retention }
+			master := startMaster(t, lightQueues, removeSoon, retention, func(c *Config) { c.Store.Retention.Interval = time.Hour })
+			slave := startSlave(t, master, lightQueues, removeSoon, retention, func(c *Config) { c.Store.Retention.ReservedBytes = 128 << 10 })
+			for range 250 {
+				master.send("%LMQ%direct", strings.Repeat("x", 1000), nil)
+			}
+			slave.copied(master)
+			time.Sleep(2 * time.Minute)
+			if low, _ := slave.store.QueueRange("%LMQ%direct", 0); low == 0 {
+				t.Fatal("the slave has removed no message")
+			}
+			if got := string(slave.success(protocol.CheckTakeover, nil).Body); !strings.Contains(got, row.want) {
+				t.Errorf("the slave lacks %s, want %q", got, row.want)
+			}
 		})
 	}
 }

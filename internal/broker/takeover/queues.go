@@ -37,10 +37,11 @@ func (c Queues) Table() state.Table {
 const (
 	copyTime    = 3 * time.Second // in which a copy has to get the messages that the master has just reported
 	namedTopics = 3               // in the error
+	lightQueues = 1000            // that are compared, at most: each needs a request, and there can be millions
 )
 
 func (c Queues) compare(ctx context.Context, m state.Master) error {
-	var names []string
+	names := c.shortenedLightQueues()
 	_, all := c.Topics.All()
 	for _, t := range all {
 		if !c.Topics.IsSystem(t.TopicName) {
@@ -65,6 +66,34 @@ func (c Queues) compare(ctx context.Context, m state.Master) error {
 			return describe(wanted)
 		}
 	}
+}
+
+// shortenedLightQueues returns the most recently written light queues that have lost their first message here. Most messages of light queues
+// are compared in the topic that they were sent to, but a producer can also send to a light queue itself. Lite topics have a parent topic.
+func (c Queues) shortenedLightQueues() (names []string) {
+	if begin, _ := c.Store.LogRange(); begin == 0 {
+		return nil
+	}
+	type written struct {
+		name        string
+		physicalEnd int64
+	}
+	var queues []written
+	for _, q := range c.Store.Queues() {
+		if _, _, lite := protocol.SplitLiteQueue(q.Topic); lite || !protocol.IsLMQ(q.Topic) {
+			continue
+		}
+		if low, _ := c.Store.QueueRange(q.Topic, q.QueueID); low > 0 {
+			queues = append(queues, written{q.Topic, c.Store.Local().PhysicalEnd(q.Topic, q.QueueID)})
+		}
+	}
+	slices.SortFunc(queues, func(a, b written) int {
+		return cmp.Or(cmp.Compare(b.physicalEnd, a.physicalEnd), cmp.Compare(a.name, b.name))
+	})
+	for _, q := range queues[:min(len(queues), lightQueues)] {
+		names = append(names, q.name)
+	}
+	return names
 }
 
 // queueRange is a range of queue offsets that only the master has.
