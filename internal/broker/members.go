@@ -10,7 +10,6 @@ package broker
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
@@ -111,9 +110,8 @@ func (h *membersHandler) groupsOfTopic(x *remoting.Exchange) (*remoting.Command,
 	if groups == nil {
 		groups = []string{}
 	}
-	inOrder := slices.ContainsFunc(groups, func(group string) bool { return h.view.ReadsInOrder(group, req.Topic) })
 	groups, remark := protocol.FitNames(groups)
-	answer := jsonAnswer(protocol.GroupList{GroupList: groups, ReadInOrder: inOrder})
+	answer := jsonAnswer(protocol.GroupList{GroupList: groups, ReadInOrder: h.view.HasOrderlyGroup(req.Topic)})
 	answer.Remark = remark
 	return answer, nil
 }

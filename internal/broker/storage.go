@@ -62,8 +62,10 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		AutoCreate: func() bool { return b.cfg.Load().Topics.AutoCreate },
 		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
 		AllowMixed: func() bool { return b.cfg.Load().Topics.MixedMessageType },
-		Known:      func(name string) (*protocol.TopicConfig, error) { return b.sharing.master.KnownTopic(name) },
-		LMQ:        cfg.Store.LMQ.Enable,
+		Known: func(name string) (*protocol.TopicConfig, error) {
+			return b.sharing.master.KnownTopic(name, b.view.HasOrderlyGroup)
+		},
+		LMQ: cfg.Store.LMQ.Enable,
 	}); err != nil {
 		return err
 	}

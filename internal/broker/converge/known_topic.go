@@ -13,13 +13,14 @@ import (
 )
 
 // KnownTopic implements topic.Options.Known with the metadata of the cluster. It does not wait for the controllers.
-func (m *Master) KnownTopic(name string) (*protocol.TopicConfig, error) {
+// The metadata has no subscriptions, so hasOrderlyGroup reports what this broker knows of the consumers of a topic.
+func (m *Master) KnownTopic(name string, hasOrderlyGroup func(topic string) bool) (*protocol.TopicConfig, error) {
 	var d metadata.Definition
 	if e, exists := m.d.Store.Get(metadata.Topics, name); !exists || !m.d.Controlled || protocol.IsRetryTopic(name) || e.Decode(&d) != nil {
 		return nil, nil
 	}
 	_, listed := m.d.Store.Get(metadata.KeyValues, metadata.KeyValueKey(protocol.NamespaceOrderTopics, name))
-	return settingsByUse(name, &d, m.d.Group, m.d.Store.BrokerGroups(), attr.KeyUse{Listed: listed})
+	return settingsByUse(name, &d, m.d.Group, m.d.Store.BrokerGroups(), attr.KeyUse{Listed: listed, ReadInOrder: hasOrderlyGroup(name)})
 }
 
 // settingsByUse returns the settings with which a send creates a defined topic on the broker group own. existing has the broker groups of the cluster.

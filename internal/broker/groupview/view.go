@@ -64,6 +64,12 @@ func (v *View) ReadsInOrder(group, topic string) bool {
 	return g != nil && g.ConsumeMessageOrderly || v.Locks.Ordered(group, nil, time.Now()) || v.Pop.Ordered(group, topic)
 }
 
+// HasOrderlyGroup reports whether ReadsInOrder is true for a group of a topic. The broker need not have the topic: a heartbeat names all
+// subscriptions of a member.
+func (v *View) HasOrderlyGroup(topic string) bool {
+	return slices.ContainsFunc(v.GroupsOf(topic), func(group string) bool { return v.ReadsInOrder(group, topic) })
+}
+
 // Subscribes returns false if the group has members and none reads the topic. Old progress in the topic is not shown then.
 func (v *View) Subscribes(group, topic string) bool {
 	c := v.Members.Consumers(group)
