@@ -77,3 +77,16 @@ func TestElectionNamesOtherDataSetting(t *testing.T) {
 		master.awaitOutput(true, "enablePropertyFilter is true", "cluster", "elect", brokerName, "--id", follower, "--yes")
 	})
 }
+
+func TestCutoverKeepsOrderedRoutes(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source := start(t, setup{command: "server", set: []string{"mappedFileSizeCommitLog=8388608", "orderMessageEnable=true"}})
+		source.awaitOutput(true, "", "mqadmin", "updateTopic", "-t", "orders", "-b", source.broker, "-o", "true")
+		standby := prepareStandby(t, source)
+		standby.startReady()
+		promote := []string{"mirror", "promote", "--settle", "1s", "--yes"}
+		standby.awaitOutput(false, "orderMessageEnable is true at the source, and false at the copy", promote...)
+		standby.awaitOutput(true, "", "config", "set", "orderMessageEnable=true", "--of-nameservers", "--yes")
+		standby.awaitOutput(true, "the mirror leads", promote...)
+	})
+}

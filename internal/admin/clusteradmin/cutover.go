@@ -91,7 +91,7 @@ func (c *Cutover) Run(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
-		steps = append(steps, c.checkSource, c.awaitCopy, c.checkCopies, c.holdTransactions)
+		steps = append(steps, c.checkSource, c.awaitCopy, c.checkCopies, c.checkOrderedRoutes, c.holdTransactions)
 	}
 	for _, step := range append(steps, c.moveClients, c.checkCopies) {
 		if err := step(ctx); err != nil {
