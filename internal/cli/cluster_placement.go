@@ -128,6 +128,9 @@ func replicaState(r *protocol.PlacedReplica) string {
 	default:
 		words = append(words, "not in sync")
 	}
+	if r.Runs && r.InSync && r.Incomplete && !r.Master {
+		words = append(words, "cannot take over")
+	}
 	if r.Preferred && !r.Master {
 		words = append(words, "preferred master")
 	}

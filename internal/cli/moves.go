@@ -198,6 +198,10 @@ func obstacle(p *protocol.Placement) string {
 		if g.Master() == nil {
 			return "group " + g.Name + " has no master"
 		}
+		if g.LacksSuccessor() {
+			return fmt.Sprintf("no replica that stays can take over group %s. 'goddard cluster elect %[1]s --id ID' names what a replica lacks, "+
+				"and elects the replica if only settings differ", g.Name)
+		}
 		for _, r := range g.Replicas {
 			if s := p.Server(r.Server); r.Move != protocol.MoveLeaving && s != nil && !s.Responds {
 				return "the server " + r.Server + " does not respond"

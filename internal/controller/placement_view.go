@@ -94,6 +94,7 @@ func (c *Controller) replicaViewLocked(now time.Time, g *Group, r *Replica) prot
 	heard := c.live.contactOf(now, g, r)
 	return protocol.PlacedReplica{
 		Addr: r.Addr, Runs: c.live.Alive(now, g, r), InSync: g.IsInSync(r.ID) && r.Suspect == "", Master: g.Master == r.ID, LogEnd: heard.LogEnd, Full: heard.Full,
+		Incomplete: heard.Health.Incomplete,
 	}
 }
 

@@ -44,6 +44,8 @@ type PlacedReplica struct {
 	Preferred bool   `json:"preferred"` // it is the master while all servers run
 	LogEnd    int64  `json:"logEnd"`
 	Full      bool   `json:"full"` // its disk accepts no messages, or lacks the space for a move
+
+	Incomplete bool `json:"incomplete,omitempty"` // it has a Lack, so the controllers plan no switch to it
 }
 
 // Values of PlacedReplica.Move.
@@ -76,6 +78,13 @@ func (p *Placement) Uses(server string) bool {
 
 // Placed reports whether the controllers choose the servers of the group. They do not for a group that a server has by its brokerName.
 func (g *PlacedGroup) Placed() bool { return len(g.Replicas) > 0 && g.Replicas[0].Preferred }
+
+// LacksSuccessor reports whether a move cannot end: the master has to leave, and all replicas that stay are in sync, but incomplete.
+func (g *PlacedGroup) LacksSuccessor() bool {
+	master := g.Master()
+	return master != nil && master.Move == MoveLeaving &&
+		!slices.ContainsFunc(g.Replicas, func(r PlacedReplica) bool { return r.Move != MoveLeaving && !(r.InSync && r.Incomplete) })
+}
 
 // On returns the replica on a server, or nil.
 func (g *PlacedGroup) On(server string) *PlacedReplica {

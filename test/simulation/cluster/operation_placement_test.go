@@ -33,13 +33,30 @@ var _ = register(
 
 // promote tries once to make the brokers of a server masters.
 func (w *world) promote(s *server) {
+	w.elect(func(addr string) bool { return hostOf(addr) == s.Host })
+}
+
+// elect tries once to make the chosen brokers masters.
+func (w *world) elect(chosen func(addr string) bool) {
 	masters, _ := w.admin().Masters(w.ctx, everywhere)
 	for _, master := range masters {
 		states, _ := clusteradmin.SyncStates(w.ctx, w.admin(), []string{master.Name})
 		for _, r := range states[master.Name].InSync {
-			if hostOf(r.BrokerAddr) == s.Host && r.BrokerAddr != master.Addr {
-				w.logf("elect %s in %s: %v", s, master.Name, errOf(clusteradmin.ElectMaster(w.ctx, w.admin(), master.Cluster, master.Name, r.BrokerID)))
+			if chosen(r.BrokerAddr) && r.BrokerAddr != master.Addr {
+				w.logf("elect %s in %s: %v", r.BrokerAddr, master.Name, errOf(clusteradmin.ElectMaster(w.ctx, w.admin(), master.Cluster, master.Name, r.BrokerID)))
 			}
+		}
+	}
+}
+
+// electSuccessors follows the advice of a move that waits because the servers' settings differ. Like 'goddard cluster elect', it accepts no other lack.
+func (w *world) electSuccessors(p *protocol.Placement) {
+	for _, g := range p.Groups {
+		if !w.has("mixed-settings") || !g.LacksSuccessor() {
+			continue
+		}
+		if next := g.Replicas[0].Addr; clusteradmin.AwaitTakeover(w.ctx, w.admin(), next, []string{protocol.LackSettings}) == nil {
+			w.elect(func(addr string) bool { return addr == next })
 		}
 	}
 }
@@ -71,7 +88,10 @@ func (w *world) grow(groups int) {
 	w.do(fmt.Sprint("rebalance with ", groups, " groups"), w.withPlacement(func(p *protocol.Placement) error {
 		return w.changePlacement(protocol.ChangePlacementRequest{Action: protocol.PlacementRebalance, Groups: int32(max(groups, len(p.Groups)))})
 	}))
-	w.do("move the replicas", w.healthy)
+	w.do("move the replicas", w.withPlacement(func(p *protocol.Placement) error {
+		w.electSuccessors(p)
+		return w.healthy()
+	}))
 	defer w.model.begin(&w.model.growths)()
 	w.do("expand the topics", w.withPlacement(func(p *protocol.Placement) error {
 		expansion, err := clusteradmin.PlanExpansion(w.ctx, w.admin(), p, nil)
@@ -98,6 +118,7 @@ func (w *world) remove(s *server) {
 		case p.Server(s.addr()) == nil:
 			return nil
 		case p.Uses(s.addr()):
+			w.electSuccessors(p)
 			return errors.New("it still has replicas")
 		}
 		return clusteradmin.RemoveEmptiedServer(w.ctx, w.admin(), s.addr())
