@@ -28,8 +28,10 @@ func (m *image) bytes() int64 { return int64(len(m.pages)) * pageSize }
 func (m *image) clone() image {
 	c := image{size: m.size, pages: make(map[int64]*[pageSize]byte, len(m.pages))}
 	for i, p := range m.pages {
-		page := *p
-		c.pages[i] = &page
+		if p != unwritten {
+			p = new(*p)
+		}
+		c.pages[i] = p
 	}
 	return c
 }
@@ -60,9 +62,13 @@ func (m *image) write(p []byte, off int64) {
 	}
 }
 
+// unwritten stands for all pages that are allocated but have no data yet, so that preallocated files cost no memory. It must not be changed.
+var unwritten = new([pageSize]byte)
+
+// page returns a page that the caller may change.
 func (m *image) page(i int64) *[pageSize]byte {
 	page := m.pages[i]
-	if page == nil {
+	if page == nil || page == unwritten {
 		page = new([pageSize]byte)
 		m.pages[i] = page
 	}
@@ -81,7 +87,7 @@ func (m *image) zero(off, n int64) {
 		part := min(n, pageSize-off%pageSize)
 		if part == pageSize {
 			delete(m.pages, off/pageSize)
-		} else if page := m.pages[off/pageSize]; page != nil {
+		} else if page := m.pages[off/pageSize]; page != nil && page != unwritten {
 			clear(page[off%pageSize : off%pageSize+part])
 		}
 		off, n = off+part, n-part
@@ -250,7 +256,9 @@ func (f *diskFile) reserve(off, n int64) error {
 	}
 	f.d.used += add
 	for i := off / pageSize; n > 0 && i <= (off+n-1)/pageSize; i++ {
-		f.node.now.page(i)
+		if f.node.now.pages[i] == nil {
+			f.node.now.pages[i] = unwritten
+		}
 	}
 	return nil
 }
