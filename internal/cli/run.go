@@ -91,7 +91,7 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 		logger.Warn(warning)
 	}
 	b := thisBuild()
-	s.node.Logger, s.node.Version, s.node.Revision = logger, b.version, b.revision
+	s.node.Logger, s.node.Version, s.node.Revision = logger, b.serverVersion, b.revision
 	if c := s.node.Broker; c != nil {
 		ip, err := netip.ParseAddr(c.Identity.Bind)
 		s.findsAddress = c.Identity.IP == "" && c.Identity.MappedHost == "" && err == nil && ip.IsUnspecified()

@@ -273,7 +273,7 @@ func TestStoreInTheHomeDirectory(t *testing.T) {
 func TestVersion(t *testing.T) {
 	t.Parallel()
 	code, out, _ := command(t, nil, "version")
-	if code != 0 || !strings.HasPrefix(out, "goddard ") || !strings.Contains(out, "V5_5_0") {
+	if code != 0 || !strings.HasPrefix(out, "goddard "+strings.TrimSpace(sourceVersion)) || !strings.Contains(out, "V5_5_0") {
 		t.Errorf("code %d, %s", code, out)
 	}
 }

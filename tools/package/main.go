@@ -34,14 +34,16 @@ import (
 )
 
 const (
-	module   = "github.com/goddard-mq/goddard"
-	imageUID = 65532 // of the user in the image, as in distroless images
+	module      = "github.com/goddard-mq/goddard"
+	versionFile = "internal/cli/version.txt"
+	imageUID    = 65532 // of the user in the image, as in distroless images
 )
 
 // release is what is built, and where.
 type release struct {
 	out     string
 	version string
+	commit  string    // set only if version is that of the source, which many commits share
 	time    time.Time // of all files
 }
 
@@ -50,7 +52,7 @@ func main() {
 	r := release{}
 	root := flag.String("root", ".", "directory of the source")
 	flag.StringVar(&r.out, "out", "dist", "directory for the result; it must not exist")
-	flag.StringVar(&r.version, "version", "", "version, such as v1.2.3 (default: from the last tag)")
+	flag.StringVar(&r.version, "version", "", "version, such as v1.2.3 (default: from "+versionFile+")")
 	archs := flag.String("arch", "amd64,arm64", "processors")
 	flag.Parse()
 	err := r.prepare(*root)
@@ -80,7 +82,12 @@ func (r *release) prepare(root string) (err error) {
 	}
 	r.time = time.Unix(seconds, 0).UTC()
 	if r.version == "" {
-		if r.version, err = git("describe", "--tags", "--always", "--dirty"); err != nil {
+		text, err := os.ReadFile(versionFile)
+		if err != nil {
+			return err
+		}
+		r.version = "v" + strings.TrimSpace(string(text)) // as Go modules are named in the SBOM
+		if r.commit, err = git("describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"); err != nil {
 			return err
 		}
 	}
@@ -133,8 +140,11 @@ func (r *release) path(suffix string) string {
 }
 
 func (r *release) compile(arch, binary string) error {
-	cmd := exec.Command("go", "build", "-trimpath", "-tags", "timetzdata", "-ldflags", "-s -w -X "+module+"/internal/cli.release="+r.version,
-		"-o", binary, "./cmd/goddard")
+	ldflags := "-s -w"
+	if r.commit == "" {
+		ldflags += " -X " + module + "/internal/cli.release=" + r.version
+	}
+	cmd := exec.Command("go", "build", "-trimpath", "-tags", "timetzdata", "-ldflags", ldflags, "-o", binary, "./cmd/goddard")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOFLAGS=")
 	if err := cmd.Run(); err != nil {
@@ -145,7 +155,7 @@ func (r *release) compile(arch, binary string) error {
 
 // debian builds the package that deploy/deb/nfpm.yaml describes.
 func (r *release) debian(arch, binary string) error {
-	values := map[string]string{"ARCH": arch, "VERSION": debianVersion(r.version, r.time), "BINARY": binary}
+	values := map[string]string{"ARCH": arch, "VERSION": debianVersion(r.exactVersion(), r.time), "BINARY": binary}
 	config, err := nfpm.ParseFileWithEnvMapping("deploy/deb/nfpm.yaml", func(key string) string { return values[key] })
 	if err != nil {
 		return err

@@ -31,7 +31,8 @@ func TestDebianVersionsSortLikeReleases(t *testing.T) {
 	needDpkg(t)
 	ascending := []string{
 		"f469e0d", "2f01b67-dirty", "1234567", "v0.0.1", "v1.2.3-rc.1", "v1.2.3-rc.1-2-gabc1234", "v1.2.3-rc.2", "v1.2.3", "v1.2.3-dirty",
-		"v1.2.3-4-gfff1234", "v1.2.3-10-g0001234-dirty", "1.2.4", "v1.2.4+build-1", "v1.10.0",
+		"v1.2.3-4-gfff1234", "v1.2.3-10-g0001234-dirty", "1.2.4", "v1.2.4+build-1",
+		"1.2.4+git20260131080000.fff1234-dirty", "1.2.4+git20260131080001.0001234", "v1.10.0",
 	}
 	before := "0~"
 	for i, version := range ascending {
@@ -43,6 +44,26 @@ func TestDebianVersionsSortLikeReleases(t *testing.T) {
 	}
 	if got := debianVersion("v1.2.3", commitTime); got != "1.2.3" {
 		t.Errorf("a release is %s", got)
+	}
+}
+
+func TestDefaultVersionIsThatOfTheSource(t *testing.T) {
+	t.Chdir("../..")
+	commit, err := git("rev-parse", "--short=12", "HEAD")
+	if err != nil {
+		t.Skip("needs a clone")
+	}
+	text, err := os.ReadFile(versionFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := release{out: filepath.Join(t.TempDir(), "dist")}
+	if err := r.prepare("."); err != nil || r.version != "v"+strings.TrimSpace(string(text)) {
+		t.Fatalf("version %q, error %v, want %s", r.version, err, text)
+	}
+	r.time = commitTime
+	if got, want := debianVersion(r.exactVersion(), r.time), "+git20260131080000."+commit; !strings.Contains(got, want) {
+		t.Errorf("the Debian version %s lacks %s", got, want)
 	}
 }
 
