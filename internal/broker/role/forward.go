@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,7 @@ type forwarder struct {
 	gate router.Gate
 
 	requests, bytes atomic.Int64 // that are being forwarded
+	dismissing      sync.Map     // set of *remoting.Conn, see dismissLater
 }
 
 // Forwarder returns what sends requests to the master while this broker cannot serve them.
@@ -170,6 +172,7 @@ func (f *forwarder) call(ctx context.Context, addr string, x *remoting.Exchange,
 	resp, err := callOnce(ctx, f.d.Client, addr, req)
 	if err == nil {
 		resp.Fields = append(slices.Clip(resp.Fields), header.Field{Key: []byte(protocol.FieldForwarded), Value: []byte("true")})
+		f.dismissLater(x.Conn, addr)
 	}
 	return resp, err
 }

@@ -37,3 +37,25 @@ func TestServersSwapTheirAddresses(t *testing.T) {
 		w.must(w.auditTopic(w.model.topics["normal"]))
 	})
 }
+
+// The master can check only the transactions of a producer that is connected to it.
+func TestProducerReachesFollowerByOutdatedName(t *testing.T) {
+	scenario(t, "one-group,swapped-addresses,transactions", func(w *world) {
+		w.sleep(time.Second)
+		w.inject(func() {
+			servers := w.servers()
+			for i, s := range servers {
+				w.network.SetName(s.name, servers[(i+1)%len(servers)].Host)
+			}
+			w.stopClients()
+			w.startClients()
+			w.sleep(3 * time.Second)
+			for _, s := range servers {
+				w.network.SetName(s.name, s.Host)
+			}
+			w.sleep(10 * time.Second)
+		})
+		w.finishProducers()
+		w.eventually("all messages are consumed", func() error { return w.model.unconsumed(time.Now().Add(time.Hour)) })
+	})
+}
