@@ -83,7 +83,8 @@ func consumeDuring(f *faults, fail func(f *faults, i int) (end func())) {
 	failed := time.Now()
 	end := fail(f, master)
 	time.Sleep(longFault - 20*time.Second)
-	allReceive("during the fault", time.Minute)
+	// While a server is cut off, rocketmq-client-go gets messages only once a minute (docs/reference/reliability.md), so the limit has to be above that.
+	allReceive("during the fault", 90*time.Second)
 	time.Sleep(longFault - time.Since(failed))
 	end()
 	back := time.Now()
