@@ -39,6 +39,8 @@ func (o *model) copiesLocked(m *message) (int, *rule) {
 		return unlimited, ruleResent
 	case window && m.requests > 1 && (m.excused != nil || o.expiredLocked(m) || !m.topic.tiered() && o.removedAt.Sub(m.sent) > retentionTime):
 		return m.requests, cmp.Or(m.excused, ruleForgotten)
+	case window && m.requests > 1 && m.topic.tiered() && o.cleanedAt.After(m.sent):
+		return m.requests, ruleOnlyTiered
 	case m.kind == timed && o.timersRepeat && o.starts.overlap(m.due, now) && o.faults.overlap(m.due.Add(-healingTime), m.due.Add(commitTime)):
 		return 1 + o.starts.count(m.due, now), ruleTimerCrash
 	case !window && m.requests > 1 && o.faults.overlap(m.sent.Add(-aftermath), cmp.Or(m.acked, now)):

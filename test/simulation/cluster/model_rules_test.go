@@ -46,6 +46,7 @@ var (
 	ruleRepeatedSend = newRule("repeated send", "develop/duplicates.md", "the response is lost or late, and the client repeats the request")
 	ruleTimerCrash   = newRule("crash during a timed delivery", "develop/duplicates.md", "a broker crashes while it delivers delayed or timed messages")
 	ruleForgotten    = newRule("first message removed", "develop/duplicates.md", "A message that retention has removed")
+	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "it forgets tiered messages whose log file is removed early")
 	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")
 	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
 	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "what was done since the last commit")
