@@ -212,7 +212,7 @@ func (c *Controller) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 			h.MasterInfo, resp.Body = masterInfo(r.Group), syncStateSet(r.Group)
 			c.mu.Lock()
 			c.live.Heard(time.Now(), r.Group.Name, r.Replica.ID, Heartbeat{
-				Registration: r.Replica.Registration, Epoch: q.Epoch, LogEnd: q.LogEnd, Formats: q.Formats,
+				Registration: r.Replica.Registration, Epoch: q.Epoch, LogEnd: q.LogEnd, Formats: q.Formats, Registering: true,
 				Priority: math.MaxInt32, // the default, until the first heartbeat. Otherwise the broker that registers last would be preferred
 			})
 			c.mu.Unlock()

@@ -36,6 +36,7 @@ type Heartbeat struct {
 	Full          bool          // it cannot accept messages as master, mostly because its disk is full
 	SinceResponse time.Duration // since the broker has received a response from this controller
 	Timeout       time.Duration // of a RocketMQ broker; 0: masterTimeout
+	Registering   bool          // this stands for a registration: the broker may not have saved its id yet, and would get another id after a crash
 	Health        health.Report
 	protocol.Formats
 }
@@ -251,7 +252,8 @@ func (l *Liveness) CanReplace(now time.Time, g *Group, id int64) bool {
 func (l *Liveness) NeedsMaster(now time.Time, g *Group, nodes int) (why string, except int64) {
 	t := l.timeOf(now, g)
 	if g.Epoch == 0 {
-		if len(g.Replicas) < nodes && now.Sub(t.since) < firstElectionWait {
+		registering := slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return l.contactOf(now, g, r).Registering })
+		if (len(g.Replicas) < nodes || registering) && now.Sub(t.since) < firstElectionWait {
 			return "", 0
 		}
 		return "the group is new", 0
@@ -378,7 +380,7 @@ func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 		if slices.Contains(holders, r.Server) {
 			held = append(held, r)
 		}
-		if l.Alive(now, g, r) && !l.contactOf(now, g, r).assumed {
+		if c := l.contactOf(now, g, r); l.Alive(now, g, r) && !c.assumed && !c.Registering {
 			live = append(live, r) // a broker that does not exist any more would be the only one with all messages
 		}
 	}

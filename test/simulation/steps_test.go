@@ -575,7 +575,10 @@ func (w *world) electAny() {
 	if g.Epoch == 0 || w.mistake.unclean {
 		from = nil
 		for _, r := range g.Replicas {
-			from = append(from, r.ID)
+			// The first master has sent a heartbeat, so it has saved its id.
+			if g.Epoch > 0 || slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.id == r.ID }) {
+				from = append(from, r.ID)
+			}
 		}
 	}
 	if len(from) == 0 {
