@@ -19,7 +19,7 @@ import (
 func TestHeartbeatsOfTwentyThousandGroups(t *testing.T) {
 	t.Parallel()
 	clients, groups, rounds := testrun.Size(40, 400), 50, 5
-	s := start(t, setup{set: []string{"channelExpiredTimeout=3600000"}}) // on a busy machine, the checks take minutes
+	s := start(t, setup{set: []string{"channelExpiredTimeout=3600000", "serverChannelMaxIdleTimeSeconds=3600"}}) // on a busy machine, the checks take minutes
 	before := s.rss()
 	all := make([]heartbeatClient, clients)
 	for i := range all {

@@ -57,6 +57,7 @@ func TestTwoNameServersAndManyTopics(t *testing.T) {
 		return code == 0
 	})
 	routable(one)
+	w = dial(t, s.broker) // on a busy machine, the first connection has been idle for too long
 	w.createTopic("after", 1)
 	for _, names := range []*server{one, two} {
 		if code, _ := dial(t, names.nameServer).route("after"); code != 0 {

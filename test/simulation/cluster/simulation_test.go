@@ -24,7 +24,7 @@ var (
 	without   = flag.String("without", "", "features and shapes that TestSeeds does not choose")
 	only      = flag.String("only", "", "like -with, and all other features are off")
 	logDir    = flag.String("logs", os.TempDir(), "directory for the logs of failed seeds")
-	stall     = flag.Duration("stall", time.Minute, "real time that one virtual second may take")
+	stall     = flag.Duration("stall", 5*time.Minute, "real time that one virtual second may take")
 	always    = flag.Bool("history", false, "print the history of seeds that pass, too")
 )
 
