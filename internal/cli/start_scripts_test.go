@@ -97,7 +97,7 @@ func TestHTTPPortThatNobodyAskedFor(t *testing.T) {
 func TestMappedAddress(t *testing.T) {
 	t.Parallel()
 	nameServer := launch(t, nil, quiet(t, "nameserver")...)
-	names, mapped := nameServer.says["name server"], testport.Addr(testport.Claim(t)) // clients dial the port on localhost
+	names, mapped := nameServer.says["name server"], testport.Reserve(t)
 	args := quiet(t, "broker", "-n", names)
 	broker := launch(t, nil, args...)
 	eventually(t, "both report their start", func() bool {

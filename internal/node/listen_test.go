@@ -70,12 +70,9 @@ func TestOpenPortsInUse(t *testing.T) {
 // The fast port is not worth failing for: only clients of long ago use it.
 func TestFastPortInUse(t *testing.T) {
 	t.Parallel()
-	main := testport.Listen(t)
-	if l, err := net.Listen("tcp", hostPort("127.0.0.1", portOf(main)-fastBelow)); err == nil { // else somebody else uses it
-		defer l.Close()
-	}
-	_ = main.Close()
-	main, fast, err := listenTwice(t.Context(), environ.Env{}, "127.0.0.1", portOf(main))
+	port := testport.Claim(t, -fastBelow)
+	listenLocal(t, testport.Addr(port-fastBelow))
+	main, fast, err := listenTwice(t.Context(), environ.Env{}, "127.0.0.1", int32(port))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +105,7 @@ func TestListenErrorWithoutNumber(t *testing.T) {
 // The system may have given the port for slaves to an outgoing connection.
 func TestPortForSlavesInUse(t *testing.T) {
 	t.Parallel()
-	main := testport.Listen(t)
+	main := listenLocal(t, testport.Addr(testport.Claim(t, -fastBelow, 1)))
 	_ = main.Close()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(portOf(main)) + 1}}
 	if conn, err := dialer.Dial("tcp", listenLocal(t, "127.0.0.1:0").Addr().String()); err == nil { // else somebody else uses it

@@ -9,10 +9,30 @@ import (
 	"syscall"
 )
 
+const (
+	fastBelow = 2 // the distance of a broker's fast port below its main port
+	maxTries  = 100
+)
+
 // reserve returns a free address of this machine. Until release is called, nobody else gets its port, also while no
 // server listens there: the port belongs to a socket that is bound but does not listen, so that clients are refused. A
 // listener may use the address, because both sockets have SO_REUSEADDR.
-func reserve() (addr string, release func(), err error) { return bind(0) }
+//
+// A broker that gets its main port from the system also listens on its fast port, and SO_REUSEADDR would allow that on a reserved port. So
+// the main port that leads to the reserved port is bound, too.
+func reserve() (addr string, release func(), err error) {
+	for range maxTries {
+		port, releasePort, err := bind(0)
+		if err != nil {
+			return "", nil, err
+		}
+		if _, releaseMain, err := bind(port + fastBelow); err == nil {
+			return Addr(port), func() { releasePort(); releaseMain() }, nil
+		}
+		releasePort()
+	}
+	return "", nil, fmt.Errorf("reserve a port: no two free ports in %d tries", maxTries)
+}
 
 // isFree reports whether a server can listen on a port. The check must not listen: a child process that another test is starting has a copy
 // of every socket until its exec, and the copy of a listener would keep the port in use.
@@ -25,10 +45,10 @@ func isFree(port int) bool {
 }
 
 // bind binds a socket with SO_REUSEADDR to a loopback port.
-func bind(port int) (addr string, release func(), err error) {
+func bind(port int) (boundPort int, release func(), err error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return "", nil, os.NewSyscallError("socket", err)
+		return 0, nil, os.NewSyscallError("socket", err)
 	}
 	release = func() { _ = syscall.Close(fd) }
 	if err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err == nil {
@@ -40,7 +60,7 @@ func bind(port int) (addr string, release func(), err error) {
 	}
 	if err != nil {
 		release()
-		return "", nil, fmt.Errorf("reserve a port: %w", err)
+		return 0, nil, fmt.Errorf("reserve a port: %w", err)
 	}
-	return Addr(bound.(*syscall.SockaddrInet4).Port), release, nil
+	return bound.(*syscall.SockaddrInet4).Port, release, nil
 }
