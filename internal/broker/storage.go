@@ -44,79 +44,19 @@ func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 
 // openTables opens the files in the config directory: settings of topics and groups, and the progress of consumers and of delayed
 // messages.
-func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
+func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	dir := filepath.Join(cfg.Store.Root, "config")
 	if err := vfs.CreateDir(d.FS, dir); err != nil {
 		return fmt.Errorf("create the config directory: %w", err)
 	}
-	file := func(name string) string { return filepath.Join(dir, name) }
-
-	if b.topics, err = topic.Open(topic.Options{
-		FS: d.FS, Path: file("topics.json"), Now: d.Clock.Now, Logger: b.log, Cluster: cfg.Identity.Cluster, Broker: cfg.Identity.Name,
-		System: topic.System{
-			Template: cfg.Topics.AutoCreate, TemplateQueues: cfg.Topics.DefaultQueues, ClusterTopic: cfg.Topics.ClusterTopic,
-			BrokerTopic: cfg.Topics.BrokerTopic, TraceTopic: cfg.Topics.traceTopic(), ReviveQueues: cfg.Topics.ReviveQueues,
-			TimerWheel: cfg.Timer.Enable,
-		},
-		AutoCreate: func() bool { return b.cfg.Load().Topics.AutoCreate },
-		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
-		AllowMixed: func() bool { return b.cfg.Load().Topics.MixedMessageType },
-		Known: func(name string) (*protocol.TopicConfig, error) {
-			return b.sharing.master.KnownTopic(name, b.view.HasOrderlyGroup)
-		},
-		LMQ: cfg.Store.LMQ.Enable,
-	}); err != nil {
-		return err
-	}
-	if b.groups, err = group.Open(group.Options{
-		FS: d.FS, Path: file("subscriptionGroup.json"), Now: d.Clock.Now, Logger: b.log,
-		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
-		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
-		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
-		LMQ:          cfg.Store.LMQ.Enable,
-		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
-		Committed:    func() error { return b.state.WaitCommitted() },
-		Changed: func(c *group.Config) {
-			b.sharing.changed(metadata.Groups, c.GroupName)
-			if b.role.IsMaster() { // a slave gets the topic from its master
-				state.EnsureRetryTopic(b.topics, c)
-				b.pop.GroupChanged(c.GroupName)
-				b.lite.CheckBinding(c)
-			}
-		},
-	}); err != nil {
-		return err
-	}
-	if cfg.Identity.Role != Slave { // before recovery, which would ignore their messages
-		state.EnsureRetryTopics(b.topics, b.groups)
-	}
-	if b.modes, err = group.OpenModes(d.FS, file("messageRequestMode.json"), b.log); err != nil {
-		return err
-	}
-	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
-	b.filters = group.OpenFilters(group.FiltersOptions{
-		FS: d.FS, Path: file("consumerFilter.json"), Now: d.Clock.Now, Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
-		Keep:   func() time.Duration { return b.cfg.Load().Filter.Keep },
-		Bloom:  filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		LogEnd: func() int64 { return b.store.Info().LogMax }, // called for heartbeats, when the store is open
-	})
-	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
-	if b.delay, err = delay.Open(delay.Config{
-		FS: d.FS, Path: file("delayOffset.json"), Now: d.Clock.Now, Levels: b.levels.current, Logger: b.log,
-		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.DelayFlushInterval },
-		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
-		Delivered:     b.countDelayed, Dropped: b.metrics.droppedDelayed.Inc,
-		TopicExists: b.topics.Existed,
-		QueueFor:    b.topics.QueueFor,
-	}); err != nil {
-		return err
-	}
-	if err := b.openOffsets(d, dir); err != nil {
-		return err
+	for _, open := range []func(*Deps, string) error{b.openTopics, b.openGroups, b.openDelay, b.openOffsets} {
+		if err := open(d, dir); err != nil {
+			return err
+		}
 	}
 	b.retries = &retry.Owners{Topics: b.topics, Groups: b.groups, Offsets: b.offsets}
-	b.createTransactions(d.FS, file("transactions.json"))
+	b.createTransactions(d.FS, filepath.Join(dir, "transactions.json"))
 	b.createTimers(d)
 	b.stats = stats.New(stats.Options{
 		Cluster: cfg.Identity.Cluster, Store: b.storeTotals, Details: cfg.Send.DetailStats, IsSystem: b.topics.IsSystem,
@@ -140,6 +80,79 @@ func (b *Broker) openTables(_ context.Context, d *Deps) (err error) {
 		return c.Since, c.ReadQueueNums, true
 	})
 	return nil
+}
+
+// openTopics opens the settings of topics.
+func (b *Broker) openTopics(d *Deps, dir string) (err error) {
+	cfg := b.cfg.Load()
+	b.topics, err = topic.Open(topic.Options{
+		FS: d.FS, Path: filepath.Join(dir, "topics.json"), Now: d.Clock.Now, Logger: b.log, Cluster: cfg.Identity.Cluster, Broker: cfg.Identity.Name,
+		System: topic.System{
+			Template: cfg.Topics.AutoCreate, TemplateQueues: cfg.Topics.DefaultQueues, ClusterTopic: cfg.Topics.ClusterTopic,
+			BrokerTopic: cfg.Topics.BrokerTopic, TraceTopic: cfg.Topics.traceTopic(), ReviveQueues: cfg.Topics.ReviveQueues,
+			TimerWheel: cfg.Timer.Enable,
+		},
+		AutoCreate: func() bool { return b.cfg.Load().Topics.AutoCreate },
+		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
+		AllowMixed: func() bool { return b.cfg.Load().Topics.MixedMessageType },
+		Known: func(name string) (*protocol.TopicConfig, error) {
+			return b.sharing.master.KnownTopic(name, b.view.HasOrderlyGroup)
+		},
+		LMQ: cfg.Store.LMQ.Enable,
+	})
+	return err
+}
+
+// openGroups opens the settings, request modes and filters of consumer groups. The topics must be open.
+func (b *Broker) openGroups(d *Deps, dir string) (err error) {
+	cfg := b.cfg.Load()
+	if b.groups, err = group.Open(group.Options{
+		FS: d.FS, Path: filepath.Join(dir, "subscriptionGroup.json"), Now: d.Clock.Now, Logger: b.log,
+		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
+		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
+		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
+		LMQ:          cfg.Store.LMQ.Enable,
+		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
+		Committed:    func() error { return b.state.WaitCommitted() },
+		Changed: func(c *group.Config) {
+			b.sharing.changed(metadata.Groups, c.GroupName)
+			if b.role.IsMaster() { // a slave gets the topic from its master
+				state.EnsureRetryTopic(b.topics, c)
+				b.pop.GroupChanged(c.GroupName)
+				b.lite.CheckBinding(c)
+			}
+		},
+	}); err != nil {
+		return err
+	}
+	if cfg.Identity.Role != Slave { // before recovery, which would ignore their messages
+		state.EnsureRetryTopics(b.topics, b.groups)
+	}
+	if b.modes, err = group.OpenModes(d.FS, filepath.Join(dir, "messageRequestMode.json"), b.log); err != nil {
+		return err
+	}
+	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
+	b.filters = group.OpenFilters(group.FiltersOptions{
+		FS: d.FS, Path: filepath.Join(dir, "consumerFilter.json"), Now: d.Clock.Now, Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
+		Keep:   func() time.Duration { return b.cfg.Load().Filter.Keep },
+		Bloom:  filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
+		LogEnd: func() int64 { return b.store.Info().LogMax }, // called for heartbeats, when the store is open
+	})
+	return nil
+}
+
+// openDelay opens the progress of the delay levels. The topics must be open.
+func (b *Broker) openDelay(d *Deps, dir string) (err error) {
+	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
+	b.delay, err = delay.Open(delay.Config{
+		FS: d.FS, Path: filepath.Join(dir, "delayOffset.json"), Now: d.Clock.Now, Levels: b.levels.current, Logger: b.log,
+		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.DelayFlushInterval },
+		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
+		Delivered:     b.countDelayed, Dropped: b.metrics.droppedDelayed.Inc,
+		TopicExists: b.topics.Existed,
+		QueueFor:    b.topics.QueueFor,
+	})
+	return err
 }
 
 // openOffsets opens the progress of consumers in the config directory.
