@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Without the guard, the system gives out about ten such main ports here.
+// Without the guard, the system gives out dozens of such main ports here.
 func TestReservedPortIsNoFastPort(t *testing.T) {
 	t.Parallel()
 	reserved := map[int]bool{}
