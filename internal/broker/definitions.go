@@ -92,7 +92,7 @@ func (h *definitionHandler) apply(x *remoting.Exchange) (*remoting.Command, erro
 			return h.sharing.master.Define(ctx, h.edits(&d), func() []metadata.Op { return h.sharing.settings.Ops(values, false) })
 		},
 		await: func(ctx context.Context, p metadata.Position) error {
-			if err := h.sharing.master.Await(ctx, p); err != nil {
+			if err := h.sharing.master.AwaitEdits(ctx, p, h.edits(&d)); err != nil {
 				return err
 			}
 			h.topics.registrar.Wait(ctx)

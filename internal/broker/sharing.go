@@ -167,6 +167,8 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 			return okAnswer, nil
 		case errors.As(err, new(failedRemoval)):
 			return nil, errors.Unwrap(err)
+		case errors.Is(err, converge.ErrRemoved):
+			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 		case err != nil && !errors.Is(err, metadata.ErrOtherSource):
 			return nil, errApplying
 		}
@@ -208,7 +210,9 @@ func (s *sharing) define(kind metadata.Kind, name string, settings func(old []by
 		decide: func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
 			return s.master.Define(ctx, []converge.Edit{{Kind: kind, Name: name, Groups: groups, All: all, Settings: settings}}, nil)
 		},
-		await:   s.master.Await,
+		await: func(ctx context.Context, p metadata.Position) error { // tools ask only the broker groups that the decision concerns
+			return s.master.AwaitEdits(ctx, p, []converge.Edit{{Kind: kind, Name: name, All: true}})
+		},
 		execute: func() (*remoting.Command, error) { return s.reported(execute()) },
 	}
 }

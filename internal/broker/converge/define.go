@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -16,6 +17,9 @@ import (
 
 // ErrLocal is returned if a change cannot be decided for the cluster. The brokers make it one by one.
 var ErrLocal = errors.New("the change is not decided by the controllers")
+
+// ErrRemoved is wrapped by the error about a decided topic or group that this broker does not have.
+var ErrRemoved = errors.New("a deletion at this broker has undone the change: repeat the command")
 
 // Edit is a change of one topic or group on several broker groups.
 type Edit struct {
@@ -26,6 +30,8 @@ type Edit struct {
 	// Settings returns the new settings on a broker group. old is nil if the group does not have the topic or consumer group.
 	Settings func(old []byte) ([]byte, error)
 }
+
+func (e *Edit) concerns(group string) bool { return e.All || slices.Contains(e.Groups, group) }
 
 // Decision is a change that the controllers have made.
 type Decision struct {
@@ -85,6 +91,21 @@ func (m *Master) Define(ctx context.Context, edits []Edit, more func() []metadat
 	}
 }
 
+// AwaitEdits is Await for a decision of Define. A master that has deleted a topic or group while the controllers did not answer may report
+// that deletion only after the decision. The error then wraps ErrRemoved.
+func (m *Master) AwaitEdits(ctx context.Context, p metadata.Position, edits []Edit) error {
+	if err := m.Await(ctx, p); err != nil {
+		return err
+	}
+	for _, e := range edits {
+		missing := e.Kind == metadata.Topics && m.d.Topics.Get(e.Name) == nil || e.Kind == metadata.Groups && m.d.Groups.Get(e.Name) == nil
+		if missing && e.concerns(m.d.Group) {
+			return fmt.Errorf("%s %s: %w", e.Kind, e.Name, ErrRemoved)
+		}
+	}
+	return nil
+}
+
 // edit returns the Op for the edits of an item, or none if they concern no broker group in all.
 func (m *Master) edit(i item, edits []Edit, all []string) ([]metadata.Op, error) {
 	d := &metadata.Definition{Groups: []string{}}
@@ -99,7 +120,7 @@ func (m *Master) edit(i item, edits []Edit, all []string) ([]metadata.Op, error)
 	for _, e := range edits {
 		var last, result []byte // most broker groups have the same settings
 		for _, g := range all {
-			if !e.All && !slices.Contains(e.Groups, g) {
+			if !e.concerns(g) {
 				continue
 			}
 			if old := d.On(g); result == nil || !bytes.Equal(old, last) {

@@ -296,3 +296,24 @@ func TestIdleMasterWritesNoMarkers(t *testing.T) {
 		}
 	})
 }
+
+func TestCreationThatALateReportUndoesIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		create := func(group string) error {
+			p := r.change(metadata.Change{Ops: []metadata.Op{creation(4)}})
+			r.do("heal")
+			r.do("wait")
+			return r.master.AwaitEdits(t.Context(), p, []Edit{{Kind: metadata.Topics, Name: "t", Groups: []string{group}}})
+		}
+		for group, want := range map[string]error{"a": ErrRemoved, "another": nil} {
+			r.check(create("a"))
+			r.do("cut")
+			r.check(r.master.Remove(metadata.Topics, "t", func() error { return r.deps.RemoveTopics([]string{"t"}) }))
+			if err := create(group); !errors.Is(err, want) {
+				t.Errorf("a creation for broker group %s: got %v, want %v", group, err, want)
+			}
+		}
+	})
+}
