@@ -48,13 +48,13 @@ func (a *Conn) Absent(t Target) (groups []string) {
 	return groups
 }
 
-// AbsentWith returns the absent groups of a target that have a topic.
-func (a *Conn) AbsentWith(ctx context.Context, t Target, topic string) []string {
+// AbsentWith returns the absent groups of a target that have a topic. Errors are those of Clusters and TopicWithoutMaster.
+func (a *Conn) AbsentWith(ctx context.Context, t Target, topic string) ([]string, error) {
 	if _, err := a.Clusters(ctx); err != nil || len(a.Absent(t)) == 0 {
-		return nil
+		return nil, err
 	}
-	defined := a.TopicWithoutMaster(ctx, t, topic)
-	return slices.DeleteFunc(a.Absent(t), func(group string) bool { return defined[group] == nil })
+	defined, err := a.TopicWithoutMaster(ctx, t, topic)
+	return slices.DeleteFunc(a.Absent(t), func(group string) bool { return defined[group] == nil }), err
 }
 
 // NeedAllQueues returns an error if an absent group has queues of a topic. It would keep their number.

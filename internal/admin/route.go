@@ -85,17 +85,18 @@ func (a *Conn) MastersOfTopic(ctx context.Context, t Target, topic string) ([]Br
 	return chosen, nil
 }
 
-// TopicWithoutMaster returns the settings that the shared metadata has for a topic at the groups of a target that have no master.
-func (a *Conn) TopicWithoutMaster(ctx context.Context, t Target, topic string) map[string]*protocol.TopicConfig {
-	masters, err := a.Masters(ctx, Target{Cluster: t.Cluster, All: true})
-	if err != nil {
-		return nil
+// TopicWithoutMaster returns the settings that the shared metadata has for a topic at the groups of a target that have no master. It
+// is an error if groups are absent and no master tells whether they have the topic.
+func (a *Conn) TopicWithoutMaster(ctx context.Context, t Target, topic string) (map[string]*protocol.TopicConfig, error) {
+	masters, _ := a.Masters(ctx, Target{Cluster: t.Cluster, All: true}) // after an error, no master tells
+	defined, source := a.topicDefinition(ctx, masters, topic)
+	if absent := a.Absent(t); source == nil && len(absent) > 0 {
+		return nil, fmt.Errorf("no master tells which broker groups have topic %s, and %w", topic, &AbsentError{absent})
 	}
-	defined, _ := a.topicDefinition(ctx, masters, topic)
 	maps.DeleteFunc(defined, func(name string, cfg *protocol.TopicConfig) bool {
 		return cfg == nil || !t.IsWhole() && t.Broker != name || slices.ContainsFunc(masters, func(b Broker) bool { return b.Name == name && b.Addr != "" })
 	})
-	return defined
+	return defined, nil
 }
 
 // topicDefinition returns the settings that the shared metadata has for a topic by broker group, and the one of some masters that has returned

@@ -39,7 +39,11 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
 		return nil, err
 	}
-	if absent := a.AbsentWith(ctx, t, cfg.TopicName); len(absent) > 0 { // whether it has messages is not known
+	absent, err := a.AbsentWith(ctx, t, cfg.TopicName)
+	if err != nil {
+		return nil, err
+	}
+	if len(absent) > 0 { // whether it has messages is not known
 		for _, b := range there {
 			absent = append(absent, b.Name)
 		}

@@ -243,8 +243,10 @@ func attributeChanges(changes map[string]string) string {
 // topic still exists. The error is ErrNoTopic when no broker has the topic.
 func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]admin.Broker, error) {
 	old, err := a.TopicRoute(ctx, topic)
-	if errors.Is(err, admin.ErrNoTopic) && len(a.TopicWithoutMaster(ctx, t, topic)) > 0 {
-		old, err = new(protocol.TopicRouteData), nil
+	if errors.Is(err, admin.ErrNoTopic) {
+		if defined, unknown := a.TopicWithoutMaster(ctx, t, topic); len(defined) > 0 || unknown != nil {
+			old, err = new(protocol.TopicRouteData), unknown
+		}
 	}
 	if err != nil {
 		return nil, err

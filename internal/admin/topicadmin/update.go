@@ -18,7 +18,10 @@ import (
 // TopicConfigsToChange is like TopicConfigs. With shared metadata, it also has the broker groups that are not in the route because they have no master.
 func TopicConfigsToChange(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[string]*protocol.TopicConfig, error) {
 	configs, err := TopicConfigs(ctx, a, t, topic)
-	others := a.TopicWithoutMaster(ctx, t, topic)
+	others, unknown := a.TopicWithoutMaster(ctx, t, topic)
+	if unknown != nil {
+		return nil, unknown
+	}
 	if len(others) == 0 {
 		return configs, err
 	}

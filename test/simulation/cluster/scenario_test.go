@@ -14,6 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // scenario runs a script in place of random operations and faults, on a shape with traffic. It is for sequences that few seeds reach.
@@ -86,7 +88,7 @@ func TestRepeatedDeletionRemovesRetries(t *testing.T) {
 }
 
 // No master is left that could tell whether the absent group has queues of the topic.
-func TestShrinkIsRefusedWhileOnlyASlaveRuns(t *testing.T) {
+func TestTopicChangesAreRefusedWhileOnlyASlaveRuns(t *testing.T) {
 	scenario(t, "two-replicas", func(w *world) {
 		w.createTopic(topic{name: "resized", queues: 2})
 		p, err := clusteradmin.Placement(w.ctx, w.admin())
@@ -108,6 +110,15 @@ func TestShrinkIsRefusedWhileOnlyASlaveRuns(t *testing.T) {
 		changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, "resized", 1)
 		if _, absent := errors.AsType[*admin.AbsentError](err); !absent {
 			w.failf("the plan is %+v, and the error %v", changes, err)
+		}
+		for command, err := range map[string]error{
+			"update": errOf(topicadmin.TopicConfigsToChange(w.ctx, w.admin(), everywhere, "resized")),
+			"create": errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, protocol.NewTopicConfig("elsewhere"))),
+			"delete": errOf(topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, "elsewhere")),
+		} {
+			if _, absent := errors.AsType[*admin.AbsentError](err); !absent {
+				w.failf("%s: %v", command, err)
+			}
 		}
 	})
 }
