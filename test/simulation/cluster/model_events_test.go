@@ -62,12 +62,13 @@ func (list periods) around(from, to time.Time) (whole period, found bool) {
 
 // events are the causes on which rules depend. Topics and groups have further ones.
 type events struct {
-	faults   periods // also planned changes of masters
-	starts   periods // of server processes, since the applications run
-	restarts periods // starts of the applications
-	drains   periods
-	growths  periods // rebalances that give topics further queues
-	losses   []loss
+	faults      periods // also planned changes of masters
+	starts      periods // of server processes, since the applications run
+	restarts    periods // starts of the applications
+	drains      periods
+	growths     periods // rebalances that give topics further queues
+	masterWaits periods // when commands of the operator have repeated a request that no master had confirmed
+	losses      []loss
 }
 
 // loss is a period whose changes the cluster may have lost.

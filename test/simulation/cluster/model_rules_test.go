@@ -52,6 +52,7 @@ var (
 	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "what was done since the last commit")
 	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
 	ruleReset        = newRule("reset", "develop/pop.md", "also acknowledged messages")
+	ruleResetTwice   = newRule("reset twice", "develop/pop.md", "the command repeats the reset")
 )
 
 // Why a message of a deleted topic may be seen.

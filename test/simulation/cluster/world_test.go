@@ -163,6 +163,9 @@ func (w *world) startCluster() {
 func (w *world) connectOperator() {
 	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.Dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
 		w.model.locked(func() { w.model.notices = append(w.model.notices, text) })
+		if strings.HasPrefix(text, "waiting for a master") {
+			w.model.note(&w.model.masterWaits)
+		}
 		w.logf("notice: %s", text)
 	}})
 	w.must(err)
