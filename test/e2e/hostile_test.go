@@ -189,7 +189,7 @@ func TestOtherProtocolsOnThePort(t *testing.T) {
 			}
 			t.Run(row.name+" to the "+role, func(t *testing.T) {
 				r := dialRaw(t, addr)
-				from := r.LocalAddr().String()
+				from, earlier := r.LocalAddr().String(), len(s.log.String()) // an earlier connection may have had the same local port
 				_, _ = r.Write([]byte(row.data))
 				got, err := r.ended()
 				if err != nil {
@@ -200,13 +200,13 @@ func TestOtherProtocolsOnThePort(t *testing.T) {
 				}
 				line := ""
 				eventually(t, "a log line about the connection", func() bool {
-					line = lineWith(s.log.String(), from)
+					line = lineWith(s.log.String()[earlier:], from)
 					return line != ""
 				})
 				if !strings.Contains(line, row.log) {
 					t.Errorf("log line %q does not contain %q", line, row.log)
 				}
-				if n := strings.Count(s.log.String(), from); n != 1 {
+				if n := strings.Count(s.log.String()[earlier:], from); n != 1 {
 					t.Errorf("%d log lines about the connection", n)
 				}
 			})
