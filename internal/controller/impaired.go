@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
+	"github.com/goddard-mq/goddard/internal/cluster/health"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -33,6 +34,14 @@ func (c *Controller) judgeLocked(now time.Time) {
 			c.log.Info("a server is no longer impaired", "server", c.impairmentLocked(server).Server, events.Health.Attr())
 		}
 	}
+}
+
+// HasSlowLink reports whether this server is impaired because of its network.
+func (c *Controller) HasSlowLink() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.live.verdict[nodeName(c.storage.nodeID)]
+	return r.Impaired && slices.Contains([]health.Cause{health.SlowNetwork, health.SlowMaster, health.SlowFollower}, r.Cause)
 }
 
 // impairmentsLocked describes all impaired servers.

@@ -154,6 +154,24 @@ func testIsolatedServerSendsClientsAway(t *testing.T) {
 	s.await("the connection is closed", 20*time.Second, w.Closed)
 }
 
+func TestServerWithSlowLinkSendsClientsAwayOnce(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSite(t, 3, "--listener", outside)
+		w := s.connect(balancer)
+		w.route("broker-a")
+		defer s.Slow(virtual.Around(s.servers[0].Host), virtual.Link{Delay: 150 * time.Millisecond})()
+		if time.Sleep(25 * time.Second); w.Closed() {
+			t.Fatal("the connection was closed before a load balancer could notice the fault")
+		}
+		s.await("the connection is closed", 25*time.Second, w.Closed)
+		w = s.connect(balancer)
+		w.route("broker-a")
+		if time.Sleep(40 * time.Second); w.Closed() {
+			t.Error("a client that has come back was sent away again")
+		}
+	})
+}
+
 func TestClientOutlastsRelay(t *testing.T) { virtual.Test(t, testClientOutlastsRelay) }
 
 func testClientOutlastsRelay(t *testing.T) {

@@ -105,6 +105,9 @@ const (
 	// isolationLimit is how long an isolated server keeps a connection. Its load balancer or its list of addresses then takes the client to
 	// another server. New connections are served for the same time, because the others may have failed.
 	isolationLimit = 10 * time.Second
+	// slowLinkLimit is how long a server with a slow link keeps its connections. By then, a load balancer has noticed that the server is not
+	// ready. Clients that connect later stay, because they may have no better way, or be at the same distant site.
+	slowLinkLimit = 30 * time.Second
 )
 
 // viewInterval returns the time between two calls of Deps.View.
@@ -134,7 +137,7 @@ func (s *Server) Run(ctx context.Context) error {
 	views, sweeps := time.NewTicker(s.viewInterval()), time.NewTicker(sweepInterval)
 	defer views.Stop()
 	defer sweeps.Stop()
-	for contact := time.Now(); ; {
+	for contact, fast := time.Now(), time.Now(); ; {
 		select {
 		case err := <-ended:
 			if err != nil {
@@ -145,19 +148,35 @@ func (s *Server) Run(ctx context.Context) error {
 		case <-views.C:
 			refresh()
 		case now := <-sweeps.C:
-			if !s.directory.now.Load().Isolated {
+			view := s.directory.now.Load()
+			if !view.Isolated {
 				contact = now
 			}
-			s.sweep(now.Sub(contact) >= isolationLimit)
+			if !view.SlowLink {
+				fast = now
+			}
+			s.sweep(oldestKept(now, contact, fast))
 		}
 	}
 }
 
-// sweep makes clients members at new groups and at brokers that have come back.
-func (s *Server) sweep(isolated bool) {
+// oldestKept returns the time before which connections must have been opened to be closed. contact and fast are the last times at which the
+// server was not isolated, and had no slow link.
+func oldestKept(now, contact, fast time.Time) time.Time {
+	switch {
+	case now.Sub(contact) >= isolationLimit:
+		return now.Add(-isolationLimit)
+	case now.Sub(fast) >= slowLinkLimit:
+		return fast.Add(slowLinkLimit)
+	}
+	return time.Time{}
+}
+
+// sweep closes the connections that were opened before a time. It makes the other clients members at new groups and at brokers that have come back.
+func (s *Server) sweep(keepFrom time.Time) {
 	for _, p := range s.ports {
 		for _, value := range p.sessions.Range {
-			if c := value.(*session); isolated && c.tunnel.Load() == nil && time.Since(c.conn.Opened()) >= isolationLimit {
+			if c := value.(*session); c.tunnel.Load() == nil && c.conn.Opened().Before(keepFrom) {
 				_ = c.conn.Close()
 			} else {
 				c.rejoin()

@@ -139,7 +139,7 @@ func (n *node) ownView(context.Context) (listener.View, error) {
 	for _, m := range c.Members() {
 		v.Members = append(v.Members, m.Addr)
 	}
-	v.Numbers, v.Isolated = c.GroupNumbers(), !known
+	v.Numbers, v.Isolated, v.SlowLink = c.GroupNumbers(), !known, c.HasSlowLink()
 	return v, nil
 }
 

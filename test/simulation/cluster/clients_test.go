@@ -53,8 +53,10 @@ func (w *world) stopClients() {
 	}
 }
 
-func (w *world) clientOptions() client.Option {
-	return client.Options(client.NameServers(w.clientAddrs()...), client.Dialer(w.process.Dial), client.ClientIP(applicationHost),
+func (w *world) clientOptions() client.Option { return w.clientOptionsFor(w.clientAddrs()) }
+
+func (w *world) clientOptionsFor(nameServers []string) client.Option {
+	return client.Options(client.NameServers(nameServers...), client.Dialer(w.process.Dial), client.ClientIP(applicationHost),
 		client.Logger(w.history.logger(w.process)), client.RouteRefresh(routeRefresh))
 }
 

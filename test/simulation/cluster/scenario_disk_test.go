@@ -31,7 +31,7 @@ func TestDiskOfTheLeaderAndMasterHangs(t *testing.T) {
 		s := w.serverIn("leader")
 		w.promote(s)
 		w.awaitHealth()
-		p := w.startProbes()
+		p := w.startProbes(w.clientAddrs())
 		defer p.stop()
 		w.sleep(3 * time.Second)
 		repair, began := hungDisk(s, nil), time.Now()
@@ -86,7 +86,7 @@ func TestFailedReadsSkipNoMessage(t *testing.T) {
 	for _, c := range []struct{ shape, dir string }{{"single", ""}, {"one-group", "store/consumequeue"}, {"one-group", "store/commitlog"}} {
 		t.Run(c.shape+"/"+c.dir, func(t *testing.T) {
 			scenario(t, c.shape, func(w *world) {
-				p, s := w.startProbes(), w.servers()[0]
+				p, s := w.startProbes(w.clientAddrs()), w.servers()[0]
 				for range 300 {
 					p.send()
 				}

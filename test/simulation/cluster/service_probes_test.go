@@ -46,7 +46,7 @@ type probe struct {
 }
 
 // startProbes fills some log files, and then sends and consumes probes until stop is called.
-func (w *world) startProbes() *probes {
+func (w *world) startProbes(nameServers []string) *probes {
 	for _, t := range []topic{{name: probeTopic}, {name: loadTopic}} {
 		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
 	}
@@ -59,7 +59,7 @@ func (w *world) startProbes() *probes {
 	w.must(err)
 	p := &probes{w: w, groups: len(masters)}
 	p.ctx, p.cancel = context.WithCancel(w.ctx)
-	options := client.Options(w.clientOptions(), client.RouteRefresh(30*time.Second))
+	options := client.Options(w.clientOptionsFor(nameServers), client.RouteRefresh(30*time.Second))
 	p.producer, err = client.NewProducer(options)
 	w.must(err)
 	context.AfterFunc(p.ctx, func() { _ = p.producer.Close() })

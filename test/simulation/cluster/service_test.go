@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,11 @@ func threeCopies(s shape) bool { return s.servers == 3 && (s.replicas == 0 || s.
 // judgeService impairs one server of a healthy cluster, and checks the service and that no message is lost. If dies is set, the
 // server is killed after some time, and the service is checked from then on.
 func (w *world) judgeService(s *server, i impairment, rng *rand.Rand, dies bool) {
-	p := w.startProbes()
+	addrs := w.clientAddrs()
+	if w.has("listener") && strings.HasSuffix(i.name, "-link") { // listeners.md: the clients of a listener share the slow link of its server
+		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return hostOf(addr) == s.String() })
+	}
+	p := w.startProbes(addrs)
 	defer p.stop()
 	w.sleep(3 * time.Second)
 	repair := w.impair(s, i, rng)
