@@ -5,9 +5,9 @@ package state
 
 import (
 	"context"
-	"math"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -109,7 +109,7 @@ func (s *State) timerTable() Table {
 			if s.leads.Load() {
 				return timers.FirstUndelivered()
 			}
-			return math.MaxInt64
+			return new(timer.Progress).FirstWaiting(s.store) // a former master that has not reached the next one: any message may be undelivered
 		},
 		Pending: func() int64 {
 			_, end := s.store.QueueRange(protocol.TopicWheelTimer, 0)
