@@ -67,12 +67,20 @@ func (s *State) conflictWith(addr, dir string, h *protocol.ControllerJoinRespons
 	return nil
 }
 
+// conflictFinder asks the other servers whether the cluster has continued without this server.
+type conflictFinder struct {
+	view   *view
+	prober *prober
+	join   []string // Config.Join
+	dir    string   // Config.Dir, which the error messages name.
+}
+
 // findConflict asks all other controllers, also those of former clusters and of --join, and returns an error if this server must not take part. asked contains
 // the addresses that have answered before. They are not asked again. running is whether this server takes part already.
-func (c *Controller) findConflict(ctx context.Context, state *State, asked map[string]bool, running bool) error {
-	addrs := slices.Clone(c.cfg.Join) // the others may have moved
+func (cf *conflictFinder) findConflict(ctx context.Context, state *State, asked map[string]bool, running bool) error {
+	addrs := slices.Clone(cf.join) // the others may have moved
 	for _, n := range state.Nodes {
-		if n.ID != c.storage.nodeID {
+		if n.ID != cf.view.id {
 			addrs = append(addrs, n.Addr)
 		}
 	}
@@ -86,12 +94,12 @@ func (c *Controller) findConflict(ctx context.Context, state *State, asked map[s
 	conflicts := make([]error, len(addrs))
 	for i, addr := range addrs {
 		asking.Go(func() {
-			h, err := c.inquire(ctx, addr, "")
+			h, err := cf.prober.inquire(ctx, addr, "")
 			mu.Lock()
 			defer mu.Unlock()
-			if err == nil && h.NodeID != int64(c.storage.nodeID) && h.ClusterID != "" { // "": it does not take part yet
+			if err == nil && h.NodeID != int64(cf.view.id) && h.ClusterID != "" { // "": it does not take part yet
 				asked[addr] = true
-				conflicts[i] = state.conflictWith(addr, c.cfg.Dir, &h, running)
+				conflicts[i] = state.conflictWith(addr, cf.dir, &h, running)
 			}
 		})
 	}
@@ -103,12 +111,12 @@ func (c *Controller) findConflict(ctx context.Context, state *State, asked map[s
 const conflictWait = 10 * time.Second
 
 // watchConflicts calls findConflict for servers that start at the same time as this one.
-func (c *Controller) watchConflicts(ctx context.Context, asked map[string]bool) error {
+func (cf *conflictFinder) watchConflicts(ctx context.Context, asked map[string]bool) error {
 	for end := time.Now().Add(conflictWait); time.Now().Before(end) && ctx.Err() == nil; {
-		c.mu.Lock()
-		state := &State{ID: c.state.ID, Former: c.state.Former, Nodes: c.nodesLocked()}
-		c.mu.Unlock()
-		if conflict := c.findConflict(ctx, state, asked, true); conflict != nil {
+		cf.view.mu.Lock()
+		state := &State{ID: cf.view.state.ID, Former: cf.view.state.Former, Nodes: cf.view.nodesLocked()}
+		cf.view.mu.Unlock()
+		if conflict := cf.findConflict(ctx, state, asked, true); conflict != nil {
 			return conflict
 		}
 		select {

@@ -31,28 +31,44 @@ const (
 // maxJournal is the size of the journal, in bytes, at which a snapshot replaces it, unless the snapshot is larger.
 const maxJournal = 1 << 20
 
-// machine is what raft replicates. Its methods are called by the goroutine of consensus.run.
+// machine is the state that raft replicates. Only the goroutine of consensus calls its methods.
 type machine interface {
+	// restore replaces the state by the content of a snapshot.
 	restore(state []byte) error
+	// apply changes the state by a committed entry of the raft log.
 	apply(entry []byte) error
-	// check returns an error if restore, apply or applyNodes cannot decode their parameter.
-	check(kind content, b []byte) error
+	// applyNodes changes the list of servers by a committed change of raft's configuration.
 	applyNodes(changes []*raftpb.ConfChangeSingle, context []byte) error
+	// check returns an error if restore, apply or applyNodes could not decode b. kind says which of them would get b.
+	check(kind content, b []byte) error
+	// encode returns the state as the content of a snapshot.
 	encode() ([]byte, error)
-	// leads is called when this server becomes leader, or is no longer leader. leader is 0 if there is none.
-	leads(leader uint64, self bool)
-	// tick is called after each step, and at least every 50 ms.
-	tick(now time.Time)
+}
+
+// sender delivers raft messages to the other controllers. Only the goroutine of consensus calls it.
+type sender interface {
+	// send queues a message and does not block. The message may be lost.
 	send(*raftpb.Message)
+}
+
+// observer follows the progress of raft. Only the goroutine of consensus calls its methods.
+type observer interface {
+	// leads is called when the leader may have changed. leader is 0 if there is none. self is true if this server is
+	// the leader.
+	leads(leader uint64, self bool)
+	// tick is called after each step of raft, and at least every 50 ms.
+	tick(now time.Time)
 }
 
 // consensus is the loop around raft.RawNode. All of its state belongs to the goroutine of run. Others use call.
 type consensus struct {
-	log     *slog.Logger
-	storage *storage
-	machine machine
-	calls   chan func()
-	done    chan struct{} // closed when run has returned
+	log      *slog.Logger
+	storage  *storage
+	machine  machine
+	sender   sender
+	observer observer
+	calls    chan func()
+	done     chan struct{} // closed when run has returned
 
 	node    *raft.RawNode
 	conf    *raftpb.ConfState
@@ -72,8 +88,22 @@ type consensus struct {
 	lastRead uint64
 }
 
-func newConsensus(s *storage, m machine, log *slog.Logger) *consensus {
-	return &consensus{log: log, storage: s, machine: m, calls: make(chan func(), 256), done: make(chan struct{}), reads: map[uint64][]func(bool){}}
+// newConsensus returns a raft loop for a storage. The caller must call attach before open.
+func newConsensus(s *storage, log *slog.Logger) *consensus {
+	return &consensus{
+		log:     log,
+		storage: s,
+		calls:   make(chan func(), 256),
+		done:    make(chan struct{}),
+		reads:   map[uint64][]func(bool){},
+	}
+}
+
+// attach sets the parts that the raft loop calls. They are created after the loop, because they also call the loop.
+func (c *consensus) attach(m machine, s sender, o observer) {
+	c.machine = m
+	c.sender = s
+	c.observer = o
 }
 
 // call runs f on the goroutine of run. It returns false if run has ended.
@@ -176,9 +206,9 @@ func (c *consensus) run(ctx context.Context) error {
 		}
 		if c.paused {
 			c.paused = false
-			c.machine.leads(c.leader, c.self)
+			c.observer.leads(c.leader, c.self)
 		}
-		c.machine.tick(time.Now())
+		c.observer.tick(time.Now())
 		if c.node.HasReady() {
 			continue
 		}
@@ -229,7 +259,7 @@ func (c *consensus) handleReady(ctx context.Context) error {
 			return fmt.Errorf("the controller cannot store its state: %w", err)
 		}
 		for _, m := range rd.Messages {
-			c.machine.send(m)
+			c.sender.send(m)
 		}
 		for _, e := range rd.CommittedEntries {
 			if err := c.apply(ctx, e); err != nil {
@@ -237,7 +267,7 @@ func (c *consensus) handleReady(ctx context.Context) error {
 			}
 		}
 		if rd.SoftState != nil {
-			c.machine.leads(c.leader, c.self)
+			c.observer.leads(c.leader, c.self)
 		}
 		for _, r := range rd.ReadStates { // what was committed before is among the entries above, or was applied earlier
 			id := binary.BigEndian.Uint64(r.RequestCtx)
@@ -260,7 +290,7 @@ func (c *consensus) handleReady(ctx context.Context) error {
 func (c *consensus) stored(ctx context.Context, err error) error {
 	for vfs.Exhausted(err) {
 		c.paused = true
-		c.machine.leads(0, false) // the others may elect another leader
+		c.observer.leads(0, false) // the others may elect another leader
 		c.full.Failed(c.log, slog.LevelError, "the disk is full or no file can be opened: this controller takes part again when it can store its state", "err", err)
 		select {
 		case <-ctx.Done():
@@ -377,7 +407,7 @@ func (c *consensus) restart(reason string) {
 		panic(fmt.Sprintf("start raft again: %v", err))
 	}
 	c.leader, c.self = 0, false
-	c.machine.leads(0, false)
+	c.observer.leads(0, false)
 	c.failReads()
 }
 

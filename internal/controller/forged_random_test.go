@@ -79,7 +79,7 @@ func (f *forger) message() *raftpb.Message {
 			m.Entries = append(m.Entries, &raftpb.Entry{Type: kind.Enum(), Index: new(index + 1 + i), Term: f.one(term, term, term, max(logTerm, 1)), Data: data})
 		}
 	case raftpb.MsgSnap:
-		s := *f.c.state
+		s := *f.c.view.state
 		if f.IntN(2) == 0 {
 			s = *stateOfVictim()
 		}
@@ -108,7 +108,7 @@ func FuzzForgedMessages(f *testing.F) {
 			if m != nil {
 				b, _ := proto.Marshal(m)
 				if m, err := decodeMessage(b); err == nil {
-					c.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: "127.0.0.1:1"}, "stranger")
+					c.inbox.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: "127.0.0.1:1"}, "stranger")
 				}
 			}
 			if forger.IntN(3) == 0 {
@@ -118,7 +118,7 @@ func FuzzForgedMessages(f *testing.F) {
 				if err := c.consensus.handleReady(t.Context()); err != nil {
 					t.Fatalf("the controller stops: %v", err)
 				}
-				c.tick(time.Now())
+				c.consensus.observer.tick(time.Now())
 			}
 		}
 		for range 300 {

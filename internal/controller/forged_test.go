@@ -5,9 +5,12 @@ package controller
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -15,6 +18,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -23,10 +27,27 @@ const (
 	strangerID = 77
 )
 
+// noNetwork is a network in which every port refuses connections.
+type noNetwork struct{}
+
+func (noNetwork) DialContext(context.Context, string, string) (net.Conn, error) {
+	return nil, syscall.ECONNREFUSED
+}
+
+// keyWithoutNetwork keeps a controller from connecting to the made-up addresses of a test, where other programs may listen.
+func keyWithoutNetwork(t *testing.T) *clusterkey.Key {
+	t.Helper()
+	key, err := clusterkey.Open(clusterkey.Config{Dialer: noNetwork{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
 // openVictim starts a controller that belongs to a cluster of three. The test does the work of its goroutine.
 func openVictim(t *testing.T, disk vfs.FS) *Controller {
 	t.Helper()
-	c, err := New(Config{Dir: "/controller", Addr: "127.0.0.1:1", FS: disk, NewID: victimID})
+	c, err := New(Config{Dir: "/controller", Addr: "127.0.0.1:1", FS: disk, NewID: victimID, Key: keyWithoutNetwork(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +100,7 @@ func receiveForged(t *testing.T, c *Controller, m *raftpb.Message) {
 	if m, err = decodeMessage(b); err != nil {
 		return
 	}
-	c.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: "127.0.0.1:1"}, "stranger")
+	c.inbox.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: "127.0.0.1:1"}, "stranger")
 	if err := c.consensus.handleReady(t.Context()); err != nil {
 		t.Fatalf("the controller stops: %v", err)
 	}
@@ -153,7 +174,7 @@ func TestForgedLeader(t *testing.T) {
 			if after > before != test.accepted {
 				t.Errorf("the last entry is %d, before it was %d", after, before)
 			}
-			if n := len(c.state.Nodes); n > 2*maxNodes {
+			if n := len(c.view.state.Nodes); n > 2*maxNodes {
 				t.Errorf("%d servers", n)
 			}
 			if n := len(c.consensus.conf.GetLearners()); n > 2*maxNodes {
@@ -206,7 +227,7 @@ func TestForgedAddressesAreLimited(t *testing.T) {
 	defer closeVictim(t, c)
 	for i := range 5 * maxSenders {
 		m := &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(strangerID)), To: new(uint64(victimID)), Term: new(uint64(5))}
-		c.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: fmt.Sprintf("127.0.0.1:%d", i+1)}, "stranger")
+		c.inbox.receive(m, &protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: fmt.Sprintf("127.0.0.1:%d", i+1)}, "stranger")
 		if err := c.consensus.handleReady(t.Context()); err != nil {
 			t.Fatal(err)
 		}

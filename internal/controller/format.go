@@ -22,18 +22,18 @@ func (l *Liveness) formatsOf(g *Group, r *Replica) protocol.Formats {
 
 // checkFormat returns an error if a broker that reports a format must not join a group, because a member has stored a higher one. A
 // controller that has just started may not know this. Then the master refuses the broker.
-func (c *Controller) checkFormat(group string, reported int) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if err := dataformat.CheckMember(dataformat.Reported(reported), c.state.Format); err != nil && reported != 0 { // the master refuses the others
+func (v *view) checkFormat(group string, reported int) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if err := dataformat.CheckMember(dataformat.Reported(reported), v.state.Format); err != nil && reported != 0 { // the master refuses the others
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
 	}
-	g := c.state.Group(group)
+	g := v.state.Group(group)
 	if g == nil {
 		return nil
 	}
 	for _, r := range g.Replicas {
-		if err := dataformat.CheckMember(dataformat.Reported(reported), c.live.formatsOf(g, r).StoredFormat); err != nil {
+		if err := dataformat.CheckMember(dataformat.Reported(reported), v.live.formatsOf(g, r).StoredFormat); err != nil {
 			return protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 var discard = slog.New(slog.DiscardHandler)
 
-// nothing is a machine without state.
+// nothing is a machine without state, a sender and an observer.
 type nothing struct{}
 
 func (nothing) restore([]byte) error                                { return nil }

@@ -15,53 +15,53 @@ import (
 )
 
 // electMaster serves 1002: a master resigns, an operator chooses another master, or a RocketMQ broker asks for an election.
-func (c *Controller) electMaster(x *remoting.Exchange, done func(*remoting.Command, error)) {
+func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Command, error)) {
 	var q protocol.ElectMasterRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		done(nil, err)
 		return
 	}
-	g := c.state.Group(q.BrokerName)
+	g := el.view.state.Group(q.BrokerName)
 	if g == nil {
 		done(nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "Broker-set: %s hasn't been registered in controller", q.BrokerName))
 		return
 	}
-	if c.electing[g.Name] { // the response to the request of a master that resigns is the result: it asks several controllers at once
-		time.AfterFunc(tick, func() { c.consensus.call(func() { c.electMaster(x, done) }) })
+	if el.electing[g.Name] { // the response to the request of a master that resigns is the result: it asks several controllers at once
+		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
 		return
 	}
-	c.mu.Lock()
+	el.view.mu.Lock()
 	now := time.Now()
-	e, err := c.electionFor(now, g, &q)
-	r, cause := c.requested[g.Name], c.resignationLocked(now, g, &q)
+	e, err := el.electionFor(now, g, &q)
+	r, cause := el.requested[g.Name], el.resignationLocked(now, g, &q)
 	waited := q.Designate && r.To == q.BrokerID && x.Arrived.Before(r.until) && g.Epoch == r.Epoch+1
 	// The master may still acknowledge messages that the others lack, or have done so. Or it may still resign by itself.
-	early := e != nil && q.ResignedEpoch == 0 && !(c.live.EndLease(now, g) && c.live.CanReplace(now, g, e.Master) && c.askToResignLocked(now, g, e))
-	c.mu.Unlock()
+	early := e != nil && q.ResignedEpoch == 0 && !(el.view.live.EndLease(now, g) && el.view.live.CanReplace(now, g, e.Master) && el.askToResignLocked(now, g, e))
+	el.view.mu.Unlock()
 	if early {
-		time.AfterFunc(tick, func() { c.consensus.call(func() { c.electMaster(x, done) }) })
+		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
 		return
 	}
 	if waited && isCode(err, protocol.ControllerMasterStillExist) { // the master has resigned as requested
-		done(c.elected(g), nil)
+		done(electionResponse(g), nil)
 		return
 	}
 	switch {
 	case isCode(err, protocol.ControllerMasterStillExist), err == nil && e == nil:
-		c.countElection(g.Name, sameMaster)
+		el.metrics.countElection(g.Name, sameMaster)
 	case err != nil:
-		c.countElection(g.Name, noMaster)
+		el.metrics.countElection(g.Name, noMaster)
 	}
 	if err != nil || e == nil {
-		done(c.elected(g), err)
+		done(electionResponse(g), err)
 		return
 	}
 	reason := electionReason(&q, e, r.Epoch == g.Epoch && now.Before(r.until))
-	c.log.Info("electing a master", "group", g.Name, "reason", reason, "addr", x.Conn.RemoteAddr())
+	el.log.Info("electing a master", "group", g.Name, "reason", reason, "addr", x.Conn.RemoteAddr())
 	if cause != "" {
 		reason += ", because " + cause
 	}
-	c.elect(e, reason, c.masterIsFaulty(g), func(r Result) { done(c.elected(g), r.Err) })
+	el.elect(e, reason, el.masterIsFaulty(g), func(r Result) { done(electionResponse(g), r.Err) })
 }
 
 // electionReason describes who has requested an election, for the log. asked: an administrator waits for the master to resign.
@@ -91,20 +91,20 @@ type requestedHandover struct {
 
 // askToResignLocked requests a handover from a running master, and reports whether the election may take place without it now. A master that
 // resigns first answers the messages that it has accepted. If it were replaced at once, their senders would not know whether they are stored.
-func (c *Controller) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
-	if master := g.Replica(g.Master); master == nil || e.Lossy || !c.live.Alive(now, g, master) {
+func (el *elections) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
+	if master := g.Replica(g.Master); master == nil || e.Lossy || !el.view.live.Alive(now, g, master) {
 		return true
 	}
-	r, found := c.requested[g.Name]
+	r, found := el.requested[g.Name]
 	if !found || r.Epoch != g.Epoch || now.Sub(r.until) > resignTime {
 		r = requestedHandover{Handover{Group: g.Name, Epoch: g.Epoch, To: e.Master}, now.Add(resignTime)}
-		c.requested[g.Name] = r
+		el.requested[g.Name] = r
 	}
 	return now.After(r.until)
 }
 
 // electionFor returns the election that a request leads to, or nil if another master was elected already.
-func (c *Controller) electionFor(now time.Time, g *Group, q *protocol.ElectMasterRequest) (*Elect, error) {
+func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMasterRequest) (*Elect, error) {
 	master := g.Replica(g.Master)
 	switch {
 	case q.ResignedEpoch > 0:
@@ -112,55 +112,55 @@ func (c *Controller) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 			return nil, nil
 		}
 		if q.Stops && master != nil {
-			c.live.Stops(now, g, master)
+			el.view.live.Stops(now, g, master)
 		}
-		e, err := c.choose(now, g, g.Master)
-		if h := c.handoverLocked(g); err == nil && h != nil && slices.Contains(e.InSync, h.To) {
+		e, err := el.choose(now, g, g.Master)
+		if h := el.handoverLocked(g); err == nil && h != nil && slices.Contains(e.InSync, h.To) {
 			e.Master = h.To
 		}
 		if err == nil && q.Stops {
 			e.InSync = slices.DeleteFunc(e.InSync, func(id int64) bool { return id == q.BrokerID })
 		}
 		return e, err
-	case master != nil && c.live.Alive(now, g, master) && (!q.Designate || q.BrokerID == master.ID):
+	case master != nil && el.view.live.Alive(now, g, master) && (!q.Designate || q.BrokerID == master.ID):
 		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "The old master %s is still alive", master.Addr)
 	case q.Designate:
 		r := g.Replica(q.BrokerID)
-		if r == nil || r.Registration == 0 || !c.live.Alive(now, g, r) {
+		if r == nil || r.Registration == 0 || !el.view.live.Alive(now, g, r) {
 			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s does not run, or cannot be master", q.BrokerID, g.Name)
 		}
-		switch unhealthy := c.live.checkDesignated(now, g, r); {
+		switch unhealthy := el.view.live.checkDesignated(now, g, r); {
 		case unhealthy != nil:
 			return nil, unhealthy
 		case g.Epoch == 0:
-			if err := c.live.checkFirstMaster(now, g, r); err != nil && !q.Lossy {
+			if err := el.view.live.checkFirstMaster(now, g, r); err != nil && !q.Lossy {
 				return nil, err
 			}
 			return &Elect{Group: g.Name, Master: r.ID}, nil
 		case q.Lossy:
-			return c.live.Force(now, g, r)
+			return el.view.live.Force(now, g, r)
 		case !g.IsInSync(r.ID) || r.Suspect != "":
 			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s may lack acknowledged messages", q.BrokerID, g.Name)
 		}
-		e, err := c.choose(now, g, 0)
+		e, err := el.choose(now, g, 0)
 		if err == nil {
 			e.Master = r.ID
 		}
 		return e, err
 	}
-	return c.choose(now, g, 0)
+	return el.choose(now, g, 0)
 }
 
-func (c *Controller) choose(now time.Time, g *Group, except int64) (*Elect, error) {
-	e, err := c.live.Choose(now, g, except)
-	if err = cmp.Or(c.waitsForHolderLocked(now, g), err); err != nil {
+func (el *elections) choose(now time.Time, g *Group, except int64) (*Elect, error) {
+	e, err := el.view.live.Choose(now, g, except)
+	if err = cmp.Or(el.holders.waitsForHolderLocked(now, g), err); err != nil {
 		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "%v", err)
 	}
 	return e, nil
 }
 
-// elected returns the response to 1002. Its keys are quoted, because mqadmin cannot read the others (Java's controller has that fault).
-func (c *Controller) elected(g *Group) *remoting.Command {
+// electionResponse returns the response to 1002. Its keys are quoted, because mqadmin cannot read the others (Java's controller has that fault).
+func electionResponse(g *Group) *remoting.Command {
 	info := masterInfo(g)
 	body := protocol.ElectMasterBody{
 		Group:        protocol.BrokerMemberGroup{BrokerAddrs: map[int64]string{}, BrokerName: g.Name, Cluster: g.Cluster},

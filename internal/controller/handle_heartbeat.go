@@ -11,9 +11,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// heartbeats serves the heartbeats of brokers, and extends the leases of masters.
+type heartbeats struct {
+	view      *view
+	consensus *consensus
+	elections *elections
+}
+
 // heartbeat serves 904. The response has the state of the group, so that a broker that has missed a notification learns it
 // soon. Each controller answers, because each may become leader.
-func (c *Controller) heartbeat(x *remoting.Exchange) (*remoting.Command, error) {
+func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error) {
 	var q protocol.BrokerHeartbeatRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
@@ -21,17 +28,17 @@ func (c *Controller) heartbeat(x *remoting.Exchange) (*remoting.Command, error) 
 	if q.BrokerID == nil {
 		return &remoting.Command{}, nil // to the name server only
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	g := c.state.Group(q.BrokerName)
+	hb.view.mu.Lock()
+	defer hb.view.mu.Unlock()
+	g := hb.view.state.Group(q.BrokerName)
 	var r *Replica
 	if g != nil {
 		r = g.Replica(*q.BrokerID)
 	}
 	switch {
-	case r == nil && c.self:
+	case r == nil && hb.view.isLeader:
 		return nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "broker %d of group %s is not registered", *q.BrokerID, q.BrokerName)
-	case r == nil, q.Registration > r.Registration, q.Registration < r.Registration && !c.self:
+	case r == nil, q.Registration > r.Registration, q.Registration < r.Registration && !hb.view.isLeader:
 		return nil, errNotLeader // this controller may not know the registration yet
 	case q.Registration < r.Registration:
 		return nil, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d of group %s was started again at %s", r.ID, g.Name, r.Addr)
@@ -41,21 +48,21 @@ func (c *Controller) heartbeat(x *remoting.Exchange) (*remoting.Command, error) 
 	if q.Registration == 0 {
 		h.Timeout = time.Duration(value(q.HeartbeatTimeoutMillis)) * time.Millisecond
 	}
-	c.live.Heard(time.Now(), g.Name, r.ID, h)
+	hb.view.live.Heard(time.Now(), g.Name, r.ID, h)
 	if q.Stops {
-		c.live.Stops(time.Now(), g, r)
+		hb.view.live.Stops(time.Now(), g, r)
 	}
-	if c.self && r.Lease && q.IsMaster && h.Epoch == g.Epoch {
-		return nil, c.extendLease(x, g.Name, r.ID)
+	if hb.view.isLeader && r.Lease && q.IsMaster && h.Epoch == g.Epoch {
+		return nil, hb.extendLease(x, g.Name, r.ID)
 	}
-	return c.heartbeatResponseLocked(g, r.ID, false), nil
+	return hb.heartbeatResponseLocked(g, r.ID, false), nil
 }
 
-func (c *Controller) heartbeatResponseLocked(g *Group, id int64, extended bool) *remoting.Command {
+func (hb *heartbeats) heartbeatResponseLocked(g *Group, id int64, extended bool) *remoting.Command {
 	h := protocol.ReplicaHeartbeatResponse{MasterInfo: masterInfo(g), Lease: extended}
-	if c.self {
-		h.HealthAdvice = c.live.advice(time.Now(), g)
-		if next := c.handoverLocked(g); next != nil && id == g.Master {
+	if hb.view.isLeader {
+		h.HealthAdvice = hb.view.live.advice(time.Now(), g)
+		if next := hb.elections.handoverLocked(g); next != nil && id == g.Master {
 			h.HandOver, h.Urgent = true, next.Urgent
 		}
 	}
@@ -73,35 +80,21 @@ func (c *Controller) heartbeatResponseLocked(g *Group, id int64, extended bool) 
 
 // extendLease answers the heartbeat of a master that needs a lease, when it is certain that no other controller has become leader and
 // elected another master.
-func (c *Controller) extendLease(x *remoting.Exchange, group string, id int64) error {
+func (hb *heartbeats) extendLease(x *remoting.Exchange, group string, id int64) error {
 	reply := x.ReplyTo()
-	accepted := c.consensus.tryCall(func() {
-		c.consensus.confirm(func(leads bool) {
+	accepted := hb.consensus.tryCall(func() {
+		hb.consensus.confirm(func(leads bool) {
 			resp := response(nil, errNotLeader)
-			c.mu.Lock()
-			if g := c.state.Group(group); g != nil {
-				resp = c.heartbeatResponseLocked(g, id, leads && !c.electing[group] && c.live.ExtendLease(time.Now(), g, id))
+			hb.view.mu.Lock()
+			if g := hb.view.state.Group(group); g != nil {
+				resp = hb.heartbeatResponseLocked(g, id, leads && !hb.elections.electing[group] && hb.view.live.ExtendLease(time.Now(), g, id))
 			}
-			c.mu.Unlock()
+			hb.view.mu.Unlock()
 			reply.Send(resp)
 		})
 	})
 	if !accepted {
 		return errNotLeader
-	}
-	return nil
-}
-
-// handoverLocked returns the planned switch of a group, or nil.
-func (c *Controller) handoverLocked(g *Group) *Handover {
-	if r, found := c.requested[g.Name]; found && r.Epoch == g.Epoch && time.Since(r.until) < resignTime {
-		return &r.Handover
-	}
-	if h := c.live.timeOf(time.Now(), g).relief; h != nil { // all groups of a server at once
-		return h
-	}
-	if h := c.next; h != nil && h.Group == g.Name && h.Epoch == g.Epoch {
-		return h
 	}
 	return nil
 }

@@ -18,40 +18,35 @@ import (
 // What a controller knows about the health of its cluster, for tools and for alerts. It needs no leader.
 
 // clusterState serves 900200.
-func (c *Controller) clusterState(*remoting.Exchange) (*remoting.Command, error) {
-	c.mu.Lock()
-	s := c.clusterStateLocked(time.Now())
-	c.mu.Unlock()
+func (qs *queries) clusterState(*remoting.Exchange) (*remoting.Command, error) {
+	qs.view.mu.Lock()
+	s := qs.clusterStateLocked(time.Now())
+	qs.view.mu.Unlock()
 	return &remoting.Command{Body: javajson.Marshal(s, javajson.Standard)}, nil
 }
 
-// hasLeaderLocked reports whether this controller is the leader, or has heard of it recently.
-func (c *Controller) hasLeaderLocked() bool {
-	return c.self || c.leader != 0 && time.Since(c.led) <= leaderSilence
-}
-
-func (c *Controller) clusterStateLocked(now time.Time) *protocol.ClusterState {
-	s := &protocol.ClusterState{Cluster: cmp.Or(c.state.Cluster, c.cfg.Cluster), Servers: []protocol.ServerState{}, Groups: []protocol.GroupState{}}
-	if c.hasLeaderLocked() {
-		s.Leader = c.leaderAddrLocked()
+func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
+	s := &protocol.ClusterState{Cluster: qs.view.clusterNameLocked(), Servers: []protocol.ServerState{}, Groups: []protocol.GroupState{}}
+	if qs.view.hasLeaderLocked() {
+		s.Leader = qs.view.leaderAddrLocked()
 	}
-	s.Impaired = c.impairmentsLocked()
+	s.Impaired = qs.view.impairmentsLocked()
 	addrs := map[string]string{} // by id
-	for _, n := range c.nodesLocked() {
+	for _, n := range qs.view.nodesLocked() {
 		addrs[nodeName(n.ID)] = n.Addr
-		server := protocol.ServerState{ID: nodeName(n.ID), Addr: n.Addr, Votes: slices.Contains(c.voters, n.ID), OtherKey: c.links.hasOtherKey(n.Addr)}
-		if placed := c.state.Placement.server(server.ID); placed != nil {
+		server := protocol.ServerState{ID: nodeName(n.ID), Addr: n.Addr, Votes: slices.Contains(qs.view.voters, n.ID), OtherKey: qs.links.hasOtherKey(n.Addr)}
+		if placed := qs.view.state.Placement.server(server.ID); placed != nil {
 			server.Rack = placed.Rack
 		}
 		s.Servers = append(s.Servers, server)
 	}
 	slices.SortFunc(s.Servers, func(a, b protocol.ServerState) int { return cmp.Compare(a.Addr, b.Addr) })
-	for _, g := range c.state.Groups {
+	for _, g := range qs.view.state.Groups {
 		group := protocol.GroupState{Name: g.Name, Cluster: g.Cluster, Epoch: g.Epoch, Brokers: []protocol.BrokerState{}}
-		placed := c.state.Placement.Group(g.Name)
+		placed := qs.view.state.Placement.Group(g.Name)
 		for _, r := range g.Replicas {
-			runs := c.live.Alive(now, g, r)
-			if next := g.successorOf(r); !runs && next != nil && (!g.IsInSync(r.ID) || c.live.Alive(now, g, next)) {
+			runs := qs.view.live.Alive(now, g, r)
+			if next := g.successorOf(r); !runs && next != nil && (!g.IsInSync(r.ID) || qs.view.live.Alive(now, g, next)) {
 				continue
 			}
 			group.Brokers = append(group.Brokers, protocol.BrokerState{
@@ -100,7 +95,10 @@ var (
 )
 
 // healthCollector is a prometheus.Collector of the state of the cluster.
-type healthCollector struct{ *Controller }
+type healthCollector struct {
+	view    *view
+	queries *queries
+}
 
 // Describe implements prometheus.Collector.
 func (healthCollector) Describe(out chan<- *prometheus.Desc) {
@@ -113,9 +111,9 @@ func (healthCollector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c healthCollector) Collect(out chan<- prometheus.Metric) {
-	c.mu.Lock()
-	s, leads, id := c.clusterStateLocked(time.Now()), c.self, c.state.ID
-	c.mu.Unlock()
+	c.view.mu.Lock()
+	s, leads, id := c.queries.clusterStateLocked(time.Now()), c.view.isLeader, c.view.state.ID
+	c.view.mu.Unlock()
 	flag := func(d *prometheus.Desc, set bool, labels ...string) {
 		value := 0.0
 		if set {
@@ -142,7 +140,7 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 				counts["down"]++
 			case b.InSync:
 				counts["in_sync"]++
-			case b.Move == "" && c.canJoinSet(g.Name, b.ID):
+			case b.Move == "" && c.queries.canJoinSet(g.Name, b.ID):
 				counts["behind"]++
 			}
 		}
@@ -153,9 +151,9 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 }
 
 // canJoinSet reports whether a broker can be in the in-sync set. RocketMQ's brokers never are.
-func (c *Controller) canJoinSet(group string, id int64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	g := c.state.Group(group)
+func (qs *queries) canJoinSet(group string, id int64) bool {
+	qs.view.mu.Lock()
+	defer qs.view.mu.Unlock()
+	g := qs.view.state.Group(group)
 	return g != nil && g.Replica(id) != nil && g.Replica(id).Registration > 0
 }

@@ -24,20 +24,28 @@ type holder struct {
 // holderTimeout is how long a server that is no member counts as present after its last request to join.
 const holderTimeout = 10 * time.Second
 
+// holders remembers which servers have named groups with messages in their requests to join.
+type holders struct {
+	view *view
+	byID map[uint64]holder // view.mu guards it, because it is read together with the State.
+}
+
+func newHolders(v *view) *holders { return &holders{view: v, byID: map[uint64]holder{}} }
+
 // noteHolderLocked stores the groups of ControllerJoinRequest.Groups or ControllerJoinResponse.Groups.
-func (c *Controller) noteHolderLocked(now time.Time, id uint64, groups string) {
-	for other, h := range c.holders {
-		if !c.isPresentLocked(now, other, h) {
-			delete(c.holders, other)
+func (hs *holders) noteHolderLocked(now time.Time, id uint64, groups string) {
+	for other, h := range hs.byID {
+		if !hs.isPresentLocked(now, other, h) {
+			delete(hs.byID, other)
 		}
 	}
-	if _, known := c.holders[id]; groups != "" && len(groups) <= maxRequest && (known || len(c.holders) < 2*maxNodes) {
-		c.holders[id] = holder{strings.Split(groups, ";"), now}
+	if _, known := hs.byID[id]; groups != "" && len(groups) <= maxRequest && (known || len(hs.byID) < 2*maxNodes) {
+		hs.byID[id] = holder{strings.Split(groups, ";"), now}
 	}
 }
 
-func (c *Controller) isPresentLocked(now time.Time, id uint64, h holder) bool {
-	return now.Sub(h.heard) < holderTimeout || slices.ContainsFunc(c.state.Nodes, func(n Node) bool { return n.ID == id })
+func (hs *holders) isPresentLocked(now time.Time, id uint64, h holder) bool {
+	return now.Sub(h.heard) < holderTimeout || slices.ContainsFunc(hs.view.state.Nodes, func(n Node) bool { return n.ID == id })
 }
 
 // addHolders stores in the state of a new cluster which of its first servers have messages, and gives it enough groups for them.
@@ -66,12 +74,12 @@ func (g *Group) hasBrokerOf(server string) bool {
 
 // waitsForHolderLocked returns an *ElectionError if a group has had no master yet, and a server has messages of it whose broker has not
 // registered. Those of Group.Holders outlast a change of the leader. The others have asked to join since.
-func (c *Controller) waitsForHolderLocked(now time.Time, g *Group) error {
-	if g.Epoch > 0 || c.state.Mirror.Group(g.Name) != nil {
+func (hs *holders) waitsForHolderLocked(now time.Time, g *Group) error {
+	if g.Epoch > 0 || hs.view.state.Mirror.Group(g.Name) != nil {
 		return nil
 	}
-	for id, h := range c.holders {
-		if slices.Contains(h.groups, g.Name) && !g.hasBrokerOf(nodeName(id)) && c.isPresentLocked(now, id, h) {
+	for id, h := range hs.byID {
+		if slices.Contains(h.groups, g.Name) && !g.hasBrokerOf(nodeName(id)) && hs.isPresentLocked(now, id, h) {
 			return errHolderMissing(g)
 		}
 	}

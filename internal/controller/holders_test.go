@@ -48,17 +48,17 @@ func TestFirstElectionWaitsForHolders(t *testing.T) {
 
 func TestServerThatAsksToJoinIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	c, now := &Controller{state: &State{}, holders: map[uint64]holder{}}, time.Now()
-	g := c.state.addGroup("C", "broker-b")
-	c.noteHolderLocked(now, 7, "broker-a;broker-b")
-	if c.waitsForHolderLocked(now, g) == nil || c.waitsForHolderLocked(now, &Group{Name: "broker-c"}) != nil {
+	hs, now := newHolders(newView(&Config{}, 1)), time.Now()
+	g := hs.view.state.addGroup("C", "broker-b")
+	hs.noteHolderLocked(now, 7, "broker-a;broker-b")
+	if hs.waitsForHolderLocked(now, g) == nil || hs.waitsForHolderLocked(now, &Group{Name: "broker-c"}) != nil {
 		t.Error("only its groups must wait")
 	}
-	if c.waitsForHolderLocked(now.Add(holderTimeout), g) != nil {
+	if hs.waitsForHolderLocked(now.Add(holderTimeout), g) != nil {
 		t.Error("the group waits for a server that no longer asks")
 	}
-	c.state.setNode(Node{ID: 7})
-	if c.waitsForHolderLocked(now.Add(time.Hour), g) == nil {
+	hs.view.state.setNode(Node{ID: 7})
+	if hs.waitsForHolderLocked(now.Add(time.Hour), g) == nil {
 		t.Error("the group does not wait for a member")
 	}
 }

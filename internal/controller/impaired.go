@@ -7,6 +7,7 @@ package controller
 
 import (
 	"cmp"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -19,36 +20,56 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// healthGuard renews the verdict about the health of the servers, and keeps an impaired server from leading the
+// controllers. It belongs to the goroutine of consensus.
+type healthGuard struct {
+	log       *slog.Logger
+	view      *view
+	consensus *consensus
+	outbox    *outbox
+
+	trusted     time.Time       // When this controller last had the heartbeats of most servers. See checkLead.
+	misled      time.Time       // When this controller noticed that the leader is impaired. See ignores.
+	transferred time.Time       // When this controller last tried to pass on the lead.
+	reported    map[string]bool // The servers that this leader has logged as impaired.
+}
+
+// leaderChanged gives a new leader time to hear from the other servers, and makes it log all impaired servers.
+func (hg *healthGuard) leaderChanged(now time.Time) {
+	hg.trusted = now
+	hg.reported = map[string]bool{}
+}
+
 // judgeLocked renews the verdict of health. The leader logs what has changed, and a new leader all impaired servers.
-func (c *Controller) judgeLocked(now time.Time) {
-	if !c.live.Judge(now, c.state) || !c.self {
+func (hg *healthGuard) judgeLocked(now time.Time) {
+	if !hg.view.live.Judge(now, hg.view.state) || !hg.view.isLeader {
 		return
 	}
-	for server, r := range c.live.verdict {
-		switch was := c.reported[server]; {
+	for server, r := range hg.view.live.verdict {
+		switch was := hg.reported[server]; {
 		case r.Impaired && !was:
-			c.reported[server] = true
-			c.log.Warn("a server is impaired, and gives up its masters: see 'goddard cluster describe'", "server", c.impairmentLocked(server).Server, "cause", r.Cause, "value", r.Value, events.Health.Attr())
+			hg.reported[server] = true
+			hg.log.Warn("a server is impaired, and gives up its masters: see 'goddard cluster describe'", "server", hg.view.impairmentLocked(server).Server, "cause", r.Cause, "value", r.Value, events.Health.Attr())
 		case was && !r.Impaired:
-			delete(c.reported, server)
-			c.log.Info("a server is no longer impaired", "server", c.impairmentLocked(server).Server, events.Health.Attr())
+			delete(hg.reported, server)
+			hg.log.Info("a server is no longer impaired", "server", hg.view.impairmentLocked(server).Server, events.Health.Attr())
 		}
 	}
 }
 
 // HasSlowLink reports whether this server is impaired because of its network.
 func (c *Controller) HasSlowLink() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	r := c.live.verdict[nodeName(c.storage.nodeID)]
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	r := c.view.live.verdict[nodeName(c.view.id)]
 	return r.Impaired && slices.Contains([]health.Cause{health.SlowNetwork, health.SlowMaster, health.SlowFollower}, r.Cause)
 }
 
 // impairmentsLocked describes all impaired servers.
-func (c *Controller) impairmentsLocked() (list []protocol.Impairment) {
-	for server, r := range c.live.verdict {
+func (v *view) impairmentsLocked() (list []protocol.Impairment) {
+	for server, r := range v.live.verdict {
 		if r.Impaired {
-			list = append(list, c.impairmentLocked(server))
+			list = append(list, v.impairmentLocked(server))
 		}
 	}
 	slices.SortFunc(list, func(a, b protocol.Impairment) int { return cmp.Compare(a.Server, b.Server) })
@@ -56,15 +77,15 @@ func (c *Controller) impairmentsLocked() (list []protocol.Impairment) {
 }
 
 // impairmentLocked describes a server, given as by serverOf.
-func (c *Controller) impairmentLocked(server string) protocol.Impairment {
-	record := c.live.verdict[server]
+func (v *view) impairmentLocked(server string) protocol.Impairment {
+	record := v.live.verdict[server]
 	out := protocol.Impairment{Cause: string(record.Cause), Value: record.Value, Probation: record.OnProbation(), Brokers: []string{}}
-	for _, n := range c.state.Nodes {
+	for _, n := range v.state.Nodes {
 		if nodeName(n.ID) == server {
-			out.Server = c.addrOfNode(n)
+			out.Server = v.addrOfNode(n)
 		}
 	}
-	for _, g := range c.state.Groups {
+	for _, g := range v.state.Groups {
 		for _, r := range g.Replicas {
 			if serverOf(r) == server {
 				out.Server, out.Brokers = cmp.Or(out.Server, r.Addr), append(out.Brokers, r.Addr)
@@ -79,40 +100,40 @@ const transferPause = 3 * time.Second
 
 // checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It reports whether this
 // controller can tell which brokers have failed.
-func (c *Controller) checkLead(now time.Time) (trust bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if trust = !c.live.MissesMajority(now, c.state); trust {
-		c.trusted = now
+func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
+	hg.view.mu.Lock()
+	defer hg.view.mu.Unlock()
+	if trust = !hg.view.live.MissesMajority(now, hg.view.state); trust {
+		hg.trusted = now
 	}
-	unfit := c.live.verdict[nodeName(c.storage.nodeID)].Impaired || now.Sub(c.trusted) > masterTimeout
-	if !unfit || now.Sub(c.transferred) < transferPause {
+	unfit := hg.view.live.verdict[nodeName(hg.view.id)].Impaired || now.Sub(hg.trusted) > masterTimeout
+	if !unfit || now.Sub(hg.transferred) < transferPause {
 		return trust
 	}
 	var next, longest uint64
 	others := 0
-	c.consensus.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if id == c.storage.nodeID || p.IsLearner || !p.RecentActive {
+	hg.consensus.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if id == hg.view.id || p.IsLearner || !p.RecentActive {
 			return
 		}
-		if others++; p.Match > longest && c.takesLeadLocked(now, nodeName(id)) {
+		if others++; p.Match > longest && hg.takesLeadLocked(now, nodeName(id)) {
 			next, longest = id, p.Match
 		}
 	})
-	if next != 0 && others > len(c.voters)/2 { // otherwise the election, and each event after it, would wait for this server anyway
-		c.transferred = now
-		c.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to", c.addrOf(next), events.Leader.Attr())
-		c.consensus.node.TransferLeader(next)
+	if next != 0 && others > len(hg.view.voters)/2 { // otherwise the election, and each event after it, would wait for this server anyway
+		hg.transferred = now
+		hg.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to", hg.outbox.addrOf(next), events.Leader.Attr())
+		hg.consensus.node.TransferLeader(next)
 	}
 	return trust
 }
 
 // takesLeadLocked reports whether a server is healthy, and none of its brokers is of a release that ignores a transfer of the lead.
-func (c *Controller) takesLeadLocked(now time.Time, server string) bool {
-	record := c.live.verdict[server]
-	return !record.Impaired && !record.Disabled() && !slices.ContainsFunc(c.state.Groups, func(g *Group) bool {
+func (hg *healthGuard) takesLeadLocked(now time.Time, server string) bool {
+	record := hg.view.live.verdict[server]
+	return !record.Impaired && !record.Disabled() && !slices.ContainsFunc(hg.view.state.Groups, func(g *Group) bool {
 		return slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
-			return r.Server == server && c.live.runs(now, g, r) && !c.live.contactOf(now, g, r).Health.Measured
+			return r.Server == server && hg.view.live.runs(now, g, r) && !hg.view.live.contactOf(now, g, r).Health.Measured
 		})
 	})
 }
@@ -127,31 +148,31 @@ const (
 
 // ignores reports whether a message is from an impaired leader that the other voters can do without. They then elect another one. A
 // transfer of the lead needs round trips, which a full link does not allow, while the heartbeats in its queue prevent an election.
-func (c *Controller) ignores(now time.Time, m *raftpb.Message) bool {
+func (hg *healthGuard) ignores(now time.Time, m *raftpb.Message) bool {
 	if t := m.GetType(); t != raftpb.MsgHeartbeat && t != raftpb.MsgApp {
 		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.live.verdict[nodeName(m.GetFrom())].Impaired {
+	hg.view.mu.Lock()
+	defer hg.view.mu.Unlock()
+	if !hg.view.live.verdict[nodeName(m.GetFrom())].Impaired {
 		return false
 	}
 	others := 0
-	for _, id := range c.voters {
+	for _, id := range hg.view.voters {
 		server := nodeName(id)
-		runs := id == c.storage.nodeID || slices.ContainsFunc(c.state.Groups, func(g *Group) bool {
-			return slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Server == server && c.live.runs(now, g, r) })
+		runs := id == hg.view.id || slices.ContainsFunc(hg.view.state.Groups, func(g *Group) bool {
+			return slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Server == server && hg.view.live.runs(now, g, r) })
 		})
-		if runs && c.takesLeadLocked(now, server) {
+		if runs && hg.takesLeadLocked(now, server) {
 			others++
 		}
 	}
-	if others <= len(c.voters)/2 {
+	if others <= len(hg.view.voters)/2 {
 		return false
 	}
-	if now.Sub(c.misled) > ignorePause {
-		c.misled = now
+	if now.Sub(hg.misled) > ignorePause {
+		hg.misled = now
 	}
-	since := now.Sub(c.misled)
+	since := now.Sub(hg.misled)
 	return since > ignoreAfter && since < ignoreUntil
 }

@@ -15,7 +15,8 @@ import (
 func TestMissingLeaderIsReported(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	c := &Controller{log: slog.New(slog.NewTextHandler(&log, nil)), state: &State{Nodes: []Node{{Addr: "192.0.2.1:9876"}}}}
+	w := &leaderWatch{log: slog.New(slog.NewTextHandler(&log, nil)), view: newView(&Config{}, 1)}
+	w.view.state.setNode(Node{Addr: "192.0.2.1:9876"})
 	now := time.Now()
 	for _, step := range []struct {
 		after  time.Duration
@@ -32,7 +33,7 @@ func TestMissingLeaderIsReported(t *testing.T) {
 	} {
 		log.Reset()
 		now = now.Add(step.after)
-		c.checkLeader(now, step.leader)
+		w.checkLeader(now, step.leader)
 		if got := log.String(); !strings.Contains(got, step.want) || step.want == "" && got != "" {
 			t.Errorf("with leader %d after %v, the log is %q, want %q", step.leader, step.after, got, step.want)
 		}

@@ -13,12 +13,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -71,72 +72,82 @@ const (
 	foundersWait = 10 * time.Second // for the servers that were there when the cluster was created. They may be older versions
 )
 
-// beginMetadata creates the table as soon as all controllers understand it. The leader calls it at each tick.
-func (c *Controller) beginMetadata(now time.Time) {
-	if c.state.Metadata != nil || c.beginning || now.Sub(c.changing) < changeTimeout {
-		return
-	}
-	c.mu.Lock()
-	founders := len(slices.Compact(slices.Sorted(maps.Values(c.listed))))
-	early := len(c.state.Nodes) < founders && now.Sub(c.joinedAt) < foundersWait
-	c.mu.Unlock()
-	if early || c.allUnderstand() != nil {
-		return
-	}
-	c.beginning, c.changing = true, now // changing limits the rate of attempts
-	c.propose(Event{Metadata: &ChangeMetadata{}}, func(r Result) {
-		if c.beginning = false; r.Err == nil {
-			c.changing = time.Time{}
-			c.log.Info("the servers of the cluster now share topics, groups and settings; older versions of Goddard cannot join any more")
-		}
-	})
+// sharedMetadata gives this server access to the metadata in the State, and has the leader decide changes of it.
+type sharedMetadata struct {
+	view      *view
+	consensus *consensus
+	proposer  *proposer
+	forwards  *remoting.Client
+	gate      router.Gate
+	received  *atomic.Int64 // The same counter as inbox.received.
+	wake      wakeup        // It is signaled when the metadata may have changed.
+
+	// The remaining fields belong to the goroutine of consensus.
+
+	// changes holds the callbacks that wait for each pending change. The key is ChangeMetadata.ID.
+	changes map[uint64][]func(*remoting.Command)
+	// growth is the number of bytes by which the pending changes enlarge the metadata. See metadata.Table.Admit.
+	growth int
 }
 
-// metadataChanged wakes the reader of MetadataChanged.
-func (c *Controller) metadataChanged() {
+// wakeup is a channel with room for one signal. Signals that arrive before the reader wakes up count as one.
+type wakeup chan struct{}
+
+// signal wakes the reader. It does not block.
+func (w wakeup) signal() {
 	select {
-	case c.metadataWake <- struct{}{}:
+	case w <- struct{}{}:
 	default:
 	}
 }
 
 // MetadataChanged implements metadata.Cluster.
-func (c *Controller) MetadataChanged() <-chan struct{} { return c.metadataWake }
+func (c *Controller) MetadataChanged() <-chan struct{} { return c.metadata.wake }
 
 // MetadataSince implements metadata.Cluster.
 func (c *Controller) MetadataSince(source string, revision int64) (metadata.Update, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	return c.metadata.since(source, revision)
+}
+
+// ChangeMetadata implements metadata.Cluster.
+func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change) (int64, error) {
+	return c.metadata.change(ctx, change)
+}
+
+// since is Controller.MetadataSince.
+func (md *sharedMetadata) since(source string, revision int64) (metadata.Update, error) {
+	md.view.mu.Lock()
+	defer md.view.mu.Unlock()
 	switch {
-	case c.joinedAt.IsZero():
+	case md.view.joinedAt.IsZero():
 		return metadata.Update{}, metadata.ErrUnavailable
-	case c.state.Metadata != nil:
-	case source == c.state.ID: // the log is being read
+	case md.view.state.Metadata != nil:
+	case source == md.view.state.ID: // the log is being read
 		return metadata.Update{}, metadata.ErrUnavailable
-	case time.Since(c.joinedAt) < undecidedFor:
-		time.AfterFunc(undecidedFor-time.Since(c.joinedAt), c.metadataChanged)
+	case time.Since(md.view.joinedAt) < undecidedFor:
+		time.AfterFunc(undecidedFor-time.Since(md.view.joinedAt), md.wake.signal)
 		return metadata.Update{}, metadata.ErrUnavailable
 	default:
 		return metadata.Update{}, metadata.ErrNotShared
 	}
-	if source != c.state.ID {
+	if source != md.view.state.ID {
 		revision = 0
 	}
-	u := c.state.Metadata.Table.Since(revision)
-	u.Source = c.state.ID
+	u := md.view.state.Metadata.Table.Since(revision)
+	u.Source = md.view.state.ID
 	return u, nil
 }
 
 // BrokerGroups implements metadata.Cluster.
 func (c *Controller) BrokerGroups() map[string]string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	servers := make(map[string]bool, len(c.state.Nodes))
-	for _, n := range c.state.Nodes {
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	servers := make(map[string]bool, len(c.view.state.Nodes))
+	for _, n := range c.view.state.Nodes {
 		servers[nodeName(n.ID)] = true
 	}
-	groups := make(map[string]string, len(c.state.Groups))
-	for _, g := range c.state.Groups {
+	groups := make(map[string]string, len(c.view.state.Groups))
+	for _, g := range c.view.state.Groups {
 		if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return servers[r.Server] }) {
 			groups[g.Name] = g.Cluster
 		}
@@ -146,16 +157,16 @@ func (c *Controller) BrokerGroups() map[string]string {
 
 // FormerSources implements metadata.Cluster.
 func (c *Controller) FormerSources() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.state.clusterIDs()[1:]
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	return c.view.state.clusterIDs()[1:]
 }
 
 // leaderlessFor is how long ChangeMetadata waits for a leader. An election takes less.
 const leaderlessFor = 2500 * time.Millisecond
 
-// ChangeMetadata implements metadata.Cluster.
-func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change) (int64, error) {
+// change is Controller.ChangeMetadata.
+func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (int64, error) {
 	e := &ChangeMetadata{ID: cmp.Or(change.Request, rand.Uint64()), Change: *change}
 	body, err := json.Marshal(e)
 	if err != nil {
@@ -166,19 +177,19 @@ func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change
 	}
 	perMiB := time.Duration(len(body)>>20) * time.Second
 	for led := time.Now(); ; {
-		if resp := c.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && isDecision(resp) {
+		if resp := md.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && isDecision(resp) {
 			return changeResult(resp)
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(tick):
 		}
-		c.mu.Lock()
-		revision, applied := c.state.Metadata.applied(e.ID)
-		if c.hasLeaderLocked() {
+		md.view.mu.Lock()
+		revision, applied := md.view.state.Metadata.applied(e.ID)
+		if md.view.hasLeaderLocked() {
 			led = time.Now()
 		}
-		c.mu.Unlock()
+		md.view.mu.Unlock()
 		switch {
 		case applied: // only the response is missing
 			return revision, nil
@@ -189,23 +200,23 @@ func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change
 }
 
 // askLeaderToChange returns the response of the leader to an event, which body encodes, or nil.
-func (c *Controller) askLeaderToChange(ctx context.Context, e *ChangeMetadata, body []byte, timeout time.Duration) *remoting.Command {
+func (md *sharedMetadata) askLeaderToChange(ctx context.Context, e *ChangeMetadata, body []byte, timeout time.Duration) *remoting.Command {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c.mu.Lock()
-	self, leader, cluster := c.self, c.leaderAddrLocked(), c.state.ID
-	c.mu.Unlock()
+	md.view.mu.Lock()
+	self, leader, cluster := md.view.isLeader, md.view.leaderAddrLocked(), md.view.state.ID
+	md.view.mu.Unlock()
 	if !self {
 		if leader == "" {
 			return nil
 		}
 		req := &remoting.Command{Code: protocol.ControllerChangeMetadata, Body: body}
 		req.Fields.Add(protocol.ControllerClusterField, cluster)
-		resp, _ := c.forwards.Call(ctx, leader, req)
+		resp, _ := md.forwards.Call(ctx, leader, req)
 		return resp
 	}
 	answer := make(chan *remoting.Command, 1)
-	if !c.proposeMetadata(e, func(resp *remoting.Command) { answer <- resp }) {
+	if !md.proposeMetadata(e, func(resp *remoting.Command) { answer <- resp }) {
 		return nil
 	}
 	select {
@@ -243,22 +254,22 @@ func changeResult(resp *remoting.Command) (int64, error) {
 const maxObjects = 400_000
 
 // changeMetadataRequest serves 900110 at the leader.
-func (c *Controller) changeMetadataRequest(x *remoting.Exchange) (*remoting.Command, error) {
+func (md *sharedMetadata) changeMetadataRequest(x *remoting.Exchange) (*remoting.Command, error) {
 	body, e := x.Request.Body, new(ChangeMetadata)
 	if len(body) > metadata.MaxChange || bytes.Count(body, []byte("{")) > maxObjects || json.Unmarshal(body, e) != nil {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the body is not a change of metadata, or is too large")
 	}
-	if refusal := c.protectSecretKeys(x, e); refusal != nil {
+	if refusal := md.protectSecretKeys(x, e); refusal != nil {
 		return refusal, nil
 	}
 	size := int64(len(body))
-	if c.received.Add(size) <= maxReceived/2 { // the rest is for messages of raft
+	if md.received.Add(size) <= maxReceived/2 { // the rest is for messages of raft
 		reply := x.ReplyTo()
-		if c.proposeMetadata(e, func(resp *remoting.Command) { c.received.Add(-size); reply.Send(resp) }) {
+		if md.proposeMetadata(e, func(resp *remoting.Command) { md.received.Add(-size); reply.Send(resp) }) {
 			return nil, nil
 		}
 	}
-	c.received.Add(-size)
+	md.received.Add(-size)
 	return nil, errBusy
 }
 
@@ -266,29 +277,26 @@ func (c *Controller) changeMetadataRequest(x *remoting.Exchange) (*remoting.Comm
 //
 // A repeated event is not appended to the log again. Slow controllers can be so busy with a large one that its sender gives up waiting, or
 // that they elect another leader, and each further copy would have the same effect.
-func (c *Controller) proposeMetadata(e *ChangeMetadata, done func(*remoting.Command)) bool {
-	return c.consensus.tryCall(func() {
-		if c.state.Metadata == nil {
+func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting.Command)) bool {
+	return md.consensus.tryCall(func() {
+		if md.view.state.Metadata == nil {
 			done(response(nil, errNotLeader))
 			return
 		}
-		if c.changes == nil {
-			c.changes = map[uint64][]func(*remoting.Command){}
-		}
-		if c.changes[e.ID] = append(c.changes[e.ID], done); len(c.changes[e.ID]) > 1 {
+		if md.changes[e.ID] = append(md.changes[e.ID], done); len(md.changes[e.ID]) > 1 {
 			return
 		}
 		respond := func(r Result) {
-			for _, done := range c.changes[e.ID] {
-				done(c.changeResponse(r.Err))
+			for _, done := range md.changes[e.ID] {
+				done(md.changeResponse(r.Err))
 			}
-			delete(c.changes, e.ID)
+			delete(md.changes, e.ID)
 		}
-		c.consensus.confirm(func(leads bool) { // then the events of earlier leaders are applied
-			if _, applied := c.state.Metadata.applied(e.ID); applied || leads && e.Empty() {
+		md.consensus.confirm(func(leads bool) { // then the events of earlier leaders are applied
+			if _, applied := md.view.state.Metadata.applied(e.ID); applied || leads && e.Empty() {
 				respond(Result{})
 			} else if leads {
-				c.proposeAdmitted(e, respond)
+				md.proposeAdmitted(e, respond)
 			} else {
 				respond(Result{Err: errNotLeader})
 			}
@@ -297,12 +305,12 @@ func (c *Controller) proposeMetadata(e *ChangeMetadata, done func(*remoting.Comm
 }
 
 // changeResponse returns the response to a change of metadata with its outcome.
-func (c *Controller) changeResponse(err error) *remoting.Command {
+func (md *sharedMetadata) changeResponse(err error) *remoting.Command {
 	h := &protocol.ChangeMetadataResponse{Conflict: errors.Is(err, metadata.ErrConflict)}
 	if err != nil && !h.Conflict && !errors.Is(err, metadata.ErrInvalid) {
 		return response(nil, err)
 	}
-	if h.Revision = c.state.Metadata.Table.Revision(); err != nil {
+	if h.Revision = md.view.state.Metadata.Table.Revision(); err != nil {
 		h.Refusal = err.Error()
 	}
 	return &remoting.Command{Fields: header.Collect(header.Of(h))}

@@ -17,32 +17,32 @@ import (
 )
 
 // proposeAdmitted proposes a change unless it needs the room that is reserved for users. It runs on the goroutine of consensus.
-func (c *Controller) proposeAdmitted(e *ChangeMetadata, done func(Result)) {
-	growth, err := c.state.Metadata.Table.Admit(&e.Change, c.growth)
+func (md *sharedMetadata) proposeAdmitted(e *ChangeMetadata, done func(Result)) {
+	growth, err := md.view.state.Metadata.Table.Admit(&e.Change, md.growth)
 	if err != nil {
 		done(Result{Err: err})
 		return
 	}
-	c.growth += growth
-	c.propose(Event{Metadata: e}, func(r Result) {
-		c.growth -= growth
+	md.growth += growth
+	md.proposer.propose(Event{Metadata: e}, func(r Result) {
+		md.growth -= growth
 		done(r)
 	})
 }
 
 // protectSecretKeys returns the response to a request that changes secret keys without the right to that, otherwise nil. An import only loses
 // these users, so that a server that joins keeps its topics. That server logs the users, and keeps them in a file.
-func (c *Controller) protectSecretKeys(x *remoting.Exchange, e *ChangeMetadata) *remoting.Command {
+func (md *sharedMetadata) protectSecretKeys(x *remoting.Exchange, e *ChangeMetadata) *remoting.Command {
 	changesKeys := func(kind metadata.Kind, key string, value []byte) bool {
-		return kind == auth.Users && auth.ChangesKeys(c.storedUser(key), value)
+		return kind == auth.Users && auth.ChangesKeys(md.view.storedUser(key), value)
 	}
 	importsKeys := func(e metadata.Entry) bool { return changesKeys(e.Kind, e.Key, e.Value) }
 	inOps := slices.ContainsFunc(e.Ops, func(op metadata.Op) bool { return changesKeys(op.Kind, op.Key, op.Value) })
 	if !inOps && !slices.ContainsFunc(e.Imports, importsKeys) {
 		return nil
 	}
-	gate := c.gate()
-	err := gate.CheckSecretKeys(gate.Caller(x), x.Conn.IsLocal() || c.hasServerAt(x.Conn.RemoteAddrPort().Addr()), "change a user with a secret key")
+	gate := md.gate
+	err := gate.CheckSecretKeys(gate.Caller(x), x.Conn.IsLocal() || md.view.hasServerAt(x.Conn.RemoteAddrPort().Addr()), "change a user with a secret key")
 	switch {
 	case err == nil:
 	case inOps:
@@ -56,21 +56,21 @@ func (c *Controller) protectSecretKeys(x *remoting.Exchange, e *ChangeMetadata) 
 }
 
 // storedUser returns the value of a user in the metadata, or nil.
-func (c *Controller) storedUser(name string) []byte {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.state.Metadata == nil {
+func (v *view) storedUser(name string) []byte {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.state.Metadata == nil {
 		return nil
 	}
-	return c.state.Metadata.Table.Value(auth.Users, name)
+	return v.state.Metadata.Table.Value(auth.Users, name)
 }
 
 // hasServerAt reports whether a server of the cluster has an IP address. Host names are not resolved.
-func (c *Controller) hasServerAt(ip netip.Addr) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.state.Nodes, func(n Node) bool {
-		addr, err := netip.ParseAddrPort(c.addrOfNode(n))
+func (v *view) hasServerAt(ip netip.Addr) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.ContainsFunc(v.state.Nodes, func(n Node) bool {
+		addr, err := netip.ParseAddrPort(v.addrOfNode(n))
 		return err == nil && addr.Addr().Unmap() == ip.Unmap()
 	})
 }

@@ -4,7 +4,7 @@
 package controller
 
 import (
-	"cmp"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,8 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/histogram"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,10 +33,12 @@ var latencyBounds = histogram.Bounds{
 
 // metrics are what a controller counts. The zero value is ready to use.
 type metrics struct {
-	requests  sync.Map // request code: *requestMetrics
-	appended  histogram.Histogram
-	failed    atomic.Int64                        // events with an unknown outcome
-	elections map[string]map[electionResult]int64 // by group; guarded by Controller.mu
+	requests sync.Map // request code: *requestMetrics
+	appended histogram.Histogram
+	failed   atomic.Int64 // events with an unknown outcome
+
+	mu        vsync.Mutex                         // No other lock is held together with it.
+	elections map[string]map[electionResult]int64 // The key is the name of the group.
 }
 
 type electionResult string
@@ -75,31 +79,49 @@ func (m *metrics) observe(r *router.Route) {
 	}
 }
 
-// countElection counts the outcome of an election.
-func (c *Controller) countElection(group string, r electionResult) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.metrics.elections == nil {
-		c.metrics.elections = map[string]map[electionResult]int64{}
+// countElection counts the outcome of an election in a group.
+func (m *metrics) countElection(group string, r electionResult) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.elections == nil {
+		m.elections = map[string]map[electionResult]int64{}
 	}
-	if c.metrics.elections[group] == nil {
-		c.metrics.elections[group] = map[electionResult]int64{}
+	if m.elections[group] == nil {
+		m.elections[group] = map[electionResult]int64{}
 	}
-	c.metrics.elections[group][r]++
+	m.elections[group][r]++
+}
+
+// electionCounts returns a copy of the numbers of elections, by group and outcome.
+func (m *metrics) electionCounts() map[string]map[electionResult]int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	counts := make(map[string]map[electionResult]int64, len(m.elections))
+	for group, results := range m.elections {
+		counts[group] = maps.Clone(results)
+	}
+	return counts
 }
 
 // collector is the prometheus.Collector of a controller. Its labels are known when the controller has joined a cluster.
 type collector struct {
-	*Controller
+	view    *view
+	metrics *metrics
+	fs      vfs.FS
+	dir     string // has the files of the controller
+
 	role, disk, brokers, requests, requestTook, appends, appendTook, elections *prometheus.Desc
 }
 
-func newCollector(c *Controller) *collector {
+func newCollector(v *view, m *metrics, fsys vfs.FS, dir string) *collector {
 	describe := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, append([]string{"address", "group", "peer_id"}, labels...), nil)
 	}
 	return &collector{
-		Controller:  c,
+		view:        v,
+		metrics:     m,
+		fs:          fsys,
+		dir:         dir,
 		role:        describe("role", "Role of the controller: 0 it has not joined the cluster yet, 1 it knows no leader, 2 follower, 3 leader."),
 		disk:        describe("dledger_disk_usage_bytes", "Size of the controller's files."),
 		brokers:     describe("active_broker_num", "Live brokers of a broker group.", "cluster", "broker_set"),
@@ -128,27 +150,28 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		}
 	}()
 	size := c.size()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	common := []string{c.addr, cmp.Or(c.state.Cluster, c.cfg.Cluster), nodeName(c.storage.nodeID)}
+	elections := c.metrics.electionCounts()
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	common := []string{c.view.addr, c.view.clusterNameLocked(), nodeName(c.view.id)}
 	add := func(d *prometheus.Desc, t prometheus.ValueType, v int64, labels ...string) {
 		all = append(all, prometheus.MustNewConstMetric(d, t, float64(v), append(common[:3:3], labels...)...))
 	}
 	latency := func(d *prometheus.Desc, h *histogram.Histogram, labels ...string) {
 		all = append(all, h.Metric(latencyBounds, float64(time.Microsecond), d, append(common[:3:3], labels...)...))
 	}
-	add(c.role, prometheus.GaugeValue, c.roleLocked())
+	add(c.role, prometheus.GaugeValue, c.view.roleLocked())
 	add(c.disk, prometheus.GaugeValue, size)
 	now := time.Now()
-	for _, g := range c.state.Groups {
+	for _, g := range c.view.state.Groups {
 		live := int64(0)
 		for _, r := range g.Replicas {
-			if c.live.Alive(now, g, r) {
+			if c.view.live.Alive(now, g, r) {
 				live++
 			}
 		}
 		add(c.brokers, prometheus.GaugeValue, live, g.Cluster, g.Name)
-		for result, n := range c.metrics.elections[g.Name] {
+		for result, n := range elections[g.Name] {
 			add(c.elections, prometheus.CounterValue, n, g.Cluster, g.Name, string(result))
 		}
 	}
@@ -169,29 +192,29 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 }
 
 // roleLocked returns the value of the metric role.
-func (c *Controller) roleLocked() int64 {
+func (v *view) roleLocked() int64 {
 	select {
-	case <-c.joined:
+	case <-v.joined:
 	default:
 		return 0
 	}
 	switch {
-	case c.self:
+	case v.isLeader:
 		return 3
-	case c.leader != 0:
+	case v.leader != 0:
 		return 2
 	}
 	return 1
 }
 
-// size returns the size of the controller's files.
-func (c *Controller) size() (n int64) {
-	files, err := c.cfg.FS.ReadDir(c.cfg.Dir)
+// size returns the size of the controller's files in bytes.
+func (c *collector) size() (n int64) {
+	files, err := c.fs.ReadDir(c.dir)
 	if err != nil {
 		return 0
 	}
 	for _, f := range files {
-		if info, err := f.Info(); err == nil { // otherwise it was removed meanwhile
+		if info, err := f.Info(); err == nil { // After an error, the file was removed meanwhile.
 			n += info.Size()
 		}
 	}

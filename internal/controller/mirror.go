@@ -175,20 +175,20 @@ type MirrorView struct {
 
 // Mirror returns the present MirrorView. Config.Changed is called when its Mirror has changed.
 func (c *Controller) Mirror() MirrorView {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	number := slices.IndexFunc(c.state.Nodes, func(n Node) bool { return n.ID == c.storage.nodeID })
-	site := c.state.ID
-	if len(c.state.Former) > 0 {
-		site = c.state.Former[0].ID
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	number := slices.IndexFunc(c.view.state.Nodes, func(n Node) bool { return n.ID == c.view.id })
+	site := c.view.state.ID
+	if len(c.view.state.Former) > 0 {
+		site = c.view.state.Former[0].ID
 	}
-	return MirrorView{c.state.Mirror, c.self, c.leaderAddrLocked(), number, site}
+	return MirrorView{c.view.state.Mirror, c.view.isLeader, c.view.leaderAddrLocked(), number, site}
 }
 
 // ChangeMirror adds a group, or replaces its decision. It works only at the leader, and blocks until the change is decided.
 func (c *Controller) ChangeMirror(ctx context.Context, g MirroredGroup) error {
 	done := make(chan error, 1)
-	if !c.consensus.tryCall(func() { c.propose(Event{Mirror: &g}, func(r Result) { done <- r.Err }) }) {
+	if !c.consensus.tryCall(func() { c.proposer.propose(Event{Mirror: &g}, func(r Result) { done <- r.Err }) }) {
 		return errBusy
 	}
 	select {

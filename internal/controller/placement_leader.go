@@ -27,15 +27,27 @@ const (
 	foundingWait  = 30 * time.Second       // for a server that has taken part in the creation of the cluster, but does not join it
 )
 
-// placer is what a controller needs to place groups.
+// placer decides on which servers the broker groups run, and moves their replicas step by step.
 type placer struct {
-	reports map[uint64]serverReport // by server. Controller.mu guards it and leads
-	leads   time.Time               // since then this controller has been the leader
+	log       *slog.Logger
+	view      *view
+	consensus *consensus
+	proposer  *proposer
+	holders   *holders
+	upgrades  *upgrades
 
-	looked   time.Time      // the goroutine of consensus has looked for work then
-	proposed bool           // an event is not applied yet
-	outdated faultlog.Fault // a server of a new cluster has an older version
+	// view.mu guards the next two fields, because queries read them together with the view.
+	reports     map[uint64]serverReport // What each server last said about itself, by id.
+	leaderSince time.Time               // When the leader last changed.
+
+	// The remaining fields belong to the goroutine of consensus.
+	looked   time.Time      // When checkPlacement last looked for work.
+	proposed bool           // A change of the placement is proposed, but not applied yet.
+	outdated faultlog.Fault // It limits the log lines about a server of a new cluster that has an older version.
 }
+
+// leaderChangedLocked begins the time in which a new leader waits for the reports of the other servers.
+func (pl *placer) leaderChangedLocked(now time.Time) { pl.leaderSince = now }
 
 type serverReport struct {
 	protocol.ServerReport
@@ -57,90 +69,90 @@ func newPlacement(replicas, groups int, others []protocol.ControllerJoinResponse
 }
 
 // noteReport stores what a server has said about itself in a raft message.
-func (c *Controller) noteReport(id uint64, r *protocol.ServerReport) {
-	if !slices.ContainsFunc(c.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack || len(r.Group) > maxText || len(r.Stores) > maxRequest ||
+func (pl *placer) noteReport(id uint64, r *protocol.ServerReport) {
+	if !slices.ContainsFunc(pl.view.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack || len(r.Group) > maxText || len(r.Stores) > maxRequest ||
 		r.Group == undecidedGroup {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.placer.reports == nil || len(c.placer.reports) > 2*maxNodes {
-		c.placer.reports = map[uint64]serverReport{}
+	pl.view.mu.Lock()
+	defer pl.view.mu.Unlock()
+	if len(pl.reports) > 2*maxNodes {
+		pl.reports = map[uint64]serverReport{}
 	}
-	c.placer.reports[id] = serverReport{*r, time.Now()}
+	pl.reports[id] = serverReport{*r, time.Now()}
 }
 
 // MaxRack is the length of the longest name of a rack, in bytes. It can be a host name.
 const MaxRack = 253
 
 // reportsLocked returns the reports of the servers that respond, by id. complete is false while a new leader may still hear from others.
-func (c *Controller) reportsLocked(now time.Time) (reports map[string]protocol.ServerReport, complete bool) {
+func (pl *placer) reportsLocked(now time.Time) (reports map[string]protocol.ServerReport, complete bool) {
 	reports = map[string]protocol.ServerReport{}
-	for _, n := range c.state.Nodes {
-		if r, ok := c.placer.reports[n.ID]; ok && now.Sub(r.at) < reportTimeout {
+	for _, n := range pl.view.state.Nodes {
+		if r, ok := pl.reports[n.ID]; ok && now.Sub(r.at) < reportTimeout {
 			reports[nodeName(n.ID)] = r.ServerReport
-		} else if n.ID == c.storage.nodeID {
-			reports[nodeName(n.ID)] = c.report()
+		} else if n.ID == pl.view.id {
+			reports[nodeName(n.ID)] = pl.view.report()
 		}
 	}
-	return reports, len(reports) == len(c.state.Nodes) || now.Sub(c.placer.leads) >= reportTimeout && now.Sub(c.live.began) >= reportTimeout
+	return reports, len(reports) == len(pl.view.state.Nodes) || now.Sub(pl.leaderSince) >= reportTimeout && now.Sub(pl.view.live.began) >= reportTimeout
 }
 
 // checkPlacement proposes the next change of the placement, if there is one.
-func (c *Controller) checkPlacement(now time.Time) {
-	if c.state.Placement == nil || c.placer.proposed || now.Sub(c.placer.looked) < placeInterval {
+func (pl *placer) checkPlacement(now time.Time) {
+	if pl.view.state.Placement == nil || pl.proposed || now.Sub(pl.looked) < placeInterval {
 		return
 	}
-	c.placer.looked = now
-	c.mu.Lock()
-	e, ok := c.nextPlacementLocked(now)
-	c.mu.Unlock()
+	pl.looked = now
+	pl.view.mu.Lock()
+	e, ok := pl.nextPlacementLocked(now)
+	pl.view.mu.Unlock()
 	if ok {
-		c.proposePlacement(e, func(error) {})
+		pl.proposePlacement(e, func(error) {})
 	}
 }
 
-func (c *Controller) nextPlacementLocked(now time.Time) (e Event, ok bool) {
-	reports, complete := c.reportsLocked(now)
+func (pl *placer) nextPlacementLocked(now time.Time) (e Event, ok bool) {
+	reports, complete := pl.reportsLocked(now)
 	if !complete {
 		return e, false
 	}
-	p := newPlanning(c.state, reports)
+	p := newPlanning(pl.view.state, reports)
 	if f := p.Placement.Founding; f != nil {
 		missing := slices.ContainsFunc(f.Servers, func(id string) bool { return !p.responds(id) })
-		if len(p.staying()) == 0 || missing && now.Sub(c.placer.leads) < foundingWait {
+		if len(p.staying()) == 0 || missing && now.Sub(pl.leaderSince) < foundingWait {
 			return e, false
 		}
-		if err := c.allUnderstand(); err != nil {
-			c.placer.outdated.Failed(c.log, slog.LevelWarn, "the groups of the new cluster cannot be placed yet", "err", err)
+		if err := pl.upgrades.allUnderstand(); err != nil {
+			pl.outdated.Failed(pl.log, slog.LevelWarn, "the groups of the new cluster cannot be placed yet", "err", err)
 			return e, false
 		}
 		p.found()
 	}
-	for id, h := range c.holders {
+	for id, h := range pl.holders.byID {
 		p.addHolder(nodeName(id), h.groups)
 	}
-	if p.repair(); !reflect.DeepEqual(p.Placement, c.state.Placement) {
+	if p.repair(); !reflect.DeepEqual(p.Placement, pl.view.state.Placement) {
 		return Event{Layout: &p.Layout}, true
 	}
-	return c.live.NextMove(now, c.state, p.responds)
+	return pl.view.live.NextMove(now, pl.view.state, p.responds)
 }
 
 // proposePlacement proposes a Layout or a Release, and logs what it has changed.
-func (c *Controller) proposePlacement(e Event, done func(error)) {
-	before := c.state.Placement
-	c.placer.proposed = true
-	c.propose(e, func(r Result) {
-		c.placer.proposed = false
+func (pl *placer) proposePlacement(e Event, done func(error)) {
+	before := pl.view.state.Placement
+	pl.proposed = true
+	pl.proposer.propose(e, func(r Result) {
+		pl.proposed = false
 		if r.Err == nil {
-			c.placer.looked = time.Time{}
-			c.logPlacement(before, c.state.Placement)
+			pl.looked = time.Time{}
+			pl.logPlacement(before, pl.view.state.Placement)
 		}
 		done(r.Err)
 	})
 }
 
-func (c *Controller) logPlacement(before, after *Placement) {
+func (pl *placer) logPlacement(before, after *Placement) {
 	addrs := func(ids []string) (addrs []string) {
 		for _, id := range ids {
 			addrs = append(addrs, after.server(id).Addr)
@@ -149,54 +161,54 @@ func (c *Controller) logPlacement(before, after *Placement) {
 	}
 	for _, g := range after.Groups {
 		if old := before.Group(g.Name); old == nil || !slices.Equal(old.Hosts, g.Hosts) || !slices.Equal(old.Target, g.Target) {
-			c.log.Info("placement of a group changed", "group", g.Name, "servers", addrs(g.Hosts), "target", addrs(g.Target), events.Cluster.Attr())
+			pl.log.Info("placement of a group changed", "group", g.Name, "servers", addrs(g.Hosts), "target", addrs(g.Target), events.Cluster.Attr())
 		}
 	}
 }
 
 // getPlacement serves 900150.
-func (c *Controller) getPlacement(*remoting.Exchange) (*remoting.Command, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.placementResponseLocked(c.state.Placement), nil
+func (pl *placer) getPlacement(*remoting.Exchange) (*remoting.Command, error) {
+	pl.view.mu.Lock()
+	defer pl.view.mu.Unlock()
+	return pl.placementResponseLocked(pl.view.state.Placement), nil
 }
 
-func (c *Controller) placementResponseLocked(p *Placement) *remoting.Command {
-	return &remoting.Command{Body: javajson.Marshal(c.viewLocked(time.Now(), p), javajson.Standard)}
+func (pl *placer) placementResponseLocked(p *Placement) *remoting.Command {
+	return &remoting.Command{Body: javajson.Marshal(pl.describeLocked(time.Now(), p), javajson.Standard)}
 }
 
 // changePlacement serves 900151.
-func (c *Controller) changePlacement(x *remoting.Exchange, done func(*remoting.Command, error)) {
+func (pl *placer) changePlacement(x *remoting.Exchange, done func(*remoting.Command, error)) {
 	var q protocol.ChangePlacementRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		done(nil, err)
 		return
 	}
-	again := func() { time.AfterFunc(tick, func() { c.consensus.call(func() { c.changePlacement(x, done) }) }) }
+	again := func() { time.AfterFunc(tick, func() { pl.consensus.call(func() { pl.changePlacement(x, done) }) }) }
 	respond := func(p *Placement) {
-		c.mu.Lock()
-		resp := c.placementResponseLocked(p)
-		c.mu.Unlock()
+		pl.view.mu.Lock()
+		resp := pl.placementResponseLocked(p)
+		pl.view.mu.Unlock()
 		done(resp, nil)
 	}
-	c.mu.Lock()
-	reports, complete := c.reportsLocked(time.Now())
-	c.mu.Unlock()
+	pl.view.mu.Lock()
+	reports, complete := pl.reportsLocked(time.Now())
+	pl.view.mu.Unlock()
 	switch {
-	case !c.consensus.self:
+	case !pl.consensus.self:
 		done(nil, errNotLeader)
 		return
 	case time.Since(x.Arrived) > forwardTimeout:
 		done(nil, errBusy)
 		return
-	case c.placer.proposed || !complete:
+	case pl.proposed || !complete:
 		again()
 		return
 	}
-	p := newPlanning(c.state, reports)
+	p := newPlanning(pl.view.state, reports)
 	err := p.change(&q)
-	if err == nil && c.state.Placement == nil {
-		err = c.allUnderstand()
+	if err == nil && pl.view.state.Placement == nil {
+		err = pl.upgrades.allUnderstand()
 	}
 	switch {
 	case err != nil:
@@ -204,23 +216,16 @@ func (c *Controller) changePlacement(x *remoting.Exchange, done func(*remoting.C
 	case q.DryRun:
 		respond(p.Placement)
 	default:
-		c.log.Info("changing the placement", "action", q.Action, "replicas", p.Placement.Replicas, "server", q.Server, "group", q.Group, "by", x.Conn.RemoteAddr())
-		c.proposePlacement(Event{Layout: &p.Layout}, func(err error) {
+		pl.log.Info("changing the placement", "action", q.Action, "replicas", p.Placement.Replicas, "server", q.Server, "group", q.Group, "by", x.Conn.RemoteAddr())
+		pl.proposePlacement(Event{Layout: &p.Layout}, func(err error) {
 			switch {
 			case errors.Is(err, errPlacementChanged):
 				again()
 			case err != nil:
 				done(nil, err)
 			default:
-				respond(c.state.Placement)
+				respond(pl.view.state.Placement)
 			}
 		})
 	}
-}
-
-// isEmptied reports whether a server can be removed while it runs: its replicas were moved away, and others can elect a leader.
-func (c *Controller) isEmptied(n *Node) bool {
-	p, id := c.state.Placement, nodeName(n.ID)
-	s := p.server(id)
-	return s != nil && s.Leaving && !p.uses(id) && !slices.Equal(c.consensus.conf.GetVoters(), []uint64{n.ID})
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // allResponded reports whether controllers have responded just now. A vote that moves while one has failed could cost the majority.
-func (c *Controller) allResponded(now time.Time, ids []uint64) bool {
-	return !slices.ContainsFunc(ids, func(id uint64) bool { return now.Sub(c.heard[id]) > runningTimeout })
+func (ms *membership) allResponded(now time.Time, ids []uint64) bool {
+	return !slices.ContainsFunc(ids, func(id uint64) bool { return !ms.responds(now, id) })
 }
 
 // spreadVotes returns a controller that should vote instead of another one, so that fewer votes fail with a rack; none if the racks have

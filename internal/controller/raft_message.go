@@ -6,12 +6,14 @@ package controller
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -25,33 +27,52 @@ const (
 	maxParts    = 1 << 16  // entries of a message. The smallest one has 2 bytes, but needs more than 100 bytes of memory
 )
 
+// inbox receives the raft messages of the other controllers. It checks each message, hands what the header says about
+// the sender to the parts that need it, and passes the message to raft.
+type inbox struct {
+	log       *slog.Logger
+	view      *view
+	storage   *storage
+	consensus *consensus
+	outbox    *outbox
+	joiner    *joiner
+	health    *healthGuard
+	upgrades  *upgrades
+	placer    *placer
+
+	// received is the size in bytes of the requests that wait for the goroutine of consensus. Changes of the metadata
+	// count, too.
+	received *atomic.Int64
+	// refused limits the log lines about invalid messages. It belongs to the goroutine of consensus.
+	refused faultlog.Fault
+}
+
 // raftMessage serves 900101.
-func (c *Controller) raftMessage(x *remoting.Exchange) (*remoting.Command, error) {
+func (in *inbox) raftMessage(x *remoting.Exchange) (*remoting.Command, error) {
 	var q protocol.ControllerRaftHeader
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
 	}
-	if c.looking.Load() {
-		c.caller.Store(&q.FromAddr)
+	if in.joiner.noteCaller(q.FromAddr) {
 		return &remoting.Command{}, nil
 	}
 	size := int64(x.Request.Size())
-	if c.received.Add(size) > maxReceived {
-		c.received.Add(-size)
+	if in.received.Add(size) > maxReceived {
+		in.received.Add(-size)
 		return nil, errBusy
 	}
 	m, err := decodeMessage(x.Request.Body)
 	if err != nil {
-		c.received.Add(-size)
+		in.received.Add(-size)
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "body is not a raft message: %v", err)
 	}
 	from := x.Conn.RemoteAddr()
-	accepted := c.consensus.tryCall(func() {
-		defer c.received.Add(-size)
-		c.receive(m, &q, from)
+	accepted := in.consensus.tryCall(func() {
+		defer in.received.Add(-size)
+		in.receive(m, &q, from)
 	})
 	if !accepted {
-		c.received.Add(-size)
+		in.received.Add(-size)
 	}
 	return &remoting.Command{}, nil
 }
@@ -78,33 +99,21 @@ func decodeMessage(b []byte) (*raftpb.Message, error) {
 }
 
 // receive passes a message to raft. from is the address from which it came.
-func (c *Controller) receive(m *raftpb.Message, q *protocol.ControllerRaftHeader, from string) {
-	if q.ClusterID != c.storage.cluster || c.ignores(time.Now(), m) {
+func (in *inbox) receive(m *raftpb.Message, q *protocol.ControllerRaftHeader, from string) {
+	if q.ClusterID != in.storage.cluster || in.health.ignores(time.Now(), m) {
 		return
 	}
-	if err := c.consensus.check(m); err != nil {
-		c.refused.Failed(c.log, slog.LevelWarn, "invalid raft message refused", "addr", from, "type", m.GetType().String(), "err", err)
+	if err := in.consensus.check(m); err != nil {
+		in.refused.Failed(in.log, slog.LevelWarn, "invalid raft message refused", "addr", from, "type", m.GetType().String(), "err", err)
 		return
 	}
-	if c.addrOf(m.GetFrom()) != q.FromAddr {
-		if c.newSenders++; c.newSenders >= maxSenders || c.senders == nil {
-			c.senders, c.newSenders = map[uint64]string{}, 0
-			c.connect() // closes the connections to them
-		}
-		c.senders[m.GetFrom()] = q.FromAddr
-		c.mu.Lock()
-		c.hintLocked(m.GetFrom(), q.FromAddr)
-		c.mu.Unlock()
-	}
-	c.heardFormat(m.GetFrom(), q.Format)
+	in.outbox.noteSender(m.GetFrom(), q.FromAddr)
+	in.upgrades.heardFormat(m.GetFrom(), q.Format)
 	if t := m.GetType(); t == raftpb.MsgHeartbeat || t == raftpb.MsgApp {
-		c.mu.Lock()
-		c.led = time.Now()
-		c.mu.Unlock()
+		in.view.mu.Lock()
+		in.view.leaderHeard = time.Now()
+		in.view.mu.Unlock()
 	}
-	c.noteReport(m.GetFrom(), &q.ServerReport)
-	c.consensus.step(m)
+	in.placer.noteReport(m.GetFrom(), &q.ServerReport)
+	in.consensus.step(m)
 }
-
-// maxSenders limits the number of addresses of controllers outside the state to which there are connections.
-const maxSenders = 100

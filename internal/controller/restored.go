@@ -58,15 +58,15 @@ func (s *State) sharesGroup(server, group string) bool {
 const undecidedGroup = "?"
 
 // report returns what this server tells the leader about itself. The caller holds mu, or is the goroutine of consensus.
-func (c *Controller) report() protocol.ServerReport {
-	r := c.cfg.Report
+func (v *view) report() protocol.ServerReport {
+	r := v.configured.report
 	switch {
-	case !c.cfg.Restored:
-	case c.state.ID == "": // the state has not arrived yet
+	case !v.configured.restored:
+	case v.state.ID == "": // the state has not arrived yet
 		r.Group = undecidedGroup
-	case r.Group != protocol.AnyGroup && r.Group != c.state.DefaultGroup: // a setting gives the server a group of its own
-	case !c.state.sharesGroup(nodeName(c.storage.nodeID), c.cfg.Group):
-		r.Group = c.cfg.Group
+	case r.Group != protocol.AnyGroup && r.Group != v.state.DefaultGroup: // a setting gives the server a group of its own
+	case !v.state.sharesGroup(nodeName(v.id), v.configured.group):
+		r.Group = v.configured.group
 	}
 	return r
 }

@@ -23,7 +23,7 @@ func TestControllerWithSlowDisk(t *testing.T) {
 		}
 		return nil
 	})
-	c, err := New(Config{Dir: "/controller", Addr: "127.0.0.1:1", Cluster: "C", Group: "g", FS: disk})
+	c, err := New(Config{Dir: "/controller", Addr: "127.0.0.1:1", Cluster: "C", Group: "g", FS: disk, Key: keyWithoutNetwork(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestControllerWithSlowDisk(t *testing.T) {
 	}()
 	propose := func(e Event) (r Result) {
 		applied := make(chan Result, 1)
-		c.consensus.call(func() { c.propose(e, func(r Result) { applied <- r }) })
+		c.consensus.call(func() { c.proposer.propose(e, func(r Result) { applied <- r }) })
 		return <-applied
 	}
 	register := func(instance, addr string) {
@@ -52,14 +52,14 @@ func TestControllerWithSlowDisk(t *testing.T) {
 		}
 	}
 	group := func() (g Group) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return *c.state.Group("g")
+		c.view.mu.Lock()
+		defer c.view.mu.Unlock()
+		return *c.view.state.Group("g")
 	}
 	heartbeat := func(id int64, isMaster bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.live.Heard(time.Now(), "g", id, Heartbeat{Registration: 1, Epoch: 1, IsMaster: isMaster})
+		c.view.mu.Lock()
+		defer c.view.mu.Unlock()
+		c.view.live.Heard(time.Now(), "g", id, Heartbeat{Registration: 1, Epoch: 1, IsMaster: isMaster})
 	}
 	register("a", "127.0.0.1:1")
 	register("b", "127.0.0.1:1")

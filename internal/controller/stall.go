@@ -4,6 +4,10 @@
 package controller
 
 import (
+	"context"
+	"log/slog"
+	"time"
+
 	"github.com/goddard-mq/goddard/internal/observe/events"
 )
 
@@ -11,23 +15,48 @@ import (
 // elected another leader by then.
 const stallTime = 4 * electionTicks * tick
 
-// noteWaitLocked is called once per tick, beside the goroutine of consensus. Ticks are counted, because a pause of the process is no stall.
-func (c *Controller) noteWaitLocked() {
-	if c.waited += tick; c.stalledLocked() && c.self && len(c.voters) > 1 {
-		c.leader, c.self = 0, false
-		c.log.Error("this controller waits for its disk, and no longer acts as the leader", "waited", c.waited, events.Health.Attr())
+// stallDetector notices that the goroutine of consensus has been waiting for the disk for too long (a stall).
+type stallDetector struct {
+	log  *slog.Logger
+	view *view
+
+	// waited is the time since the last step of raft. view.mu guards it, because a stall changes the view's leader.
+	waited time.Duration
+}
+
+// detectPauses calls Liveness.Check while the goroutine of consensus waits for the disk. Heartbeats are accepted meanwhile, so this is no pause
+// of the process. With a slow disk, failed brokers would otherwise never be noticed.
+func (sd *stallDetector) detectPauses(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			sd.view.mu.Lock()
+			sd.view.live.Check(time.Now(), tick)
+			sd.noteWaitLocked()
+			sd.view.mu.Unlock()
+		}
 	}
 }
 
-func (c *Controller) stalledLocked() bool { return c.waited >= stallTime }
-
-// endWait is called by the goroutine of consensus after each step.
-func (c *Controller) endWait() {
-	c.mu.Lock()
-	stalled := c.stalledLocked()
-	c.waited = 0
-	c.mu.Unlock()
-	if stalled {
-		c.leads(c.consensus.leader, c.consensus.self)
+// noteWaitLocked is called once per tick, beside the goroutine of consensus. Ticks are counted, because a pause of the process is no stall.
+func (sd *stallDetector) noteWaitLocked() {
+	if sd.waited += tick; sd.stalledLocked() && sd.view.isLeader && len(sd.view.voters) > 1 {
+		sd.view.leader, sd.view.isLeader = 0, false
+		sd.log.Error("this controller waits for its disk, and no longer acts as the leader", "waited", sd.waited, events.Health.Attr())
 	}
+}
+
+func (sd *stallDetector) stalledLocked() bool { return sd.waited >= stallTime }
+
+// endWait is called by the goroutine of consensus after each step. It reports whether the step was a stall.
+func (sd *stallDetector) endWait() (stalled bool) {
+	sd.view.mu.Lock()
+	defer sd.view.mu.Unlock()
+	stalled = sd.stalledLocked()
+	sd.waited = 0
+	return stalled
 }

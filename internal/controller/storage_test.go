@@ -95,7 +95,8 @@ func TestVoterRemembersAfterPowerCut(t *testing.T) {
 				t.Fatalf("power cut at operation %d, seed %d: node %d has term %d, vote %d and %d entries, promised were %+v",
 					cut, seed, after.nodeID, h.GetTerm(), h.GetVote(), last, p)
 			}
-			c := newConsensus(after, nothing{}, discard)
+			c := newConsensus(after, discard)
+			c.attach(nothing{}, nothing{}, nothing{})
 			if err := c.open(); err != nil {
 				t.Fatalf("power cut at operation %d, seed %d: raft does not start: %v", cut, seed, err)
 			}

@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -15,36 +16,36 @@ import (
 // What the leader records for 'goddard cluster events'.
 
 // resignationLocked returns why the master of a group has resigned, as far as the leader knows, or "".
-func (c *Controller) resignationLocked(now time.Time, g *Group, q *protocol.ElectMasterRequest) string {
+func (el *elections) resignationLocked(now time.Time, g *Group, q *protocol.ElectMasterRequest) string {
 	master := g.Replica(g.Master)
 	if q.ResignedEpoch == 0 || master == nil {
 		return ""
 	}
-	switch record := c.live.verdict[serverOf(master)]; {
+	switch record := el.view.live.verdict[serverOf(master)]; {
 	case q.Stops:
 		return "its server is stopping"
 	case record.Impaired || record.Acute:
 		return "its server is impaired: " + string(record.Cause)
-	case c.live.contactOf(now, g, master).Full:
+	case el.view.live.contactOf(now, g, master).Full:
 		return "its disk is full or does not work"
-	case c.live.timeOf(now, g).relief != nil:
+	case el.view.live.timeOf(now, g).relief != nil:
 		return "its disk fills up, or its followers get nothing from it"
-	case c.next != nil && c.next.Group == g.Name:
+	case el.next != nil && el.next.Group == g.Name:
 		return "masters are spread over the servers"
 	}
 	return ""
 }
 
 // masterIsFaulty reports whether the master of a group has failed or is impaired, so that an election is a failover and no planned switch.
-func (c *Controller) masterIsFaulty(g *Group) bool {
+func (el *elections) masterIsFaulty(g *Group) bool {
 	master, now := g.Replica(g.Master), time.Now()
 	if master == nil {
 		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	contact, record := c.live.contactOf(now, g, master), c.live.verdict[serverOf(master)]
-	return !contact.stopped && (!c.live.Alive(now, g, master) || contact.Full || record.Impaired || record.Acute)
+	el.view.mu.Lock()
+	defer el.view.mu.Unlock()
+	contact, record := el.view.live.contactOf(now, g, master), el.view.live.verdict[serverOf(master)]
+	return !contact.stopped && (!el.view.live.Alive(now, g, master) || contact.Full || record.Impaired || record.Acute)
 }
 
 // addrsOf returns the addresses of the brokers of a group that are in ids, and not in except.
@@ -59,8 +60,8 @@ func (g *Group) addrsOf(ids, except []int64) string {
 }
 
 // logSet logs how the in-sync set of a group differs from an earlier one.
-func (c *Controller) logSet(g *Group, before []int64) {
+func logSet(log *slog.Logger, g *Group, before []int64) {
 	if left, joined := g.addrsOf(before, g.InSync), g.addrsOf(g.InSync, before); left != "" || joined != "" {
-		c.log.Info("in-sync set changed", "group", g.Name, "epoch", g.Epoch, "in_sync", g.InSync, "left", left, "joined", joined, events.InSync.Attr())
+		log.Info("in-sync set changed", "group", g.Name, "epoch", g.Epoch, "in_sync", g.InSync, "left", left, "joined", joined, events.InSync.Attr())
 	}
 }

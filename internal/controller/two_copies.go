@@ -97,24 +97,24 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 
 // proposeSet proposes the in-sync set that a master has requested at a time, with the followers that have to stay. The request is amended
 // and not refused, because the new number of the set also invalidates its copies. Masters of all releases go by the set in the response.
-func (c *Controller) proposeSet(e *Alter, requested time.Time, done func(Result)) {
+func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
-	if g := c.state.Group(e.Group); g != nil {
+	if g := reg.view.state.Group(e.Group); g != nil {
 		before = slices.Clone(g.InSync)
-		c.mu.Lock()
-		kept = c.live.Keep(now, g, e, !c.live.MissesMajority(now, c.state))
-		c.mu.Unlock()
+		reg.view.mu.Lock()
+		kept = reg.view.live.Keep(now, g, e, !reg.view.live.MissesMajority(now, reg.view.state))
+		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(requested) < loneRequestWait {
 		pause := min(max(now.Sub(requested), time.Millisecond), tick) // the end of a process is noticed within milliseconds
-		time.AfterFunc(pause, func() { c.consensus.call(func() { c.proposeSet(e, requested, done) }) })
+		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return
 	}
 	e.InSync = append(e.InSync, kept...)
-	c.propose(Event{Alter: e}, func(r Result) {
+	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {
-			c.logSet(r.Group, before)
+			logSet(reg.log, r.Group, before)
 		}
 		done(r)
 	})

@@ -8,7 +8,10 @@ package controller
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -16,14 +19,14 @@ import (
 
 // allUnderstand returns an error that names the controllers that may not understand entries of format 3. It is called at the leader, on the
 // goroutine of consensus.
-func (c *Controller) allUnderstand() error {
-	if c.state.Metadata != nil {
+func (up *upgrades) allUnderstand() error {
+	if up.view.state.Metadata != nil {
 		return nil
 	}
 	var steps []string
-	for _, n := range c.state.Nodes {
-		switch format := c.formats[n.ID]; {
-		case n.ID == c.storage.nodeID:
+	for _, n := range up.view.state.Nodes {
+		switch format := up.formats[n.ID]; {
+		case n.ID == up.view.id:
 		case format == 0:
 			steps = append(steps, fmt.Sprintf("start %s or remove it with 'goddard cluster remove'", n.Addr))
 		case format < dataformat.Metadata:
@@ -37,17 +40,39 @@ func (c *Controller) allUnderstand() error {
 }
 
 // heardFormat stores the format in a raft message of a controller.
-func (c *Controller) heardFormat(id uint64, reported int) {
-	if c.formats == nil || len(c.formats) > 2*maxNodes { // the members report it again
-		c.formats = map[uint64]int{}
+func (up *upgrades) heardFormat(id uint64, reported int) {
+	if len(up.formats) > 2*maxNodes { // the members report it again
+		up.formats = map[uint64]int{}
 	}
-	c.formats[id] = dataformat.Reported(reported)
+	up.formats[id] = dataformat.Reported(reported)
 }
 
 // checkJoiningFormat returns an error if a server that reports a format could not read the raft log.
-func (c *Controller) checkJoiningFormat(q *protocol.ControllerJoinRequest) error {
-	if dataformat.Reported(q.Format) >= c.requiredFormat() {
+func (up *upgrades) checkJoiningFormat(q *protocol.ControllerJoinRequest) error {
+	if dataformat.Reported(q.Format) >= up.requiredFormat() {
 		return nil
 	}
-	return protocol.Errorf(protocol.ControllerInvalidRequest, "the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have", c.requiredFormat(), q.Addr)
+	return protocol.Errorf(protocol.ControllerInvalidRequest, "the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have", up.requiredFormat(), q.Addr)
+}
+
+// beginMetadata creates the table as soon as all controllers understand it. The leader calls it at each tick.
+func (up *upgrades) beginMetadata(now time.Time) {
+	if up.view.state.Metadata != nil || up.beginning || up.membership.isChanging(now) {
+		return
+	}
+	up.view.mu.Lock()
+	founders := len(slices.Compact(slices.Sorted(maps.Values(up.view.listed))))
+	early := len(up.view.state.Nodes) < founders && now.Sub(up.view.joinedAt) < foundersWait
+	up.view.mu.Unlock()
+	if early || up.allUnderstand() != nil {
+		return
+	}
+	up.beginning = true
+	up.membership.beginChange(now) // This also limits the rate of attempts.
+	up.proposer.propose(Event{Metadata: &ChangeMetadata{}}, func(r Result) {
+		if up.beginning = false; r.Err == nil {
+			up.membership.endChange()
+			up.log.Info("the servers of the cluster now share topics, groups and settings; older versions of Goddard cannot join any more")
+		}
+	})
 }

@@ -8,7 +8,7 @@ package controller
 
 import (
 	"fmt"
-	"slices"
+	"log/slog"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -40,34 +40,40 @@ func checkUnderstood(format int) error {
 	return nil
 }
 
-// beginsEmpty reports whether a new cluster has nothing that an earlier version has written or must read. others are the other founders.
-func (c *Controller) beginsEmpty(others []protocol.ControllerJoinResponse) bool {
-	return !c.cfg.Mirror && !c.cfg.HasData && len(c.cfg.Stored) == 0 && !slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
-		return h.HasData || h.Groups != "" || h.Format < dataformat.Current
-	})
+// upgrades knows which data formats the other controllers understand. As the leader, it raises the format of the
+// cluster when all of them are ready. It belongs to the goroutine of consensus.
+type upgrades struct {
+	log        *slog.Logger
+	view       *view
+	proposer   *proposer
+	membership *membership
+
+	formats   map[uint64]int // The highest format that each controller has reported, by id.
+	beginning bool           // The event that creates the metadata is proposed, but not applied yet.
+	finishing int            // The number of events that finish the upgrade, and are not applied yet.
 }
 
 // upgradeObstacles returns the controllers and brokers that may not understand the newest format. A server that does not run counts whatever
 // it has reported before: it may have been stopped to go back. The leader calls upgradeObstacles on the goroutine of consensus.
-func (c *Controller) upgradeObstacles(now time.Time) (found dataformat.Obstacles) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, n := range c.state.Nodes {
-		switch format := c.formats[n.ID]; {
-		case n.ID == c.storage.nodeID:
-		case format == 0 || now.Sub(c.heard[n.ID]) > runningTimeout:
-			found.AddUnknown(fmt.Sprintf("start %s or remove it with 'goddard cluster remove'", c.addrOfNode(n)))
+func (up *upgrades) upgradeObstacles(now time.Time) (found dataformat.Obstacles) {
+	up.view.mu.Lock()
+	defer up.view.mu.Unlock()
+	for _, n := range up.view.state.Nodes {
+		switch format := up.formats[n.ID]; {
+		case n.ID == up.view.id:
+		case format == 0 || !up.membership.responds(now, n.ID):
+			found.AddUnknown(fmt.Sprintf("start %s or remove it with 'goddard cluster remove'", up.view.addrOfNode(n)))
 		case format < dataformat.Current:
-			found.AddOlder("upgrade " + c.addrOfNode(n))
+			found.AddOlder("upgrade " + up.view.addrOfNode(n))
 		}
 	}
 	if len(found) > 0 { // their brokers would be named, too
 		return found
 	}
-	for _, g := range c.state.Groups {
+	for _, g := range up.view.state.Groups {
 		for _, r := range g.Replicas {
-			if c.live.Alive(now, g, r) {
-				found.AddMember(dataformat.Member{Addr: r.Addr, Format: c.live.formatsOf(g, r).Format}, dataformat.Current)
+			if up.view.live.Alive(now, g, r) {
+				found.AddMember(dataformat.Member{Addr: r.Addr, Format: up.view.live.formatsOf(g, r).Format}, dataformat.Current)
 			} else if g.successorOf(r) == nil {
 				found.AddMember(dataformat.Member{Addr: r.Addr}, dataformat.Current)
 			}
@@ -77,53 +83,53 @@ func (c *Controller) upgradeObstacles(now time.Time) (found dataformat.Obstacles
 }
 
 // getUpgrade serves 902502.
-func (c *Controller) getUpgrade(x *remoting.Exchange, done func(*remoting.Command, error)) {
+func (up *upgrades) getUpgrade(x *remoting.Exchange, done func(*remoting.Command, error)) {
 	var q protocol.UpgradeHeader
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		done(nil, err)
 		return
 	}
-	s := protocol.UpgradeStatus{Newest: dataformat.Current, Finished: max(c.state.Format, dataformat.LastAutomatic)}
+	s := protocol.UpgradeStatus{Newest: dataformat.Current, Finished: max(up.view.state.Format, dataformat.LastAutomatic)}
 	if s.Finished < s.Newest {
-		s.Obstacles = c.upgradeObstacles(time.Now())
-		s.Inherits = q.Group == c.state.DefaultGroup || c.state.Mirror.Group(q.Group) != nil
+		s.Obstacles = up.upgradeObstacles(time.Now())
+		s.Inherits = q.Group == up.view.state.DefaultGroup || up.view.state.Mirror.Group(q.Group) != nil
 	}
 	done(&remoting.Command{Body: javajson.Marshal(&s, javajson.Standard)}, nil)
 }
 
 // finishUpgrade serves 902503.
-func (c *Controller) finishUpgrade(x *remoting.Exchange, done func(*remoting.Command, error)) {
-	if c.state.Allows(dataformat.Current) {
-		c.getUpgrade(x, done)
+func (up *upgrades) finishUpgrade(x *remoting.Exchange, done func(*remoting.Command, error)) {
+	if up.view.state.Allows(dataformat.Current) {
+		up.getUpgrade(x, done)
 		return
 	}
 	now := time.Now()
-	if found := c.upgradeObstacles(now); len(found) > 0 {
+	if found := up.upgradeObstacles(now); len(found) > 0 {
 		done(nil, protocol.Errorf(protocol.ControllerInvalidRequest, "not all servers are known to understand data format %d: %s", dataformat.Current, found))
 		return
 	}
-	if now.Sub(c.changing) < changeTimeout { // an older server may be joining
+	if up.membership.isChanging(now) { // an older server may be joining
 		done(nil, protocol.Errorf(protocol.SystemBusy, "the servers of the cluster are changing: try again"))
 		return
 	}
-	c.finishing++
-	c.propose(Event{Upgrade: &FinishUpgrade{Format: dataformat.Current}}, func(r Result) {
-		if c.finishing--; r.Err != nil {
+	up.finishing++
+	up.proposer.propose(Event{Upgrade: &FinishUpgrade{Format: dataformat.Current}}, func(r Result) {
+		if up.finishing--; r.Err != nil {
 			done(nil, r.Err)
 			return
 		}
-		c.log.Info("the upgrade of the cluster is finished; older versions of Goddard cannot join any more", "format", dataformat.Current, events.Cluster.Attr())
-		c.getUpgrade(x, done)
+		up.log.Info("the upgrade of the cluster is finished; older versions of Goddard cannot join any more", "format", dataformat.Current, events.Cluster.Attr())
+		up.getUpgrade(x, done)
 	})
 }
 
 // requiredFormat returns the data format that a server must understand to read the raft log, including the proposed entries.
-func (c *Controller) requiredFormat() int {
+func (up *upgrades) requiredFormat() int {
 	switch {
-	case c.finishing > 0:
+	case up.finishing > 0:
 		return dataformat.Current
-	case c.state.Metadata != nil || c.beginning:
-		return max(c.state.Format, dataformat.Metadata)
+	case up.view.state.Metadata != nil || up.beginning:
+		return max(up.view.state.Format, dataformat.Metadata)
 	}
-	return c.state.Format
+	return up.view.state.Format
 }

@@ -17,19 +17,19 @@ import (
 // upgrading is the leader of three servers. Server 1 is the leader, and the other two have the brokers of one group.
 // At first, all servers run and understand the newest data format.
 type upgrading struct {
-	c     *Controller
+	*upgrades
 	group *Group
 	now   time.Time
 }
 
 func newUpgrading() *upgrading {
-	c := &Controller{state: &State{}, live: NewLiveness(), storage: &storage{nodeID: 1}}
-	c.heard = map[uint64]time.Time{}
-	u := &upgrading{c: c, group: c.state.addGroup("C", "g"), now: time.Now()}
-	c.state.setNode(Node{ID: 1, Addr: "one:1"})
+	v := newView(&Config{}, 1)
+	u := &upgrading{group: v.state.addGroup("C", "g"), now: time.Now()}
+	u.upgrades = &upgrades{view: v, membership: &membership{heard: map[uint64]time.Time{}}, formats: map[uint64]int{}}
+	v.state.setNode(Node{ID: 1, Addr: "one:1"})
 	for i, host := range []string{"two", "three"} {
 		id := uint64(i + 2)
-		c.state.setNode(Node{ID: id, Addr: host + ":1"})
+		v.state.setNode(Node{ID: id, Addr: host + ":1"})
 		u.controllerReports(id, dataformat.Current, 0)
 		u.brokerReports(u.addBroker(host+":2"), dataformat.Current, 0)
 	}
@@ -44,12 +44,12 @@ func (u *upgrading) addBroker(addr string) int64 {
 }
 
 func (u *upgrading) controllerReports(id uint64, format int, ago time.Duration) {
-	u.c.heardFormat(id, format)
-	u.c.heard[id] = u.now.Add(-ago)
+	u.heardFormat(id, format)
+	u.membership.heard[id] = u.now.Add(-ago)
 }
 
 func (u *upgrading) brokerReports(id int64, format int, ago time.Duration) {
-	u.c.live.Heard(u.now.Add(-ago), "g", id, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: format}})
+	u.view.live.Heard(u.now.Add(-ago), "g", id, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: format}})
 }
 
 func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
@@ -75,7 +75,7 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 			dataformat.Obstacles{startServer},
 		},
 		"a server has never reported its format": {
-			func(u *upgrading) { delete(u.c.formats, 3) },
+			func(u *upgrading) { delete(u.formats, 3) },
 			dataformat.Obstacles{startServer},
 		},
 		"a server runs an older version": {
@@ -111,7 +111,7 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 	} {
 		u := newUpgrading()
 		row.change(u)
-		if got := u.c.upgradeObstacles(u.now); !slices.Equal(got, row.want) {
+		if got := u.upgradeObstacles(u.now); !slices.Equal(got, row.want) {
 			t.Errorf("%s: obstacles %+v, want %+v", situation, got, row.want)
 		}
 	}
@@ -128,7 +128,7 @@ func TestRequestToFinishAnUpgradeIsRefused(t *testing.T) {
 			protocol.ControllerInvalidRequest,
 		},
 		"a server is joining": {
-			func(u *upgrading) { u.c.changing = u.now },
+			func(u *upgrading) { u.membership.beginChange(u.now) },
 			protocol.SystemBusy,
 		},
 	} {
@@ -137,7 +137,7 @@ func TestRequestToFinishAnUpgradeIsRefused(t *testing.T) {
 				u := newUpgrading()
 				row.change(u)
 				var refusal error
-				u.c.finishUpgrade(&remoting.Exchange{}, func(_ *remoting.Command, err error) { refusal = err })
+				u.finishUpgrade(&remoting.Exchange{}, func(_ *remoting.Command, err error) { refusal = err })
 				if !isCode(refusal, row.code) {
 					t.Errorf("error %v, want code %d", refusal, row.code)
 				}
