@@ -22,11 +22,13 @@ import (
 
 // A server is its id. Its address is only where it was found last:
 //
-//  1. At its start, a server asks its stored address for the id. If it does not find itself there, it tries the addresses in its flags.
-//  2. While it has no leader, it greets all servers that it knows of, also those of --join. Greetings, their responses and raft messages
-//     contain the address of their sender: a hint.
-//  3. A controller follows a hint if the server answers there with its id, and does not answer at its old address. So a copy of a data
-//     directory cannot displace a server that runs. This needs no leader, because all servers may have moved.
+//  1. At its start, a server asks its stored address for the id. If it does not find itself there, it tries the
+//     addresses in its flags.
+//  2. While it has no leader, it greets all servers that it knows of, also those of --join. Greetings, their responses
+//     and raft messages contain the address of their sender: a hint.
+//  3. A controller follows a hint if the server answers there with its id, and does not answer at its old address. So a
+//     copy of a data directory cannot displace a server that runs. This needs no leader, because all servers may have
+//     moved.
 //  4. The leader stores the address in the raft log, by a change of controllers that all releases understand.
 //
 // Safety does not depend on any of this: raft messages name their receiver by its id.
@@ -35,13 +37,13 @@ const (
 	locateInterval = 500 * time.Millisecond
 	// ownAddrWait is the time after which a server must have found itself.
 	ownAddrWait = 10 * time.Second
-	// ownNameWait is how long a server relies on a host name in its --join list that does not lead to it. After a start at another IP
-	// address, DNS servers need some time.
+	// ownNameWait is how long a server relies on a host name in its --join list that does not lead to it. After a start
+	// at another IP address, DNS servers need some time.
 	ownNameWait = time.Minute
 )
 
-// addressBook holds what a controller knows of addresses apart from the State. view.mu guards it. Only the goroutine of consensus
-// changes own and moved.
+// addressBook holds what a controller knows of addresses apart from the State. view.mu guards it. Only the goroutine of
+// consensus changes own and moved.
 type addressBook struct {
 	own       string            // at which this server has found itself; "": not yet
 	confirmed bool              // another server reaches this one at own
@@ -52,7 +54,8 @@ type addressBook struct {
 // move is a new address of a server. It applies as long as the State has the old one.
 type move struct{ from, to string }
 
-// addrOfNode returns the address at which a server is reached. The caller holds the mutex of the view, or is the goroutine of consensus.
+// addrOfNode returns the address at which a server is reached. The caller holds the mutex of the view, or is the
+// goroutine of consensus.
 func (v *view) addrOfNode(n Node) string {
 	if v.book.own != "" && n.ID == v.id {
 		return v.book.own
@@ -79,8 +82,8 @@ func (v *view) forgetMovesLocked() {
 	})
 }
 
-// hintLocked stores that a server has named an address as its own. It returns the address that is used for the server now, "" if it
-// is no member.
+// hintLocked stores that a server has named an address as its own. It returns the address that is used for the server
+// now, "" if it is no member.
 func (v *view) hintLocked(id uint64, addr string) string {
 	i := slices.IndexFunc(v.state.Nodes, func(n Node) bool { return n.ID == id })
 	if i < 0 || id == v.id {
@@ -126,7 +129,8 @@ func (l *locator) locate(ctx context.Context) {
 		if !greeted || l.needsGreeting() {
 			var other bool
 			if named, other = l.greet(ctx, named); other && !foreign {
-				l.log.Warn("--join is ignored, because this server belongs to another cluster: to leave it, start with an empty data directory",
+				l.log.Warn("--join is ignored, because this server belongs to another cluster: to leave it, "+
+					"start with an empty data directory",
 					"join", l.join, "cluster", l.view.info().Controllers)
 			}
 			greeted, foreign = true, foreign || other
@@ -154,7 +158,8 @@ func (l *locator) answering(ctx context.Context, id uint64, addrs ...string) []b
 	return answers
 }
 
-// findSelf looks for an address that leads to this server, and reports whether there is one. It has looked for the time waited.
+// findSelf looks for an address that leads to this server, and reports whether there is one. It has looked for the time
+// waited.
 func (l *locator) findSelf(ctx context.Context, waited time.Duration) bool {
 	stored := l.view.info().Addr
 	own := stored
@@ -163,7 +168,8 @@ func (l *locator) findSelf(ctx context.Context, waited time.Duration) bool {
 		i := slices.Index(l.answering(ctx, l.view.id, candidates...), true)
 		if i < 0 {
 			if waited > ownAddrWait && ctx.Err() == nil && !l.lost.Swap(true) {
-				l.log.Warn("this server does not answer at the address that the cluster has for it, and keeps trying. If it has a new one, start it with that in --join or --advertise",
+				l.log.Warn("this server does not answer at the address that the cluster has for it, "+
+					"and keeps trying. If it has a new one, start it with that in --join or --advertise",
 					"addr", stored, "tried", candidates)
 			}
 			return false
@@ -176,7 +182,8 @@ func (l *locator) findSelf(ctx context.Context, waited time.Duration) bool {
 	return true
 }
 
-// ownCandidates returns the addresses that this server may have instead of the stored one, in the order of a server that joins.
+// ownCandidates returns the addresses that this server may have instead of the stored one, in the order of a server
+// that joins.
 func (l *locator) ownCandidates(ctx context.Context, stored string, waited time.Duration) []string {
 	_, notIP := netip.ParseAddr(hostOf(stored))
 	if stored == l.configuredAddr || notIP != nil && slices.Contains(l.join, stored) && waited < ownNameWait {
@@ -190,9 +197,11 @@ func (l *locator) ownCandidates(ctx context.Context, stored string, waited time.
 	if notIP != nil && strings.HasSuffix(stored, ":"+port) && waited < ownNameWait {
 		return candidates
 	}
-	for _, addr := range slices.Concat(l.join, l.view.info().Controllers) { // the address from which it connects to others
+	// the address from which it connects to others
+	for _, addr := range slices.Concat(l.join, l.view.info().Controllers) {
 		conn := l.client.Current(addr)
-		if conn == nil && identity.HasName(addr) && !slices.Contains(l.view.info().Controllers, addr) { // neither inquire nor a link keeps a connection
+		// neither inquire nor a link keeps a connection
+		if conn == nil && identity.HasName(addr) && !slices.Contains(l.view.info().Controllers, addr) {
 			conn, _ = l.client.Conn(ctx, addr)
 		}
 		if conn != nil && ctx.Err() == nil {
@@ -202,7 +211,8 @@ func (l *locator) ownCandidates(ctx context.Context, stored string, waited time.
 	return candidates
 }
 
-// changeBook calls change on the goroutine of consensus, and waits for it. With changed, connections and brokers follow.
+// changeBook calls change on the goroutine of consensus, and waits for it. With changed, connections and brokers
+// follow.
 func (l *locator) changeBook(changed bool, change func()) {
 	done := make(chan struct{})
 	l.consensus.call(func() {
@@ -220,18 +230,21 @@ func (l *locator) changeBook(changed bool, change func()) {
 	}
 }
 
-// needsGreeting reports whether this server may be cut off by old addresses, or is a leader that cannot store its new one yet.
+// needsGreeting reports whether this server may be cut off by old addresses, or is a leader that cannot store its new
+// one yet.
 func (l *locator) needsGreeting() bool {
 	l.view.mu.Lock()
 	defer l.view.mu.Unlock()
 	if l.view.isLeader {
-		return !l.view.book.confirmed && slices.ContainsFunc(l.view.state.Nodes, func(n Node) bool { return n.ID == l.view.id && n.Addr != l.view.addr })
+		return !l.view.book.confirmed && slices.ContainsFunc(l.view.state.Nodes, func(n Node) bool {
+			return n.ID == l.view.id && n.Addr != l.view.addr
+		})
 	}
 	return !l.view.hasLeaderLocked()
 }
 
-// greet tells the address of this server to the members, to the servers of --join, and to those at further addresses. It returns the
-// addresses that they use, and whether --join leads to another cluster only.
+// greet tells the address of this server to the members, to the servers of --join, and to those at further addresses.
+// It returns the addresses that they use, and whether --join leads to another cluster only.
 func (l *locator) greet(ctx context.Context, further []string) (named []string, foreign bool) {
 	info := l.view.info()
 	addrs := slices.Concat(info.Controllers, l.join, further)

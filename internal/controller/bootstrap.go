@@ -25,18 +25,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A cluster is created once. Each server without a cluster draws a random id and stores it before it asks the others. If
-// all servers in its list have answered that they belong to no cluster, the one with the lowest id creates it, and the
-// others join. A server that has lost its disk finds the existing cluster, and an isolated one waits: neither creates a
-// second cluster. Nor does a server that is missing in the list of another one, which does not wait for it. If a server has only itself in its
-// list, it waits a moment for messages of a cluster to which it belonged before its disk was lost.
+// A cluster is created once. Each server without a cluster draws a random id and stores it before it asks the others.
+// If all servers in its list have answered that they belong to no cluster, the one with the lowest id creates it, and
+// the others join. A server that has lost its disk finds the existing cluster, and an isolated one waits: neither
+// creates a second cluster. Nor does a server that is missing in the list of another one, which does not wait for it.
+// If a server has only itself in its list, it waits a moment for messages of a cluster to which it belonged before its
+// disk was lost.
 
 // Intervals of a server that looks for a cluster.
 const (
 	joinInterval = 100 * time.Millisecond
 	joinTimeout  = time.Second
-	joinLogged   = 5 * time.Second         // between log messages about servers that do not answer
-	callWait     = 1500 * time.Millisecond // for messages of a cluster to which the server belonged: without a leader, there is one every 0.5 to 1 s
+	joinLogged   = 5 * time.Second // between log messages about servers that do not answer
+	// for messages of a cluster to which the server belonged: without a leader, there is one every 0.5 to 1 s
+	callWait = 1500 * time.Millisecond
 )
 
 // joiner finds the cluster of a server that belongs to none yet, or creates it. It runs before raft starts.
@@ -87,23 +89,28 @@ func (j *joiner) join(ctx context.Context) error {
 			unlisted := slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
 				return !h.Listed && h.NodeID != int64(j.view.id)
 			})
-			alone := !slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool { return h.NodeID != int64(j.view.id) })
+			alone := !slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
+				return h.NodeID != int64(j.view.id)
+			})
 			switch {
 			case time.Since(called) < callWait, alone && time.Since(began) < callWait:
 			case !unlisted:
 				return j.create(others)
 			case time.Since(logged) > joinLogged:
 				logged = time.Now()
-				j.log.Warn("waiting until another server creates the cluster: this one is not in the --join lists of all others", "join", j.cfg.Join)
+				j.log.Warn("waiting until another server creates the cluster: "+
+					"this one is not in the --join lists of all others", "join", j.cfg.Join)
 			}
 		}
 		if len(missing) > 0 && time.Since(logged) > joinLogged {
 			logged = time.Now()
 			if isCode(err, protocol.ControllerNotLeader) {
-				j.log.Warn("waiting for a cluster to which a server belongs: most of its controllers do not run. Start them, or if they are lost, see 'goddard cluster recover --help'",
+				j.log.Warn("waiting for a cluster to which a server belongs: most of its controllers do not run. "+
+					"Start them, or if they are lost, see 'goddard cluster recover --help'",
 					"addrs", missing)
 			} else {
-				j.log.Warn("waiting for the other servers of the cluster: a new cluster is created when all of them have answered", "missing", missing, "reason", err)
+				j.log.Warn("waiting for the other servers of the cluster: "+
+					"a new cluster is created when all of them have answered", "missing", missing, "reason", err)
 			}
 		}
 		select {
@@ -114,9 +121,11 @@ func (j *joiner) join(ctx context.Context) error {
 	}
 }
 
-// askAll asks servers for a cluster. If one of them belongs to a cluster that has accepted this server,
-// others is nil. Otherwise it contains the answers, missing the addresses without one, and err why the last of them is missing.
-func (j *joiner) askAll(ctx context.Context, addrs []string) (others []protocol.ControllerJoinResponse, missing []string, err error) {
+// askAll asks servers for a cluster. If one of them belongs to a cluster that has accepted this server, others is nil.
+// Otherwise it contains the answers, missing the addresses without one, and err why the last of them is missing.
+func (j *joiner) askAll(
+	ctx context.Context, addrs []string,
+) (others []protocol.ControllerJoinResponse, missing []string, err error) {
 	others = []protocol.ControllerJoinResponse{}
 	for _, addr := range addrs {
 		h, fault := j.ask(ctx, addr)
@@ -124,7 +133,8 @@ func (j *joiner) askAll(ctx context.Context, addrs []string) (others []protocol.
 		case ctx.Err() != nil:
 			return nil, nil, ctx.Err()
 		case isCode(fault, protocol.RequestCodeNotSupported):
-			return nil, nil, fmt.Errorf("the server at %s cannot belong to a cluster: this is not the port of the name server of a Goddard server, or of a controller", addr)
+			return nil, nil, fmt.Errorf("the server at %s cannot belong to a cluster: "+
+				"this is not the port of the name server of a Goddard server, or of a controller", addr)
 		case fault != nil:
 			missing, err = append(missing, addr), fault
 		case h.Joined:
@@ -157,10 +167,17 @@ func (j *joiner) ask(ctx context.Context, addr string) (h protocol.ControllerJoi
 		_, port, _ := net.SplitHostPort(j.cfg.Addr)
 		own = net.JoinHostPort(host, port)
 	}
-	resp, err := conn.Call(ctx, &remoting.Command{Code: protocol.ControllerJoin, Header: header.Of(&protocol.ControllerJoinRequest{
-		NodeID: int64(j.view.id), Addr: own, NameServer: j.cfg.NameServer, HasData: j.cfg.HasData, Replicas: int32(j.cfg.Replicas), ToAddr: addr, Groups: strings.Join(j.cfg.Stored, ";"),
-		Format: dataformat.Current,
-	})})
+	resp, err := conn.Call(ctx,
+		&remoting.Command{Code: protocol.ControllerJoin, Header: header.Of(&protocol.ControllerJoinRequest{
+			NodeID:     int64(j.view.id),
+			Addr:       own,
+			NameServer: j.cfg.NameServer,
+			HasData:    j.cfg.HasData,
+			Replicas:   int32(j.cfg.Replicas),
+			ToAddr:     addr,
+			Groups:     strings.Join(j.cfg.Stored, ";"),
+			Format:     dataformat.Current,
+		})})
 	if err != nil {
 		return h, err
 	}
@@ -208,7 +225,8 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 		s.addGroup(j.cfg.Cluster, j.cfg.Group).Origin = nodeName(id)
 	}
 	s.Placement = newPlacement(j.cfg.Replicas, j.cfg.PlacedGroups, others)
-	servers := append(others, protocol.ControllerJoinResponse{NodeID: int64(id), Groups: strings.Join(j.cfg.Stored, ";")})
+	servers := append(others,
+		protocol.ControllerJoinResponse{NodeID: int64(id), Groups: strings.Join(j.cfg.Stored, ";")})
 	if j.cfg.Restored {
 		s.fitToStores(j.cfg, servers)
 	}
@@ -229,9 +247,11 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	}}, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))})
 }
 
-// beginsEmpty reports whether a new cluster has nothing that an earlier version has written or must read. others are the other founders.
+// beginsEmpty reports whether a new cluster has nothing that an earlier version has written or must read. others are
+// the other founders.
 func (j *joiner) beginsEmpty(others []protocol.ControllerJoinResponse) bool {
-	return !j.cfg.Mirror && !j.cfg.HasData && len(j.cfg.Stored) == 0 && !slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
-		return h.HasData || h.Groups != "" || h.Format < dataformat.Current
-	})
+	return !j.cfg.Mirror && !j.cfg.HasData && len(j.cfg.Stored) == 0 &&
+		!slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
+			return h.HasData || h.Groups != "" || h.Format < dataformat.Current
+		})
 }

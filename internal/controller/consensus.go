@@ -21,14 +21,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
-// Timing of raft. Heartbeats are sent every second tick. Without one, a voter starts an election after 0.5 to 1 s.
+// These constants set the timing of raft. The leader sends a heartbeat at every second tick. A voter that receives no
+// heartbeat starts an election after 0.5 to 1 s.
 const (
 	tick           = 50 * time.Millisecond
 	heartbeatTicks = 2
 	electionTicks  = 10
 )
 
-// maxJournal is the size of the journal, in bytes, at which a snapshot replaces it, unless the snapshot is larger.
+// maxJournal is the size in bytes above which a snapshot replaces the journal of raft entries. If the snapshot itself
+// is larger, the journal may grow further.
 const maxJournal = 1 << 20
 
 // machine is the state that raft replicates. Only the goroutine of consensus calls its methods.
@@ -60,7 +62,8 @@ type observer interface {
 	tick(now time.Time)
 }
 
-// consensus is the loop around raft.RawNode. All of its state belongs to the goroutine of run. Others use call.
+// consensus is the loop around raft.RawNode. Its fields belong to the goroutine that executes run, which this package
+// calls the goroutine of consensus. Other goroutines use call or tryCall.
 type consensus struct {
 	log      *slog.Logger
 	storage  *storage
@@ -68,23 +71,30 @@ type consensus struct {
 	sender   sender
 	observer observer
 	calls    chan func()
-	done     chan struct{} // closed when run has returned
+	// done is closed when run has returned.
+	done chan struct{}
 
 	node    *raft.RawNode
-	conf    *raftpb.ConfState
-	applied uint64
-	leader  uint64
-	self    bool // this server is the leader
-	full    faultlog.Fault
-	// contradicted is the fault that makes restart necessary.
+	conf    *raftpb.ConfState // The present voters and learners.
+	applied uint64            // The index of the last entry that was applied.
+	leader  uint64            // The id of the leader, or 0 if there is none.
+	self    bool              // This server is the leader.
+	// full limits the log lines about a full disk.
+	full faultlog.Fault
+	// contradicted limits the log lines about messages that contradict the stored state. See restart.
 	contradicted faultlog.Fault
-	paused       bool // the disk was full, see stored
+	// paused is true if stored has waited for disk space, and the observer has not been told the leader again since.
+	paused bool
 
-	ledTerm uint64 // the last term in which this server knew a leader
-	ticks   uint64
+	ledTerm uint64 // The last term in which this server knew a leader.
+	ticks   uint64 // The number of calls of tickRaft.
 
-	reading  []func(leads bool)            // of confirm, not sent yet
-	reads    map[uint64][]func(leads bool) // likewise, sent to the other voters
+	// reading holds the callbacks of confirm for which the other voters have not been asked yet.
+	reading []func(leads bool)
+	// reads holds the callbacks of confirm that wait for the answers of the voters. The key is the number of the
+	// question.
+	reads map[uint64][]func(leads bool)
+	// lastRead is the number of the last question to the voters.
 	lastRead uint64
 }
 
@@ -106,7 +116,8 @@ func (c *consensus) attach(m machine, s sender, o observer) {
 	c.observer = o
 }
 
-// call runs f on the goroutine of run. It returns false if run has ended.
+// call queues f for the goroutine of consensus, and does not wait until f has run. It blocks while the queue is full,
+// and may return false if run has ended.
 func (c *consensus) call(f func()) bool {
 	select {
 	case c.calls <- f:
@@ -116,7 +127,7 @@ func (c *consensus) call(f func()) bool {
 	}
 }
 
-// tryCall is like call but does not wait: it returns false if too many calls are waiting.
+// tryCall is like call, but never blocks. It returns false if the queue is full.
 func (c *consensus) tryCall(f func()) bool {
 	select {
 	case c.calls <- f:
@@ -126,8 +137,9 @@ func (c *consensus) tryCall(f func()) bool {
 	}
 }
 
-// confirm calls f(true) as soon as it is certain that this server was still the leader after confirm was called, or f(false). Then everything
-// that was decided before the call is applied.
+// confirm checks with the other voters that this server is still the leader, and later calls f with the result. If the
+// result is true, this server was the leader at some time after the call of confirm, and every event that was committed
+// before that call has been applied.
 func (c *consensus) confirm(f func(leads bool)) { c.reading = append(c.reading, f) }
 
 // sendReads asks the other voters whether this server is still the leader.
@@ -137,12 +149,13 @@ func (c *consensus) sendReads() {
 		c.failReads()
 	case len(c.reading) > 0:
 		c.lastRead++
-		c.reads[c.lastRead], c.reading = c.reading, nil
+		c.reads[c.lastRead] = c.reading
+		c.reading = nil
 		c.node.ReadIndex(binary.BigEndian.AppendUint64(nil, c.lastRead))
 	}
 }
 
-// failReads ends all calls of confirm, because this server is no longer the leader.
+// failReads calls all waiting callbacks of confirm with false, because this server is not the leader.
 func (c *consensus) failReads() {
 	for _, reads := range c.reads {
 		c.reading = append(c.reading, reads...)
@@ -170,7 +183,7 @@ func (c *consensus) open() error {
 	return c.start()
 }
 
-// start starts raft with what is stored.
+// start creates the raft node from the stored log and vote.
 func (c *consensus) start() (err error) {
 	c.node, err = raft.NewRawNode(&raft.Config{
 		ID:                        c.storage.nodeID,
@@ -189,13 +202,13 @@ func (c *consensus) start() (err error) {
 		Logger:                    raftLogger{c.log},
 	})
 	if voters := c.conf.GetVoters(); err == nil && len(voters) == 1 && voters[0] == c.storage.nodeID {
-		return c.node.Campaign() // no other server can be leader
+		return c.node.Campaign() // This server is the only voter, so it need not wait for a timeout.
 	}
 	return err
 }
 
-// run handles ticks and calls until ctx ends. The error is that of the disk or of a damaged state: the server must not vote
-// any more.
+// run handles ticks and queued calls until ctx ends. It returns an error if the disk has failed or the state is
+// damaged. After such an error, the server must not vote any more.
 func (c *consensus) run(ctx context.Context) error {
 	defer close(c.done)
 	ticker := time.NewTicker(tick)
@@ -219,36 +232,41 @@ func (c *consensus) run(ctx context.Context) error {
 			c.tickRaft()
 		case f := <-c.calls:
 			f()
-			for range len(c.calls) { // share the sync
+			// Run the other waiting calls, too, so that their entries share one sync of the disk.
+			for range len(c.calls) {
 				(<-c.calls)()
 			}
 		}
 	}
 }
 
-// maxElectionBackoff is how often the time that a candidate waits for votes is doubled.
+// maxElectionBackoff is the highest number of times that a candidate doubles the time for which it waits for votes.
 const maxElectionBackoff = 3
 
-// tickRaft advances the clock of raft. It runs slower for a candidate after each election without a result: a voter with a slow disk
-// needs longer to store its vote than the first timeout allows, and may be needed for the majority.
+// tickRaft advances the clock of raft. At a candidate, the clock runs slower after each election without a winner. The
+// reason is that a voter with a slow disk may need longer to store its vote than the first timeout allows, and the
+// majority may depend on that voter.
 func (c *consensus) tickRaft() {
 	status := c.node.BasicStatus()
 	if status.Lead != 0 || c.ledTerm == 0 {
 		c.ledTerm = status.GetTerm()
 	}
 	failed := max(status.GetTerm(), c.ledTerm+1) - (c.ledTerm + 1)
-	if c.ticks++; status.RaftState != raft.StateCandidate || c.ticks%(1<<min(failed, maxElectionBackoff)) == 0 {
+	c.ticks++
+	if status.RaftState != raft.StateCandidate || c.ticks%(1<<min(failed, maxElectionBackoff)) == 0 {
 		c.node.Tick()
 	}
 }
 
-// handleReady does what raft asks for: store, then send, then apply.
+// handleReady does the work that raft has prepared. It first stores the new entries, then sends the messages, and then
+// applies the committed entries.
 func (c *consensus) handleReady(ctx context.Context) error {
 	c.sendReads()
 	for c.node.HasReady() {
 		rd := c.node.Ready()
 		if rd.SoftState != nil {
-			c.leader, c.self = rd.SoftState.Lead, rd.SoftState.RaftState == raft.StateLeader
+			c.leader = rd.SoftState.Lead
+			c.self = rd.SoftState.RaftState == raft.StateLeader
 		}
 		if !raft.IsEmptySnap(rd.Snapshot) {
 			if err := c.install(ctx, rd.Snapshot, rd.HardState); err != nil {
@@ -269,7 +287,8 @@ func (c *consensus) handleReady(ctx context.Context) error {
 		if rd.SoftState != nil {
 			c.observer.leads(c.leader, c.self)
 		}
-		for _, r := range rd.ReadStates { // what was committed before is among the entries above, or was applied earlier
+		// Every entry that was committed before these reads has been applied, either above or in an earlier round.
+		for _, r := range rd.ReadStates {
 			id := binary.BigEndian.Uint64(r.RequestCtx)
 			for _, f := range c.reads[id] {
 				f(true)
@@ -284,14 +303,17 @@ func (c *consensus) handleReady(ctx context.Context) error {
 	return nil
 }
 
-// stored returns the error of a change of the storage. Without disk space or file descriptors, it retries until everything is stored. Until
-// then, this controller is like one that does not respond: nobody is told what is not stored. Its process continues, because it may have
+// stored takes the error of a write to the storage, and returns the error that remains. If disk space or file
+// descriptors have run out, stored retries until everything is on disk. Meanwhile this controller sends no raft
+// messages, so nobody learns of anything that is not stored. The process keeps running, because it may also have
 // brokers.
 func (c *consensus) stored(ctx context.Context, err error) error {
 	for vfs.Exhausted(err) {
 		c.paused = true
-		c.observer.leads(0, false) // the others may elect another leader
-		c.full.Failed(c.log, slog.LevelError, "the disk is full or no file can be opened: this controller takes part again when it can store its state", "err", err)
+		c.observer.leads(0, false) // The other voters may elect another leader meanwhile.
+		c.full.Failed(c.log, slog.LevelError,
+			"the disk is full or no file can be opened: this controller takes part again when it can store its state",
+			"err", err)
 		select {
 		case <-ctx.Done():
 			return err
@@ -312,15 +334,17 @@ func (c *consensus) install(ctx context.Context, s *raftpb.Snapshot, h *raftpb.H
 	if err := c.stored(ctx, c.storage.install(s, h)); err != nil {
 		return fmt.Errorf("store snapshot of the controller's leader: %w", err)
 	}
-	c.applied, c.conf = s.GetMetadata().GetIndex(), s.GetMetadata().GetConfState()
+	c.applied = s.GetMetadata().GetIndex()
+	c.conf = s.GetMetadata().GetConfState()
 	return c.machine.restore(s.GetData())
 }
 
+// apply passes a committed entry to the machine. The entry is an event, or a change of the controllers.
 func (c *consensus) apply(ctx context.Context, e *raftpb.Entry) error {
 	c.applied = e.GetIndex()
 	switch e.GetType() {
 	case raftpb.EntryNormal:
-		if len(e.GetData()) == 0 { // the first entry of a leader
+		if len(e.GetData()) == 0 { // Each new leader begins with an empty entry.
 			return nil
 		}
 		return c.machine.apply(e.GetData())
@@ -338,16 +362,19 @@ func (c *consensus) apply(ctx context.Context, e *raftpb.Entry) error {
 		if err := c.machine.applyNodes(change.GetChanges(), change.GetContext()); err != nil {
 			return err
 		}
-		return c.compact(ctx) // raft refuses snapshots that do not list the receiver
+		// A new server needs a snapshot that lists it, because raft refuses any other snapshot.
+		return c.compact(ctx)
 	}
 	return fmt.Errorf("raft entry of type %s is not supported", e.GetType())
 }
 
-// applyChange changes the voters and learners. The error is that of a change that is impossible after the earlier ones, for example one that
-// removes all voters. No controller proposes it, but a stranger can. All controllers ignore it, because the error depends on the log only.
+// applyChange changes the voters and learners. It returns an error if the change is impossible after the earlier
+// changes, for example because it removes all voters. No controller proposes such a change, but a forged message can
+// contain one. The error depends only on the log, so all controllers ignore the same changes.
 func (c *consensus) applyChange(change *raftpb.ConfChangeV2) (conf *raftpb.ConfState, err error) {
 	defer func() {
-		if r := recover(); r != nil { // raft panics before it changes anything
+		// For an impossible change, raft panics before it has modified anything.
+		if r := recover(); r != nil {
 			err = fmt.Errorf("%v", r)
 		}
 	}()
@@ -363,6 +390,7 @@ func (c *consensus) applyChange(change *raftpb.ConfChangeV2) (conf *raftpb.ConfS
 	return c.node.ApplyConfChange(change), nil
 }
 
+// compact stores a snapshot of the present state, which replaces the older entries of the log.
 func (c *consensus) compact(ctx context.Context) error {
 	state, err := c.machine.encode()
 	if err != nil {
@@ -371,15 +399,20 @@ func (c *consensus) compact(ctx context.Context) error {
 	return c.stored(ctx, c.storage.compact(c.applied, c.conf, state))
 }
 
-// takeOver starts an election at once, although other voters may have heard from the leader a moment ago. It is used when the
-// leader's process has ended.
+// takeOver starts an election at once, even if the other voters have heard from the leader a moment ago. It is called
+// when the leader's process has ended.
 func (c *consensus) takeOver() {
 	if voters := c.conf.GetVoters(); len(voters) == 1 && voters[0] == c.leader {
-		c.log.Warn("the only controller that can elect masters has ended: start it again. If it is lost for good, see 'goddard cluster recover --help'")
+		c.log.Warn("the only controller that can elect masters has ended: start it again. If it is lost for good, " +
+			"see 'goddard cluster recover --help'")
 		return
 	}
 	c.log.Info("the process of the controller's leader has ended, starting an election")
-	if err := c.node.Step(&raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: new(c.leader), To: new(c.storage.nodeID)}); err != nil {
+	if err := c.node.Step(&raftpb.Message{
+		Type: raftpb.MsgTimeoutNow.Enum(),
+		From: new(c.leader),
+		To:   new(c.storage.nodeID),
+	}); err != nil {
 		c.log.Warn("cannot start an election", "err", err)
 	}
 }
@@ -387,31 +420,35 @@ func (c *consensus) takeOver() {
 // step passes a message of another controller to raft.
 func (c *consensus) step(m *raftpb.Message) {
 	if m.GetTo() != c.storage.nodeID {
-		return // for an earlier server at this address
+		return // The message is for an earlier server that had this address.
 	}
 	defer func() {
 		if r := recover(); r != nil {
 			c.restart(fmt.Sprint(r))
 		}
 	}()
-	if err := c.node.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) && !errors.Is(err, raft.ErrProposalDropped) {
+	if err := c.node.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) &&
+		!errors.Is(err, raft.ErrProposalDropped) {
 		c.log.Debug("raft message refused", "type", m.GetType().String(), "err", err)
 	}
 }
 
-// restart starts raft again with what is stored, after a message that contradicts it. Nothing was sent since, so this is like a restart
-// of the process.
+// restart creates the raft node again from the stored state. It is called when a message has contradicted that state,
+// and raft has panicked. No message was sent since then, so to the other controllers this looks like a restart of the
+// process.
 func (c *consensus) restart(reason string) {
-	c.contradicted.Failed(c.log, slog.LevelError, "a raft message contradicts the stored state: raft starts again", "err", reason)
+	c.contradicted.Failed(c.log, slog.LevelError, "a raft message contradicts the stored state: raft starts again",
+		"err", reason)
 	if err := c.start(); err != nil {
 		panic(fmt.Sprintf("start raft again: %v", err))
 	}
-	c.leader, c.self = 0, false
+	c.leader = 0
+	c.self = false
 	c.observer.leads(0, false)
 	c.failReads()
 }
 
-// content is what a part of a raft message contains.
+// content is the kind of data in a part of a raft message: a snapshot of the state, an event, or a list of servers.
 type content int
 
 const (
@@ -420,13 +457,17 @@ const (
 	contentNodes
 )
 
-// Limits of numbers in raft messages. Much higher ones could lead to an overflow, after which no election is possible.
+// These constants limit the numbers in raft messages. Much higher numbers could overflow, and after that no election
+// would be possible.
 const (
-	maxTermStep  = 1 << 32 // above the present term
-	maxIndexStep = 1 << 32 // above the last entry
+	// maxTermStep is how far the term of a message may be above the present term.
+	maxTermStep = 1 << 32
+	// maxIndexStep is how far an index in a message may be above the last stored entry.
+	maxIndexStep = 1 << 32
 )
 
-// check returns an error for messages that no controller sends. raft trusts its messages: it panics, or stores what cannot be applied.
+// check returns an error for a message that no correct controller sends. The check is needed because raft trusts its
+// input: for such a message, raft would panic, or store an entry that cannot be applied.
 func (c *consensus) check(m *raftpb.Message) error {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp,
@@ -455,7 +496,8 @@ func (c *consensus) check(m *raftpb.Message) error {
 		return fmt.Errorf("entry %d is confirmed, but the last one is %d", m.GetIndex(), last)
 	case m.GetType() == raftpb.MsgHeartbeat && m.GetCommit() > max(last, status.GetCommit()):
 		return fmt.Errorf("entry %d is committed, but the last one here is %d: if this is reported again and again, "+
-			"the controller's directory is an old copy: remove it, then this server joins the cluster again as a new one", m.GetCommit(), last)
+			"the controller's directory is an old copy: remove it, then this server joins the cluster again as a "+
+			"new one", m.GetCommit(), last)
 	case m.GetType() == raftpb.MsgSnap && c.hasSnapshot(m.GetSnapshot()):
 		return nil
 	case m.GetType() == raftpb.MsgSnap:
@@ -469,7 +511,8 @@ func (c *consensus) check(m *raftpb.Message) error {
 		if e.GetIndex() != m.GetIndex()+uint64(i)+1 || e.GetTerm() > term || e.GetTerm() == 0 {
 			return fmt.Errorf("entry %d of term %d is out of order", e.GetIndex(), e.GetTerm())
 		}
-		if pending += entrySize(e); len(e.GetData()) > maxEntry || pending > maxPending {
+		pending += entrySize(e)
+		if len(e.GetData()) > maxEntry || pending > maxPending {
 			return fmt.Errorf("entry %d is too large, or too many are not committed", e.GetIndex())
 		}
 		if err := c.checkEntry(e); err != nil {
@@ -479,17 +522,21 @@ func (c *consensus) check(m *raftpb.Message) error {
 	return nil
 }
 
-// Limits of entries, in bytes. Entries remain in memory until they are committed, and some of them longer.
+// These constants limit the size of entries, in bytes. Limits are needed because an entry stays in memory at least
+// until it is committed.
 const (
-	maxEvent   = 128 << 10 // except for changes of metadata
-	maxEntry   = metadata.MaxChange + maxEvent
-	maxPending = 64 << 20 // that are not committed. As leader, a controller accepts much less
+	// maxEvent is the size of the largest event, except for changes of the metadata.
+	maxEvent = 128 << 10
+	// maxEntry is the size of the largest entry of any kind.
+	maxEntry = metadata.MaxChange + maxEvent
+	// maxPending is the size of all uncommitted entries that a follower accepts. A leader accepts much less.
+	maxPending = 64 << 20
 )
 
-// entrySize returns about how much memory an entry needs.
+// entrySize returns an estimate of the memory that an entry needs, in bytes.
 func entrySize(e *raftpb.Entry) int { return len(e.GetData()) + 512 }
 
-// pendingSize returns the size of the stored entries after committed, up to last.
+// pendingSize returns the size of the stored entries whose index is above committed, and at most last.
 func (c *consensus) pendingSize(committed, last uint64) (n int, err error) {
 	if last <= committed {
 		return 0, nil
@@ -501,6 +548,7 @@ func (c *consensus) pendingSize(committed, last uint64) (n int, err error) {
 	return n, err
 }
 
+// checkEntry returns an error if apply could not decode an entry.
 func (c *consensus) checkEntry(e *raftpb.Entry) error {
 	switch e.GetType() {
 	case raftpb.EntryNormal:
@@ -518,13 +566,17 @@ func (c *consensus) checkEntry(e *raftpb.Entry) error {
 	return fmt.Errorf("type %s is not supported", e.GetType())
 }
 
-// hasSnapshot reports whether raft ignores a snapshot, because its entries are committed here. A leader repeats a snapshot while a slow
-// controller reads it, and checking each copy would keep that controller busy for long.
+// hasSnapshot reports whether all entries of a snapshot are already committed here, so that raft will ignore the
+// snapshot. A leader sends a snapshot again and again while a slow controller reads it. Checking every copy would keep
+// that controller busy for a long time.
 func (c *consensus) hasSnapshot(s *raftpb.Snapshot) bool {
-	status, index := c.node.BasicStatus(), s.GetMetadata().GetIndex()
+	status := c.node.BasicStatus()
+	index := s.GetMetadata().GetIndex()
 	return index > 0 && index <= status.GetCommit()
 }
 
+// checkSnapshot returns an error for a snapshot that no leader sends. term is the term of the message, and last is the
+// index of the last stored entry.
 func (c *consensus) checkSnapshot(s *raftpb.Snapshot, term, last uint64) error {
 	meta := s.GetMetadata()
 	if meta.GetIndex() == 0 || meta.GetIndex() > last+maxIndexStep || meta.GetTerm() == 0 || meta.GetTerm() > term {
@@ -537,7 +589,8 @@ func (c *consensus) checkSnapshot(s *raftpb.Snapshot, term, last uint64) error {
 	return c.machine.check(contentState, s.GetData())
 }
 
-// raftLogger logs what raft reports. Its messages name servers by hexadecimal ids and are of use for developers only.
+// raftLogger writes the messages of the raft library to the log, most of them at debug level. They name servers by
+// hexadecimal ids, and are useful only to developers.
 type raftLogger struct{ log *slog.Logger }
 
 func (l raftLogger) Debug(v ...any)              {}

@@ -146,17 +146,26 @@ func (c *Controller) Run(ctx context.Context) (err error) {
 
 // Info describes the cluster to the other roles of a server.
 type Info struct {
-	ID          string   // of the cluster, random
-	Addr        string   // of this server, for controller requests
-	Controllers []string // HOST:PORT
-	NameServers []string // HOST:PORT
-	Cluster     string
-	Groups      []string // broker groups of which each server has a broker, unless it has an own setting
-	GroupCount  int      // number of Groups; 0: no server with a broker has decided it yet
-	OwnGroup    bool     // this server has a restored group that it does not share with the cluster
+	// ID is the random id of the cluster.
+	ID string
+	// Addr is the HOST:PORT at which this server accepts controller requests.
+	Addr string
+	// Controllers lists the HOST:PORT of all controllers.
+	Controllers []string
+	// NameServers lists the HOST:PORT of the servers that also run a name server.
+	NameServers []string
+	// Cluster is the name of the broker cluster.
+	Cluster string
+	// Groups lists the broker groups of which each server runs a broker, unless its settings name another group.
+	Groups []string
+	// GroupCount is the number of Groups. It is 0 until a server with a broker has decided the number.
+	GroupCount int
+	// OwnGroup is true if this server has restored a group that it does not share with the other servers.
+	OwnGroup bool
 }
 
-// WaitJoined blocks until this server belongs to a cluster and has looked for its own address, and returns the description of the cluster.
+// WaitJoined blocks until this server belongs to a cluster and has looked for its own address. It returns the
+// description of the cluster.
 func (c *Controller) WaitJoined(ctx context.Context) (Info, error) {
 	select {
 	case <-ctx.Done():
@@ -171,8 +180,8 @@ func (c *Controller) WaitJoined(ctx context.Context) (Info, error) {
 // Info describes the cluster. This server must have joined the cluster, see WaitJoined.
 func (c *Controller) Info() Info { return c.view.info() }
 
-// Masters returns the address of the master of each group by broker name, "" if it has none. known is false if the leader may have decided
-// otherwise since.
+// Masters returns the address of each group's master, by broker name. The address is "" if a group has no master. known
+// is false if this controller has no contact with a leader, so that the result may be out of date.
 func (c *Controller) Masters() (addrs map[string]string, known bool) {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()
@@ -183,15 +192,18 @@ func (c *Controller) Masters() (addrs map[string]string, known bool) {
 	return addrs, c.view.hasLeaderLocked()
 }
 
-// Unready returns why the controllers cannot elect masters at present.
+// Unready returns the reasons why this controller cannot take part in electing masters at present, or nil.
 func (c *Controller) Unready() []string {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()
 	if c.stalls.stalledLocked() {
 		return []string{fmt.Sprintf("has waited %s for its disk", c.stalls.waited.Truncate(time.Second))}
 	}
-	if c.view.leader == 0 && c.locator.lost.Load() { // with a leader, only this machine cannot use the address
-		return []string{fmt.Sprintf("no leader: the other servers use the address %s for this one, but it does not answer there. If it has a new one, start it with that in --join or --advertise", c.view.addr)}
+	// If there is a leader, the other servers can use the address, and only this machine cannot.
+	if c.view.leader == 0 && c.locator.lost.Load() {
+		return []string{fmt.Sprintf("no leader: the other servers use the address %s for this one, "+
+			"but it does not answer there. If it has a new one, start it with that in --join or --advertise",
+			c.view.addr)}
 	}
 	if c.view.leader == 0 {
 		return []string{"no leader: less than half of the controllers can be reached"}
@@ -199,11 +211,11 @@ func (c *Controller) Unready() []string {
 	return nil
 }
 
-// Leave does nothing: brokers and controllers notice at once that this server has stopped.
+// Leave does nothing, because brokers and controllers notice at once that this server has stopped.
 func (c *Controller) Leave() {}
 
-// Shutdown does nothing: Run stops when its context ends.
+// Shutdown does nothing, because Run stops when its context ends.
 func (c *Controller) Shutdown(context.Context) error { return nil }
 
-// ChangeSettings does nothing: a controller has no settings that can change.
+// ChangeSettings does nothing, because no setting of a controller can change while it runs.
 func (c *Controller) ChangeSettings([]config.KV) error { return nil }

@@ -1,45 +1,97 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package controller elects the master of each broker group (RocketMQ: controller, DLedgerController).
+// Package controller elects the master of each broker group. It corresponds to RocketMQ's controller
+// (DLedgerController).
 //
-// The controllers of a cluster agree on a State with raft. It changes only by events: State.Apply is a pure function, and so
-// are the functions of Liveness, which decide when a master has failed and which broker follows it. Package
-// broker/replication is the counterpart in the brokers.
+// The controllers of a cluster use raft to agree on a State. The State changes only by events, and State.Apply is a
+// pure function. Liveness decides when a master has failed and which broker succeeds it. Its methods use neither a
+// clock nor the network. Package broker/replication is the counterpart in the brokers.
 //
-//   - in-sync set: the brokers that have every acknowledged message. Only they can be elected
-//   - epoch: number of a master's term. Each election begins a new one
-//   - registration number: counts the starts of a broker process
-//   - suspect broker: may have lost messages that it had confirmed
-//   - voter: a controller that takes part in raft's elections
-//   - leader: the voter that decides at present
+// # Terms
+//
+//   - The in-sync set of a group lists its in-sync replicas: the brokers that have every acknowledged message. Only
+//     these brokers can be elected.
+//   - An epoch is the number of a master's term of office. Each election begins a new epoch.
+//   - The registration number of a broker counts the starts of its process.
+//   - A suspect broker may have lost messages that it had confirmed.
+//   - A voter is a controller that takes part in raft's elections.
+//   - The leader is the voter that raft has elected. Only the leader proposes events.
+//   - The goroutine of consensus is the goroutine that runs the raft loop, consensus.run.
+//
+// # Parts
+//
+// A Controller consists of parts, which assemble.go creates and connects. The fields of a part list the other parts
+// that it uses. These parts form the raft node:
+//
+//	storage         keeps the raft log, the snapshot and the vote on disk
+//	consensus       runs the raft loop
+//	inbox, outbox   receive and send raft messages
+//	proposer        appends events to the raft log
+//	stateMachine    applies committed entries to the State
+//	driver          calls the other parts after each step of raft
+//	stallDetector   notices that raft waits for the disk
+//	exitWatcher     reacts when the process of another server has ended
+//
+// These parts decide which servers belong to the cluster:
+//
+//	joiner          finds or creates the cluster at the first start
+//	admissions      answers servers that want to join
+//	conflictFinder  stops this server if the cluster has continued without it
+//	locator         finds servers whose address has changed
+//	membership      adds and removes servers, and chooses the voters
+//
+// These parts serve brokers and tools. routes.go maps each request code to its handler.
+//
+//	forwarder       passes requests on to the leader
+//	registry        registers brokers, and changes in-sync sets
+//	heartbeats      answers heartbeats, and extends the leases of masters
+//	queries         describes the cluster to tools
+//	elections       elects masters
+//	healthGuard     renews the verdict about the health of the servers
+//	upgrades        raises the data format of the cluster
+//	placer          places broker groups on servers
+//	sharedMetadata  reads and changes topics, consumer groups, settings and users
+//
+// # Locks
+//
+// The parts share one view of the cluster, which holds the State, the Liveness, the leader and the addresses. view.mu
+// guards the view. links.mu may be locked while view.mu is held. Most other fields belong to the goroutine of
+// consensus, and need no lock. Other goroutines reach these fields through consensus.call.
 //
 // # Decisions
 //
-//   - A broker is recognized by the random texts of its last starts, not by a counter (controller.State.register). Reason: the counter of a
-//     restored backup became high enough by starting twice.
-//   - A change of the in-sync set that was refused is refused forever (controller.State.alter). Reason: its sender may forget it, although
-//     copies may still arrive. So a request that would leave a master alone is amended instead (Controller.proposeSet).
-//   - The first master of a group is the only broker with messages; if several have some, an operator decides (Liveness.chooseFirst).
-//     Reason: the others copy its log, and their own messages may differ.
-//   - A server that has moved is found by its id without a leader, and its address is stored later (addresses.go). Reason: all servers may
-//     have moved, and raft messages name their receiver by id.
-//   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the one with the longest log is elected when all are back
-//     (Liveness.allLostMemory). Reason: this is the loss that the setting accepts.
-//   - Without placement, groups have no fixed preferred master; a server hands one over to a server that has at least two masters less
-//     (spread.go). Reason: each switch makes the difference smaller, so masters do not move back and forth, for any number of servers and
-//     groups.
-//   - A placed group has a preferred master (placement/masters.go). Reason: a server with too many masters may share no group with one that
-//     has too few.
-//   - --replicas applies to a new cluster only (newPlacement). Reason: a changed flag or an upgraded chart must not delete
-//     copies, and servers with different flags must not contend.
-//   - Two servers have one vote, three have three (controller.voters). Reason: with two votes, both would have to run.
-//   - The controllers with the lowest ids start an election when the leader's port refuses connections (Controller.ended). Reason: waiting
-//     for raft's timeout would take a second.
-//   - A server that was paused restarts all timeouts (Liveness.Check). Reason: it has not read the heartbeats that arrived meanwhile.
-//   - A server with only itself in --join waits 1.5 s before it creates a cluster (Controller.join). Reason: it may have lost its disk.
-//     Then the controllers of its cluster send it messages, and it joins there.
-//   - Requests of brokers to controllers contain the id of the cluster (Controller.ofThisCluster). Reason: a server with a wrong data
-//     directory would give them another master.
-//   - A server with an empty disk gets a new controller id (Controller.admit). Reason: its old one may have voted.
+//   - The controllers recognize a broker by random texts that it has drawn at its last starts, and not by a counter
+//     (State.register). Reason: a broker that was restored from a backup could reach the expected counter by starting
+//     twice.
+//   - A change of the in-sync set that was refused once is always refused (State.alter). Reason: the sender may forget
+//     a refused request, although copies of the request may still arrive. For the same reason, the leader does not
+//     refuse a request that would leave a master alone, but adds the followers to it (registry.proposeSet).
+//   - If only one broker of a new group has messages, that broker becomes the first master. If several have messages,
+//     an operator decides (Liveness.chooseFirst). Reason: the other brokers copy the master's log, and their own
+//     messages may differ from it.
+//   - A server whose address has changed is found by its id, also while there is no leader. The new address is stored
+//     later (addresses.go). Reason: all servers may have moved at once, and raft messages name their receiver by id.
+//   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
+//     elect the broker with the longest log (Liveness.allLostMemory). Reason: ASYNC_FLUSH accepts this loss.
+//   - Without a placement, a group has no fixed preferred master. A server hands a group over to a server that has at
+//     least two masters fewer (spread.go). Reason: each such switch makes the difference smaller, so masters never move
+//     back and forth, for any number of servers and groups.
+//   - With a placement, each group has a preferred master (placement/masters.go). Reason: a server with too many
+//     masters may share no group with a server that has too few.
+//   - The flag --replicas applies only when a cluster is created (newPlacement). Reason: a changed flag or an upgraded
+//     Helm chart must not delete replicas, and servers with different flags must not work against each other.
+//   - A cluster of two servers has one voter, and a cluster of three has three (voters). Reason: with two voters, both
+//     would have to run.
+//   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
+//     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
+//   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not read the
+//     heartbeats that arrived during the pause.
+//   - A server that has only itself in --join waits 1.5 s before it creates a cluster (joiner.join). Reason: the server
+//     may have lost its disk. In that case the controllers of its old cluster send it messages, and it joins that
+//     cluster.
+//   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
+//     was started with the wrong data directory could name a wrong master to them.
+//   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old
+//     id, and has forgotten that vote.
 package controller

@@ -100,7 +100,8 @@ func (el *elections) checkMaster(now time.Time, g *Group) {
 		}
 		if now.Sub(u.since) >= reportAfter && u.reported != err.Error() {
 			u.reported = err.Error()
-			el.consensus.confirm(func(leads bool) { // after a pause of this process, there may be another leader, and a master
+			// after a pause of this process, there may be another leader, and a master
+			el.consensus.confirm(func(leads bool) {
 				if leads {
 					el.metrics.countElection(g.Name, noMaster)
 					level := slog.LevelError
@@ -137,7 +138,8 @@ func (el *elections) elect(e *Elect, reason string, failover bool, done func(Res
 				level = slog.LevelWarn
 			}
 			el.log.Log(el.links.ctx, level, "master elected", "group", g.Name, "epoch", g.Epoch, "broker_id", g.Master,
-				"addr", g.Replica(g.Master).Addr, "in_sync", g.InSync, "lossy", e.Lossy, "previous", previous, "reason", reason, events.Election.Attr())
+				"addr", g.Replica(g.Master).Addr, "in_sync", g.InSync, "lossy", e.Lossy, "previous", previous, "reason",
+				reason, events.Election.Attr())
 			if len(set) > 0 {
 				logSet(el.log, g, set)
 			}
@@ -154,7 +156,11 @@ func (el *elections) elect(e *Elect, reason string, failover bool, done func(Res
 func (el *elections) notify(g *Group) {
 	for _, r := range g.Replicas {
 		info := masterInfo(g)
-		el.links.send(r.Addr, &remoting.Command{Code: protocol.NotifyBrokerRoleChanged, Header: header.Of(&info), Body: syncStateSet(g)})
+		el.links.send(r.Addr, &remoting.Command{
+			Code:   protocol.NotifyBrokerRoleChanged,
+			Header: header.Of(&info),
+			Body:   syncStateSet(g),
+		})
 	}
 }
 
@@ -171,5 +177,9 @@ func masterInfo(g *Group) protocol.MasterInfo {
 func syncStateSet(g *Group) []byte { return syncStateSetWith(g, nil) }
 
 func syncStateSetWith(g *Group, registrations map[int64]int64) []byte {
-	return javajson.Marshal(&protocol.SyncStateSet{Members: append([]int64{}, g.InSync...), Epoch: g.SetEpoch, Registrations: registrations}, javajson.Standard)
+	return javajson.Marshal(&protocol.SyncStateSet{
+		Members:       append([]int64{}, g.InSync...),
+		Epoch:         g.SetEpoch,
+		Registrations: registrations,
+	}, javajson.Standard)
 }

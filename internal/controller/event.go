@@ -3,7 +3,7 @@
 
 package controller
 
-// Event is a change of the State: an entry of the raft log, as JSON. Exactly one field is set.
+// Event is a change of the State. The raft log stores events as JSON. Exactly one field is set.
 type Event struct {
 	Register *Register `json:"register,omitempty"`
 	ApplyID  *ApplyID  `json:"applyId,omitempty"`
@@ -18,14 +18,18 @@ type Event struct {
 	Upgrade  *FinishUpgrade  `json:"upgrade,omitempty"`
 }
 
-// Result is the outcome of an event. Group and Replica are the changed or, with an error, the unchanged ones, if they exist.
+// Result is the outcome of an event. Group and Replica are the group and the broker that the event concerns, or nil if
+// they do not exist. After an error, they are unchanged.
 type Result struct {
 	Group   *Group
 	Replica *Replica
-	Err     error // a *protocol.Error, or one of package metadata: the event was refused and has changed nothing
+	// Err is the reason why the event was refused. A refused event has changed nothing. Err is a *protocol.Error, or an
+	// error of package metadata.
+	Err error
 }
 
-// Apply changes the state by an event. It depends on nothing else, so that all controllers get the same result.
+// Apply changes the state by an event. The outcome depends only on the state and the event, so all controllers get the
+// same result.
 func (s *State) Apply(e Event) (r Result) {
 	switch {
 	case e.Register != nil:

@@ -29,7 +29,9 @@ func (w *exitWatcher) ended(addr string) {
 		}
 	}
 	leader, rank := w.view.leader, 0
-	i := slices.IndexFunc(w.view.state.Nodes, func(n Node) bool { return n.ID == leader && w.view.addrOfNode(n) == addr })
+	i := slices.IndexFunc(w.view.state.Nodes, func(n Node) bool {
+		return n.ID == leader && w.view.addrOfNode(n) == addr
+	})
 	if i >= 0 {
 		for _, n := range w.view.state.Nodes {
 			if n.ID != leader && n.ID < w.view.id {

@@ -8,10 +8,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Formats of brokers are not part of the State, because older controllers would refuse such events. Each controller learns them from
-// heartbeats.
+// Formats of brokers are not part of the State, because older controllers would refuse such events. Each controller
+// learns them from heartbeats.
 
-// formatsOf returns the formats that the present process of a broker has reported. Both are 0 if this controller has not heard of it.
+// formatsOf returns the formats that the present process of a broker has reported. Both are 0 if this controller has
+// not heard of it.
 func (l *Liveness) formatsOf(g *Group, r *Replica) protocol.Formats {
 	c := l.brokers[brokerKey{g.Name, r.ID}]
 	if c == nil || c.assumed || c.Registration != r.Registration {
@@ -20,12 +21,13 @@ func (l *Liveness) formatsOf(g *Group, r *Replica) protocol.Formats {
 	return protocol.Formats{Format: dataformat.Reported(c.Format), StoredFormat: dataformat.Reported(c.StoredFormat)}
 }
 
-// checkFormat returns an error if a broker that reports a format must not join a group, because a member has stored a higher one. A
-// controller that has just started may not know this. Then the master refuses the broker.
+// checkFormat returns an error if a broker that reports a format must not join a group, because a member has stored a
+// higher one. A controller that has just started may not know this. Then the master refuses the broker.
 func (v *view) checkFormat(group string, reported int) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if err := dataformat.CheckMember(dataformat.Reported(reported), v.state.Format); err != nil && reported != 0 { // the master refuses the others
+	// the master refuses the others
+	if err := dataformat.CheckMember(dataformat.Reported(reported), v.state.Format); err != nil && reported != 0 {
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
 	}
 	g := v.state.Group(group)
@@ -33,7 +35,8 @@ func (v *view) checkFormat(group string, reported int) error {
 		return nil
 	}
 	for _, r := range g.Replicas {
-		if err := dataformat.CheckMember(dataformat.Reported(reported), v.live.formatsOf(g, r).StoredFormat); err != nil {
+		if err := dataformat.CheckMember(dataformat.Reported(reported),
+			v.live.formatsOf(g, r).StoredFormat); err != nil {
 			return protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
 		}
 	}

@@ -57,9 +57,11 @@ func (f *forwarder) ofThisCluster(handle router.HandlerFunc) router.HandlerFunc 
 
 var errBusy = &protocol.Error{Code: protocol.SystemBusy, Remark: "too many requests wait for the controller"}
 
-// atLeader returns a handler that runs on the goroutine of consensus if this controller is the leader. Other controllers
-// forward the request to the leader.
-func (f *forwarder) atLeader(handle func(x *remoting.Exchange, done func(*remoting.Command, error))) router.HandlerFunc {
+// atLeader returns a handler that runs on the goroutine of consensus if this controller is the leader. Other
+// controllers forward the request to the leader.
+func (f *forwarder) atLeader(
+	handle func(x *remoting.Exchange, done func(*remoting.Command, error)),
+) router.HandlerFunc {
 	return f.answeredByLeader(func(x *remoting.Exchange) (*remoting.Command, error) {
 		x = x.Clone()
 		reply := x.ReplyTo()
@@ -73,12 +75,14 @@ func (f *forwarder) atLeader(handle func(x *remoting.Exchange, done func(*remoti
 	})
 }
 
-// answeredByLeader returns a handler that calls handle if this controller is the leader. Other controllers forward the request to the
-// leader. Queries do not use the goroutine of consensus: everybody can send them, and too many would delay messages of raft.
+// answeredByLeader returns a handler that calls handle if this controller is the leader. Other controllers forward the
+// request to the leader. Queries do not use the goroutine of consensus: everybody can send them, and too many would
+// delay messages of raft.
 func (f *forwarder) answeredByLeader(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		if x.Request.Size() > maxRequest {
-			return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the request has more than %d bytes", maxRequest)
+			return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the request has more than %d bytes",
+				maxRequest)
 		}
 		f.view.mu.Lock()
 		self, leader := f.view.isLeader, f.view.leaderAddrLocked()

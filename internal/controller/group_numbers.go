@@ -3,7 +3,8 @@
 
 package controller
 
-// GroupNumbers returns AssignedGroup.Number for all groups of the cluster. A group that a server has of its own has no number.
+// GroupNumbers returns AssignedGroup.Number for all groups of the cluster. A group that a server has of its own has no
+// number.
 func (c *Controller) GroupNumbers() map[string]int {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()

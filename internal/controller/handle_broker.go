@@ -42,16 +42,33 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 		reg.view.mu.Unlock()
 	}
 	previous := strings.FieldsFunc(q.PreviousInstances, func(r rune) bool { return r == ',' })
-	reg.proposer.propose(Event{Register: &Register{Cluster: q.ClusterName, Group: q.BrokerName, ID: reg.view.state.idFor(&q, previous), Addr: q.BrokerAddr,
-		Instance: q.Instance, Previous: previous, Suspect: q.Suspect, Epoch: q.Epoch, LogEnd: q.LogEnd, Server: q.Server, Groups: int(q.Groups), Lease: q.Lease}}, func(r Result) {
+	e := &Register{
+		Cluster:  q.ClusterName,
+		Group:    q.BrokerName,
+		ID:       reg.view.state.idFor(&q, previous),
+		Addr:     q.BrokerAddr,
+		Instance: q.Instance,
+		Previous: previous,
+		Suspect:  q.Suspect,
+		Epoch:    q.Epoch,
+		LogEnd:   q.LogEnd,
+		Server:   q.Server,
+		Groups:   int(q.Groups),
+		Lease:    q.Lease,
+	}
+	reg.proposer.propose(Event{Register: e}, func(r Result) {
 		h := &protocol.RegisterReplicaResponse{ClusterName: q.ClusterName, BrokerName: q.BrokerName}
 		resp := &remoting.Command{Header: header.Of(h)}
 		if r.Replica != nil && r.Replica.Registration > 0 {
-			h.BrokerID, h.Registration, h.Suspect, h.Since = r.Replica.ID, r.Replica.Registration, r.Replica.Suspect != "", r.Replica.Since
+			h.BrokerID = r.Replica.ID
+			h.Registration = r.Replica.Registration
+			h.Suspect = r.Replica.Suspect != ""
+			h.Since = r.Replica.Since
 		}
 		if isCode(r.Err, protocol.ControllerBrokerIDInvalid) {
 			reg.view.mu.Lock()
-			if !reg.view.live.Alive(time.Now(), r.Group, r.Replica) { // with it, the sender can replace the present process
+			// with it, the sender can replace the present process
+			if !reg.view.live.Alive(time.Now(), r.Group, r.Replica) {
 				h.Instance = r.Replica.Instance
 			}
 			reg.view.mu.Unlock()
@@ -60,8 +77,13 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 			h.MasterInfo, resp.Body = masterInfo(r.Group), syncStateSet(r.Group)
 			reg.view.mu.Lock()
 			reg.view.live.Heard(time.Now(), r.Group.Name, r.Replica.ID, Heartbeat{
-				Registration: r.Replica.Registration, Epoch: q.Epoch, LogEnd: q.LogEnd, Formats: q.Formats, Registering: true,
-				Priority: math.MaxInt32, // the default, until the first heartbeat. Otherwise the broker that registers last would be preferred
+				Registration: r.Replica.Registration,
+				Epoch:        q.Epoch,
+				LogEnd:       q.LogEnd,
+				Formats:      q.Formats,
+				Registering:  true,
+				// the default, until the first heartbeat. Otherwise the broker that registers last would be preferred
+				Priority: math.MaxInt32,
 			})
 			reg.view.mu.Unlock()
 		}
@@ -77,8 +99,15 @@ func (reg *registry) alterSyncStateSet(x *remoting.Exchange, done func(*remoting
 		done(nil, err)
 		return
 	}
-	reg.proposeSet(&Alter{Group: q.BrokerName, Master: q.MasterID, Epoch: q.MasterEpoch, InSync: set.Members, SetEpoch: set.Epoch,
-		Registrations: set.Registrations}, time.Now(), func(r Result) {
+	e := &Alter{
+		Group:         q.BrokerName,
+		Master:        q.MasterID,
+		Epoch:         q.MasterEpoch,
+		InSync:        set.Members,
+		SetEpoch:      set.Epoch,
+		Registrations: set.Registrations,
+	}
+	reg.proposeSet(e, time.Now(), func(r Result) {
 		h := &protocol.AlterSyncStateSetResponse{}
 		resp := &remoting.Command{Header: header.Of(h)}
 		if r.Group != nil && !isCode(r.Err, protocol.ControllerInvalidMaster, protocol.ControllerFencedMasterEpoch) {
@@ -113,8 +142,14 @@ func (reg *registry) applyBrokerID(x *remoting.Exchange, done func(*remoting.Com
 		done(nil, err)
 		return
 	}
-	reg.proposer.propose(Event{ApplyID: &ApplyID{Cluster: q.ClusterName, Group: q.BrokerName, ID: q.BrokerID, CheckCode: q.CheckCode}}, func(r Result) {
-		done(&remoting.Command{Header: header.Of(&protocol.ApplyBrokerIDResponse{ClusterName: q.ClusterName, BrokerName: q.BrokerName})}, r.Err)
+	reg.proposer.propose(Event{ApplyID: &ApplyID{
+		Cluster:   q.ClusterName,
+		Group:     q.BrokerName,
+		ID:        q.BrokerID,
+		CheckCode: q.CheckCode,
+	}}, func(r Result) {
+		h := &protocol.ApplyBrokerIDResponse{ClusterName: q.ClusterName, BrokerName: q.BrokerName}
+		done(&remoting.Command{Header: header.Of(h)}, r.Err)
 	})
 }
 
@@ -132,7 +167,8 @@ func (reg *registry) cleanBrokerData(x *remoting.Exchange, done func(*remoting.C
 		}
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			done(nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata, "brokerControllerIdsToClean: %q is not a broker id", text))
+			done(nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
+				"brokerControllerIdsToClean: %q is not a broker id", text))
 			return
 		}
 		e.IDs = append(e.IDs, id)
@@ -149,7 +185,8 @@ func (reg *registry) cleanBrokerData(x *remoting.Exchange, done func(*remoting.C
 			if whole {
 				remedy = ": stop all brokers of the group first"
 			}
-			done(nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata, "Broker %s is still alive, clean up failure%s", g.Replicas[i].Addr, remedy))
+			done(nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
+				"Broker %s is still alive, clean up failure%s", g.Replicas[i].Addr, remedy))
 			return
 		}
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// electMaster serves 1002: a master resigns, an operator chooses another master, or a RocketMQ broker asks for an election.
+// electMaster serves 1002: a master resigns, an operator chooses another master, or a RocketMQ broker asks for an
+// election.
 func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Command, error)) {
 	var q protocol.ElectMasterRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
@@ -23,10 +24,12 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	}
 	g := el.view.state.Group(q.BrokerName)
 	if g == nil {
-		done(nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "Broker-set: %s hasn't been registered in controller", q.BrokerName))
+		done(nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered,
+			"Broker-set: %s hasn't been registered in controller", q.BrokerName))
 		return
 	}
-	if el.electing[g.Name] { // the response to the request of a master that resigns is the result: it asks several controllers at once
+	// the response to the request of a master that resigns is the result: it asks several controllers at once
+	if el.electing[g.Name] {
 		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
 		return
 	}
@@ -35,8 +38,10 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	e, err := el.electionFor(now, g, &q)
 	r, cause := el.requested[g.Name], el.resignationLocked(now, g, &q)
 	waited := q.Designate && r.To == q.BrokerID && x.Arrived.Before(r.until) && g.Epoch == r.Epoch+1
-	// The master may still acknowledge messages that the others lack, or have done so. Or it may still resign by itself.
-	early := e != nil && q.ResignedEpoch == 0 && !(el.view.live.EndLease(now, g) && el.view.live.CanReplace(now, g, e.Master) && el.askToResignLocked(now, g, e))
+	// The master may still acknowledge messages that the others lack, or have done so. Or it may still resign by
+	// itself.
+	early := e != nil && q.ResignedEpoch == 0 &&
+		!(el.view.live.EndLease(now, g) && el.view.live.CanReplace(now, g, e.Master) && el.askToResignLocked(now, g, e))
 	el.view.mu.Unlock()
 	if early {
 		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
@@ -64,7 +69,8 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	el.elect(e, reason, el.masterIsFaulty(g), func(r Result) { done(electionResponse(g), r.Err) })
 }
 
-// electionReason describes who has requested an election, for the log. asked: an administrator waits for the master to resign.
+// electionReason describes who has requested an election, for the log. asked: an administrator waits for the master to
+// resign.
 func electionReason(q *protocol.ElectMasterRequest, e *Elect, asked bool) string {
 	switch {
 	case q.ResignedEpoch != 0 && asked:
@@ -79,8 +85,8 @@ func electionReason(q *protocol.ElectMasterRequest, e *Elect, asked bool) string
 	return "a broker or an administrator has requested it"
 }
 
-// resignTime is how long a master has to resign before an administrator's request replaces it: until its next heartbeat, and until its followers
-// have all messages.
+// resignTime is how long a master has to resign before an administrator's request replaces it: until its next
+// heartbeat, and until its followers have all messages.
 const resignTime = 750 * time.Millisecond
 
 // requestedHandover is a switch that an administrator has requested.
@@ -89,8 +95,9 @@ type requestedHandover struct {
 	until time.Time // then the election takes place without the master
 }
 
-// askToResignLocked requests a handover from a running master, and reports whether the election may take place without it now. A master that
-// resigns first answers the messages that it has accepted. If it were replaced at once, their senders would not know whether they are stored.
+// askToResignLocked requests a handover from a running master, and reports whether the election may take place without
+// it now. A master that resigns first answers the messages that it has accepted. If it were replaced at once, their
+// senders would not know whether they are stored.
 func (el *elections) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
 	if master := g.Replica(g.Master); master == nil || e.Lossy || !el.view.live.Alive(now, g, master) {
 		return true
@@ -123,11 +130,13 @@ func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 		}
 		return e, err
 	case master != nil && el.view.live.Alive(now, g, master) && (!q.Designate || q.BrokerID == master.ID):
-		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "The old master %s is still alive", master.Addr)
+		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "The old master %s is still alive",
+			master.Addr)
 	case q.Designate:
 		r := g.Replica(q.BrokerID)
 		if r == nil || r.Registration == 0 || !el.view.live.Alive(now, g, r) {
-			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s does not run, or cannot be master", q.BrokerID, g.Name)
+			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
+				"broker %d of group %s does not run, or cannot be master", q.BrokerID, g.Name)
 		}
 		switch unhealthy := el.view.live.checkDesignated(now, g, r); {
 		case unhealthy != nil:
@@ -140,7 +149,8 @@ func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 		case q.Lossy:
 			return el.view.live.Force(now, g, r)
 		case !g.IsInSync(r.ID) || r.Suspect != "":
-			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s may lack acknowledged messages", q.BrokerID, g.Name)
+			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
+				"broker %d of group %s may lack acknowledged messages", q.BrokerID, g.Name)
 		}
 		e, err := el.choose(now, g, 0)
 		if err == nil {
@@ -159,11 +169,16 @@ func (el *elections) choose(now time.Time, g *Group, except int64) (*Elect, erro
 	return e, nil
 }
 
-// electionResponse returns the response to 1002. Its keys are quoted, because mqadmin cannot read the others (Java's controller has that fault).
+// electionResponse returns the response to 1002. Its keys are quoted, because mqadmin cannot read the others (Java's
+// controller has that fault).
 func electionResponse(g *Group) *remoting.Command {
 	info := masterInfo(g)
 	body := protocol.ElectMasterBody{
-		Group:        protocol.BrokerMemberGroup{BrokerAddrs: map[int64]string{}, BrokerName: g.Name, Cluster: g.Cluster},
+		Group: protocol.BrokerMemberGroup{
+			BrokerAddrs: map[int64]string{},
+			BrokerName:  g.Name,
+			Cluster:     g.Cluster,
+		},
 		SyncStateSet: append([]int64{}, g.InSync...),
 	}
 	for _, r := range g.Replicas {

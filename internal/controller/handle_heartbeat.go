@@ -18,8 +18,8 @@ type heartbeats struct {
 	elections *elections
 }
 
-// heartbeat serves 904. The response has the state of the group, so that a broker that has missed a notification learns it
-// soon. Each controller answers, because each may become leader.
+// heartbeat serves 904. The response has the state of the group, so that a broker that has missed a notification learns
+// it soon. Each controller answers, because each may become leader.
 func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error) {
 	var q protocol.BrokerHeartbeatRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
@@ -37,14 +37,24 @@ func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error)
 	}
 	switch {
 	case r == nil && hb.view.isLeader:
-		return nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "broker %d of group %s is not registered", *q.BrokerID, q.BrokerName)
+		return nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered,
+			"broker %d of group %s is not registered", *q.BrokerID, q.BrokerName)
 	case r == nil, q.Registration > r.Registration, q.Registration < r.Registration && !hb.view.isLeader:
 		return nil, errNotLeader // this controller may not know the registration yet
 	case q.Registration < r.Registration:
-		return nil, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d of group %s was started again at %s", r.ID, g.Name, r.Addr)
+		return nil, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d of group %s was started again at %s",
+			r.ID, g.Name, r.Addr)
 	}
-	h := Heartbeat{Registration: q.Registration, IsMaster: q.IsMaster, Full: q.Full, Health: q.HealthReport, Formats: q.Formats, SinceResponse: time.Duration(q.SinceResponse) * time.Millisecond}
-	h.Epoch, h.LogEnd, h.Confirmed, h.Priority = value(q.Epoch), value(q.MaxOffset), value(q.ConfirmOffset), value(q.ElectionPriority)
+	h := Heartbeat{
+		Registration:  q.Registration,
+		IsMaster:      q.IsMaster,
+		Full:          q.Full,
+		Health:        q.HealthReport,
+		Formats:       q.Formats,
+		SinceResponse: time.Duration(q.SinceResponse) * time.Millisecond,
+	}
+	h.Epoch, h.LogEnd, h.Confirmed, h.Priority = value(q.Epoch), value(q.MaxOffset), value(q.ConfirmOffset),
+		value(q.ElectionPriority)
 	if q.Registration == 0 {
 		h.Timeout = time.Duration(value(q.HeartbeatTimeoutMillis)) * time.Millisecond
 	}
@@ -78,8 +88,8 @@ func (hb *heartbeats) heartbeatResponseLocked(g *Group, id int64, extended bool)
 	return &remoting.Command{Header: header.Of(&h), Body: syncStateSetWith(g, registrations)}
 }
 
-// extendLease answers the heartbeat of a master that needs a lease, when it is certain that no other controller has become leader and
-// elected another master.
+// extendLease answers the heartbeat of a master that needs a lease, when it is certain that no other controller has
+// become leader and elected another master.
 func (hb *heartbeats) extendLease(x *remoting.Exchange, group string, id int64) error {
 	reply := x.ReplyTo()
 	accepted := hb.consensus.tryCall(func() {
@@ -87,7 +97,8 @@ func (hb *heartbeats) extendLease(x *remoting.Exchange, group string, id int64) 
 			resp := response(nil, errNotLeader)
 			hb.view.mu.Lock()
 			if g := hb.view.state.Group(group); g != nil {
-				resp = hb.heartbeatResponseLocked(g, id, leads && !hb.elections.electing[group] && hb.view.live.ExtendLease(time.Now(), g, id))
+				resp = hb.heartbeatResponseLocked(g, id,
+					leads && !hb.elections.electing[group] && hb.view.live.ExtendLease(time.Now(), g, id))
 			}
 			hb.view.mu.Unlock()
 			reply.Send(resp)

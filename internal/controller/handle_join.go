@@ -78,7 +78,12 @@ func (a *admissions) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 		defer a.view.mu.Unlock()
 		listed := slices.Contains(slices.Collect(maps.Values(a.view.listed)), q.NodeID)
 		return &remoting.Command{Header: header.Of(&protocol.ControllerJoinResponse{
-			NodeID: int64(a.view.id), HasData: a.cfg.HasData, Listed: listed, Format: dataformat.Current, Replicas: int32(a.cfg.Replicas), Groups: strings.Join(a.cfg.Stored, ";"),
+			NodeID:   int64(a.view.id),
+			HasData:  a.cfg.HasData,
+			Listed:   listed,
+			Format:   dataformat.Current,
+			Replicas: int32(a.cfg.Replicas),
+			Groups:   strings.Join(a.cfg.Stored, ";"),
 		})}, nil
 	}
 	return a.forwarder.atLeader(func(_ *remoting.Exchange, done func(*remoting.Command, error)) {
@@ -95,7 +100,11 @@ func (a *admissions) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 				switch {
 				case err != nil:
 					done(nil, err)
-				case !a.membership.admit(time.Now(), Node{ID: uint64(q.NodeID), Addr: q.Addr, NameServer: q.NameServer}):
+				case !a.membership.admit(time.Now(), Node{
+					ID:         uint64(q.NodeID),
+					Addr:       q.Addr,
+					NameServer: q.NameServer,
+				}):
 					done(nil, errJoining)
 				default:
 					done(&remoting.Command{Header: header.Of(&protocol.ControllerJoinResponse{
@@ -114,7 +123,8 @@ func (a *admissions) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 func isHostPort(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	n, numErr := strconv.Atoi(port)
-	return err == nil && numErr == nil && n > 0 && host != "" && len(addr) <= maxText && !strings.ContainsAny(host, " ;,")
+	return err == nil && numErr == nil && n > 0 && host != "" && len(addr) <= maxText &&
+		!strings.ContainsAny(host, " ;,")
 }
 
 var errJoining = errors.New("the server is being added to the cluster, ask again")
@@ -122,15 +132,16 @@ var errJoining = errors.New("the server is being added to the cluster, ask again
 // maxChecks limits how many servers that want to join are asked at the same time.
 const maxChecks = 32
 
-// CheckJoining returns an error unless the server that wants to join answers at its address, with its id, that it belongs to no
-// cluster. Otherwise any client could replace a member by a server that does not exist.
+// CheckJoining returns an error unless the server that wants to join answers at its address, with its id, that it
+// belongs to no cluster. Otherwise any client could replace a member by a server that does not exist.
 func CheckJoining(ctx context.Context, client *remoting.Client, q *protocol.ControllerJoinRequest) error {
 	h, err := identify(ctx, client, q.Addr, q.NodeID)
 	if err == nil && (h.Joined || h.NodeID != q.NodeID) {
 		err = errors.New("another server answers there")
 	}
 	if err != nil {
-		return protocol.Errorf(protocol.ControllerInvalidRequest, "the server that wants to join cannot be reached at its address %s: %v", q.Addr, err)
+		return protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the server that wants to join cannot be reached at its address %s: %v", q.Addr, err)
 	}
 	return nil
 }

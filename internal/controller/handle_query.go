@@ -40,7 +40,11 @@ func (qs *queries) replicaInfo(x *remoting.Exchange) (*remoting.Command, error) 
 func (qs *queries) metadata(*remoting.Exchange) (*remoting.Command, error) {
 	qs.view.mu.Lock()
 	defer qs.view.mu.Unlock()
-	m := &protocol.ControllerMetadata{Group: qs.view.clusterNameLocked(), LeaderAddr: qs.view.leaderAddrLocked(), IsLeader: qs.view.isLeader}
+	m := &protocol.ControllerMetadata{
+		Group:      qs.view.clusterNameLocked(),
+		LeaderAddr: qs.view.leaderAddrLocked(),
+		IsLeader:   qs.view.isLeader,
+	}
 	if m.LeaderAddr != "" {
 		m.LeaderID = nodeName(qs.view.leader)
 	}
@@ -58,7 +62,8 @@ func (qs *queries) syncStateData(x *remoting.Exchange) (*remoting.Command, error
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > maxReplicas {
-		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the request has %d broker names, more than %d cannot exist", len(names), maxReplicas)
+		return nil, protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the request has %d broker names, more than %d cannot exist", len(names), maxReplicas)
 	}
 	data := protocol.SyncStateData{Groups: map[string]protocol.GroupSyncState{}}
 	qs.view.mu.Lock()
@@ -73,13 +78,15 @@ func (qs *queries) syncStateData(x *remoting.Exchange) (*remoting.Command, error
 
 func (qs *queries) groupStateLocked(g *Group) protocol.GroupSyncState {
 	info := masterInfo(g)
-	s := protocol.GroupSyncState{InSync: []protocol.ReplicaState{}, NotInSync: []protocol.ReplicaState{}, MasterID: info.MasterID,
+	s := protocol.GroupSyncState{InSync: []protocol.ReplicaState{}, NotInSync: []protocol.ReplicaState{},
+		MasterID:   info.MasterID,
 		MasterAddr: info.MasterAddr, MasterEpoch: g.Epoch, SyncStateSetEpoch: g.SetEpoch}
 	for _, r := range g.Replicas {
 		now := time.Now()
 		last := qs.view.live.contactOf(now, g, r)
-		replica := protocol.ReplicaState{Alive: qs.view.live.Alive(now, g, r), BrokerAddr: r.Addr, BrokerID: r.ID, BrokerName: g.Name,
-			Epoch: last.Epoch, LogEnd: last.LogEnd, Suspect: r.Suspect}
+		replica := protocol.ReplicaState{Alive: qs.view.live.Alive(now, g, r), BrokerAddr: r.Addr, BrokerID: r.ID,
+			BrokerName: g.Name,
+			Epoch:      last.Epoch, LogEnd: last.LogEnd, Suspect: r.Suspect}
 		formats := qs.view.live.formatsOf(g, r)
 		replica.Format, replica.StoredFormat = formats.Format, formats.StoredFormat
 		if n := qs.view.state.ServerOf(r); n != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// removeServer serves 900103: it removes the brokers of a server that do not run, then the server. So the request can be repeated if it fails.
+// removeServer serves 900103: it removes the brokers of a server that do not run, then the server. So the request can
+// be repeated if it fails.
 // It responds when all are removed, also if the server was not in the cluster.
 func (ms *membership) removeServer(x *remoting.Exchange, done func(*remoting.Command, error)) {
 	var q protocol.RemoveServerRequest
@@ -27,14 +28,16 @@ func (ms *membership) removeServer(x *remoting.Exchange, done func(*remoting.Com
 	ms.removeStopped(q.Addr, time.Now(), done)
 }
 
-// removeStopped is removeServer for a request that arrived at the time began. It calls itself until the server is removed.
+// removeStopped is removeServer for a request that arrived at the time began. It calls itself until the server is
+// removed.
 func (ms *membership) removeStopped(addr string, began time.Time, done func(*remoting.Command, error)) {
 	again := func() {
 		time.AfterFunc(tick, func() { ms.consensus.call(func() { ms.removeStopped(addr, began, done) }) })
 	}
 	now, conf := time.Now(), ms.consensus.conf
 	i := ms.indexOfAddr(addr)
-	tooMany := len(conf.GetVotersOutgoing()) > 0 || len(conf.GetVoters()) > voters(len(ms.view.state.Nodes)) // see checkVoters
+	// see checkVoters
+	tooMany := len(conf.GetVotersOutgoing()) > 0 || len(conf.GetVoters()) > voters(len(ms.view.state.Nodes))
 	switch {
 	case !ms.consensus.self:
 		done(nil, errNotLeader)
@@ -43,14 +46,16 @@ func (ms *membership) removeStopped(addr string, began time.Time, done func(*rem
 		done(nil, nil)
 		return
 	case i < 0:
-	case now.Sub(ms.heard[ms.view.state.Nodes[i].ID]) < runningTimeout && !ms.isEmptied(&ms.view.state.Nodes[i]): // it may have been stopped just now
+	// it may have been stopped just now
+	case now.Sub(ms.heard[ms.view.state.Nodes[i].ID]) < runningTimeout && !ms.isEmptied(&ms.view.state.Nodes[i]):
 		if now.Sub(began) > 2*runningTimeout {
 			done(nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the server %s runs: stop it first", addr))
 			return
 		}
 	case !ms.isChanging(now):
 		if e := ms.stoppedBrokers(now, &ms.view.state.Nodes[i]); e != nil {
-			ms.log.Info("removing brokers of a server that is removed", "addr", addr, "group", e.Group, "broker_ids", e.IDs)
+			ms.log.Info("removing brokers of a server that is removed", "addr", addr, "group", e.Group, "broker_ids",
+				e.IDs)
 			ms.proposer.propose(Event{Remove: e}, func(r Result) {
 				if r.Err != nil {
 					done(nil, r.Err)
@@ -60,12 +65,14 @@ func (ms *membership) removeStopped(addr string, began time.Time, done func(*rem
 			})
 			return
 		}
-		ms.changeNodes(now, []*raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(ms.view.state.Nodes[i].ID)}})
+		ms.changeNodes(now, []*raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeRemoveNode.Enum(),
+			NodeId: new(ms.view.state.Nodes[i].ID)}})
 	}
 	again()
 }
 
-// stoppedBrokers returns the event that removes the brokers of a server that do not run from one of their groups; nil if there are none.
+// stoppedBrokers returns the event that removes the brokers of a server that do not run from one of their groups; nil
+// if there are none.
 func (ms *membership) stoppedBrokers(now time.Time, server *Node) *Remove {
 	ms.view.mu.Lock()
 	defer ms.view.mu.Unlock()
@@ -83,7 +90,8 @@ func (ms *membership) stoppedBrokers(now time.Time, server *Node) *Remove {
 	return nil
 }
 
-// isEmptied reports whether a server can be removed while it runs: its replicas were moved away, and others can elect a leader.
+// isEmptied reports whether a server can be removed while it runs: its replicas were moved away, and others can elect a
+// leader.
 func (ms *membership) isEmptied(n *Node) bool {
 	p, id := ms.view.state.Placement, nodeName(n.ID)
 	s := p.server(id)

@@ -26,7 +26,11 @@ func (qs *queries) clusterState(*remoting.Exchange) (*remoting.Command, error) {
 }
 
 func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
-	s := &protocol.ClusterState{Cluster: qs.view.clusterNameLocked(), Servers: []protocol.ServerState{}, Groups: []protocol.GroupState{}}
+	s := &protocol.ClusterState{
+		Cluster: qs.view.clusterNameLocked(),
+		Servers: []protocol.ServerState{},
+		Groups:  []protocol.GroupState{},
+	}
 	if qs.view.hasLeaderLocked() {
 		s.Leader = qs.view.leaderAddrLocked()
 	}
@@ -34,7 +38,12 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 	addrs := map[string]string{} // by id
 	for _, n := range qs.view.nodesLocked() {
 		addrs[nodeName(n.ID)] = n.Addr
-		server := protocol.ServerState{ID: nodeName(n.ID), Addr: n.Addr, Votes: slices.Contains(qs.view.voters, n.ID), OtherKey: qs.links.hasOtherKey(n.Addr)}
+		server := protocol.ServerState{
+			ID:       nodeName(n.ID),
+			Addr:     n.Addr,
+			Votes:    slices.Contains(qs.view.voters, n.ID),
+			OtherKey: qs.links.hasOtherKey(n.Addr),
+		}
 		if placed := qs.view.state.Placement.server(server.ID); placed != nil {
 			server.Rack = placed.Rack
 		}
@@ -42,16 +51,27 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 	}
 	slices.SortFunc(s.Servers, func(a, b protocol.ServerState) int { return cmp.Compare(a.Addr, b.Addr) })
 	for _, g := range qs.view.state.Groups {
-		group := protocol.GroupState{Name: g.Name, Cluster: g.Cluster, Epoch: g.Epoch, Brokers: []protocol.BrokerState{}}
+		group := protocol.GroupState{
+			Name:    g.Name,
+			Cluster: g.Cluster,
+			Epoch:   g.Epoch,
+			Brokers: []protocol.BrokerState{},
+		}
 		placed := qs.view.state.Placement.Group(g.Name)
 		for _, r := range g.Replicas {
 			runs := qs.view.live.Alive(now, g, r)
-			if next := g.successorOf(r); !runs && next != nil && (!g.IsInSync(r.ID) || qs.view.live.Alive(now, g, next)) {
+			if next := g.successorOf(r); !runs && next != nil &&
+				(!g.IsInSync(r.ID) || qs.view.live.Alive(now, g, next)) {
 				continue
 			}
 			group.Brokers = append(group.Brokers, protocol.BrokerState{
-				ID: r.ID, Addr: r.Addr, Server: addrs[r.Server], Master: r.ID == g.Master, InSync: g.IsInSync(r.ID) && r.Suspect == "", Runs: runs,
-				Move: moveOn(placed, r.Server),
+				ID:     r.ID,
+				Addr:   r.Addr,
+				Server: addrs[r.Server],
+				Master: r.ID == g.Master,
+				InSync: g.IsInSync(r.ID) && r.Suspect == "",
+				Runs:   runs,
+				Move:   moveOn(placed, r.Server),
 			})
 		}
 		s.Groups = append(s.Groups, group)
@@ -84,14 +104,20 @@ func moveOn(g *PlacedGroup, server string) string {
 
 // The label node_id is the name of the group, as in the metrics of brokers.
 var (
-	infoMetric      = prometheus.NewDesc("goddard_controller_cluster_info", "1, with the random id of the server's cluster. A mirror has the name of its source, but another id.", []string{"cluster_id"}, nil)
-	hasLeaderMetric = prometheus.NewDesc("goddard_controller_has_leader", "1 if the controller is the leader or has contact with it, otherwise 0.", []string{"cluster"}, nil)
+	infoMetric = prometheus.NewDesc("goddard_controller_cluster_info",
+		"1, with the random id of the server's cluster. A mirror has the name of its source, but another id.",
+		[]string{"cluster_id"}, nil)
+	hasLeaderMetric = prometheus.NewDesc("goddard_controller_has_leader",
+		"1 if the controller is the leader or has contact with it, otherwise 0.", []string{"cluster"}, nil)
 	hasMasterMetric = prometheus.NewDesc("goddard_controller_group_has_master",
-		"1 if the elected master of a broker group runs, otherwise 0. Served by the leader, and by controllers without one.", []string{"cluster", "node_id"}, nil)
+		"1 if the elected master of a broker group runs, otherwise 0. Served by the leader, "+
+			"and by controllers without one.", []string{"cluster", "node_id"}, nil)
 	impairedMetric = prometheus.NewDesc("goddard_controller_server_impaired",
-		"Exists while a server is impaired: the value that was measured last, in the unit of the cause. Served by the leader, and by controllers without one.", []string{"cluster", "server", "cause"}, nil)
+		"Exists while a server is impaired: the value that was measured last, in the unit of the cause. "+
+			"Served by the leader, and by controllers without one.", []string{"cluster", "server", "cause"}, nil)
 	brokersMetric = prometheus.NewDesc("goddard_controller_group_brokers",
-		"Brokers of a group by state: in_sync, behind (not while it moves), or down. Served by the leader, and by controllers without one.", []string{"cluster", "node_id", "state"}, nil)
+		"Brokers of a group by state: in_sync, behind (not while it moves), or down. Served by the leader, "+
+			"and by controllers without one.", []string{"cluster", "node_id", "state"}, nil)
 )
 
 // healthCollector is a prometheus.Collector of the state of the cluster.
@@ -129,7 +155,8 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 		return
 	}
 	for _, i := range s.Impaired {
-		out <- prometheus.MustNewConstMetric(impairedMetric, prometheus.GaugeValue, float64(i.Value), s.Cluster, i.Server, i.Cause)
+		out <- prometheus.MustNewConstMetric(impairedMetric, prometheus.GaugeValue, float64(i.Value), s.Cluster,
+			i.Server, i.Cause)
 	}
 	for _, g := range s.Groups {
 		flag(hasMasterMetric, g.HasMaster(), g.Cluster, g.Name)

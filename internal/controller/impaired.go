@@ -3,7 +3,8 @@
 
 package controller
 
-// What a controller does about impaired servers besides moving masters: it reports them, and gives up the lead if it is one of them.
+// What a controller does about impaired servers besides moving masters: it reports them, and gives up the lead if it is
+// one of them.
 
 import (
 	"cmp"
@@ -49,10 +50,12 @@ func (hg *healthGuard) judgeLocked(now time.Time) {
 		switch was := hg.reported[server]; {
 		case r.Impaired && !was:
 			hg.reported[server] = true
-			hg.log.Warn("a server is impaired, and gives up its masters: see 'goddard cluster describe'", "server", hg.view.impairmentLocked(server).Server, "cause", r.Cause, "value", r.Value, events.Health.Attr())
+			hg.log.Warn("a server is impaired, and gives up its masters: see 'goddard cluster describe'", "server",
+				hg.view.impairmentLocked(server).Server, "cause", r.Cause, "value", r.Value, events.Health.Attr())
 		case was && !r.Impaired:
 			delete(hg.reported, server)
-			hg.log.Info("a server is no longer impaired", "server", hg.view.impairmentLocked(server).Server, events.Health.Attr())
+			hg.log.Info("a server is no longer impaired", "server", hg.view.impairmentLocked(server).Server,
+				events.Health.Attr())
 		}
 	}
 }
@@ -62,7 +65,8 @@ func (c *Controller) HasSlowLink() bool {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()
 	r := c.view.live.verdict[nodeName(c.view.id)]
-	return r.Impaired && slices.Contains([]health.Cause{health.SlowNetwork, health.SlowMaster, health.SlowFollower}, r.Cause)
+	return r.Impaired && slices.Contains([]health.Cause{health.SlowNetwork, health.SlowMaster, health.SlowFollower},
+		r.Cause)
 }
 
 // impairmentsLocked describes all impaired servers.
@@ -73,13 +77,19 @@ func (v *view) impairmentsLocked() (list []protocol.Impairment) {
 		}
 	}
 	slices.SortFunc(list, func(a, b protocol.Impairment) int { return cmp.Compare(a.Server, b.Server) })
-	return slices.CompactFunc(list, func(a, b protocol.Impairment) bool { return a.Server == b.Server }) // one has moved to the address of a lost one
+	// one has moved to the address of a lost one
+	return slices.CompactFunc(list, func(a, b protocol.Impairment) bool { return a.Server == b.Server })
 }
 
 // impairmentLocked describes a server, given as by serverOf.
 func (v *view) impairmentLocked(server string) protocol.Impairment {
 	record := v.live.verdict[server]
-	out := protocol.Impairment{Cause: string(record.Cause), Value: record.Value, Probation: record.OnProbation(), Brokers: []string{}}
+	out := protocol.Impairment{
+		Cause:     string(record.Cause),
+		Value:     record.Value,
+		Probation: record.OnProbation(),
+		Brokers:   []string{},
+	}
 	for _, n := range v.state.Nodes {
 		if nodeName(n.ID) == server {
 			out.Server = v.addrOfNode(n)
@@ -95,11 +105,12 @@ func (v *view) impairmentLocked(server string) protocol.Impairment {
 	return out
 }
 
-// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, which takes up to 0.5 s.
+// transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, which
+// takes up to 0.5 s.
 const transferPause = 3 * time.Second
 
-// checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It reports whether this
-// controller can tell which brokers have failed.
+// checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It
+// reports whether this controller can tell which brokers have failed.
 func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
 	hg.view.mu.Lock()
 	defer hg.view.mu.Unlock()
@@ -120,34 +131,39 @@ func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
 			next, longest = id, p.Match
 		}
 	})
-	if next != 0 && others > len(hg.view.voters)/2 { // otherwise the election, and each event after it, would wait for this server anyway
+	// otherwise the election, and each event after it, would wait for this server anyway
+	if next != 0 && others > len(hg.view.voters)/2 {
 		hg.transferred = now
-		hg.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to", hg.outbox.addrOf(next), events.Leader.Attr())
+		hg.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to",
+			hg.outbox.addrOf(next), events.Leader.Attr())
 		hg.consensus.node.TransferLeader(next)
 	}
 	return trust
 }
 
-// takesLeadLocked reports whether a server is healthy, and none of its brokers is of a release that ignores a transfer of the lead.
+// takesLeadLocked reports whether a server is healthy, and none of its brokers is of a release that ignores a transfer
+// of the lead.
 func (hg *healthGuard) takesLeadLocked(now time.Time, server string) bool {
 	record := hg.view.live.verdict[server]
 	return !record.Impaired && !record.Disabled() && !slices.ContainsFunc(hg.view.state.Groups, func(g *Group) bool {
 		return slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
-			return r.Server == server && hg.view.live.runs(now, g, r) && !hg.view.live.contactOf(now, g, r).Health.Measured
+			return r.Server == server && hg.view.live.runs(now, g, r) &&
+				!hg.view.live.contactOf(now, g, r).Health.Measured
 		})
 	})
 }
 
-// An impaired leader has ignoreAfter to pass on the lead. The other voters may be unable to elect one of them, so they ignore it only until
-// ignoreUntil, and try again after ignorePause.
+// An impaired leader has ignoreAfter to pass on the lead. The other voters may be unable to elect one of them, so they
+// ignore it only until ignoreUntil, and try again after ignorePause.
 const (
 	ignoreAfter = 500 * time.Millisecond
 	ignoreUntil = 6 * time.Second
 	ignorePause = 30 * time.Second
 )
 
-// ignores reports whether a message is from an impaired leader that the other voters can do without. They then elect another one. A
-// transfer of the lead needs round trips, which a full link does not allow, while the heartbeats in its queue prevent an election.
+// ignores reports whether a message is from an impaired leader that the other voters can do without. They then elect
+// another one. A transfer of the lead needs round trips, which a full link does not allow, while the heartbeats in its
+// queue prevent an election.
 func (hg *healthGuard) ignores(now time.Time, m *raftpb.Message) bool {
 	if t := m.GetType(); t != raftpb.MsgHeartbeat && t != raftpb.MsgApp {
 		return false
@@ -161,7 +177,9 @@ func (hg *healthGuard) ignores(now time.Time, m *raftpb.Message) bool {
 	for _, id := range hg.view.voters {
 		server := nodeName(id)
 		runs := id == hg.view.id || slices.ContainsFunc(hg.view.state.Groups, func(g *Group) bool {
-			return slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Server == server && hg.view.live.runs(now, g, r) })
+			return slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
+				return r.Server == server && hg.view.live.runs(now, g, r)
+			})
 		})
 		if runs && hg.takesLeadLocked(now, server) {
 			others++

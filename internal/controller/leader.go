@@ -79,8 +79,8 @@ func (d *driver) tick(now time.Time) {
 	d.membership.checkVoters(now)
 }
 
-// reportAfter is how long there is no leader, or no master can be elected, before this is reported: servers that are stopped or started
-// together are without them for a moment.
+// reportAfter is how long there is no leader, or no master can be elected, before this is reported: servers that are
+// stopped or started together are without them for a moment.
 const reportAfter = 2 * time.Second
 
 // leaderWatch logs when this controller has been without a leader for some time, and when it has one again. It belongs
@@ -108,7 +108,10 @@ func (w *leaderWatch) checkLeader(now time.Time, leader uint64) {
 		for _, n := range w.view.state.Nodes {
 			addrs = append(addrs, w.view.addrOfNode(n))
 		}
-		w.log.Warn("this controller reaches no leader, so it cannot elect masters, and its brokers may refuse messages: most of the controllers must run and reach each "+
-			"other. If their addresses have changed, start them with the new ones in --join. If most are lost for good, see 'goddard cluster recover --help'", "controllers", addrs, events.Leader.Attr())
+		w.log.Warn("this controller reaches no leader, so it cannot elect masters, "+
+			"and its brokers may refuse messages: most of the controllers must run and reach each "+
+			"other. If their addresses have changed, start them with the new ones in --join. "+
+			"If most are lost for good, see 'goddard cluster recover --help'", "controllers", addrs,
+			events.Leader.Attr())
 	}
 }

@@ -15,95 +15,145 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Timeouts of brokers. A lower masterTimeout would cause needless switches when a machine is overloaded; each costs about
-// 0.1 s without writes.
+// These constants set the timing of failovers.
 const (
-	HeartbeatInterval = 250 * time.Millisecond  // of brokers
-	masterTimeout     = 1250 * time.Millisecond // without a heartbeat
-	becomeTimeout     = 4 * time.Second         // for an elected broker to become master, or for a master to resign (3 s with a lease)
-	firstElectionWait = 3 * time.Second         // for further brokers of a new group
-	latePause         = 250 * time.Millisecond  // of this process, after which it cannot judge others
+	// HeartbeatInterval is the time between two heartbeats of a broker.
+	HeartbeatInterval = 250 * time.Millisecond
+	// masterTimeout is the time without a heartbeat after which a broker counts as failed. A lower value would cause
+	// needless switches of the master on an overloaded machine. Each switch stops writes for about 0.1 s.
+	masterTimeout = 1250 * time.Millisecond
+	// becomeTimeout is the time that an elected broker has to become the master. It also covers the time that a master
+	// needs to resign, which is 3 s with a lease.
+	becomeTimeout = 4 * time.Second
+	// firstElectionWait is how long the first election of a new group waits for more brokers to register.
+	firstElectionWait = 3 * time.Second
+	// latePause is the shortest pause of this process after which it cannot tell whether brokers have failed.
+	latePause = 250 * time.Millisecond
 )
 
 // Heartbeat is what a broker reports about itself.
 type Heartbeat struct {
-	Registration  int64
-	Epoch         int32
-	IsMaster      bool // of Epoch
-	LogEnd        int64
-	Confirmed     int64         // end of the messages that consumers can read
-	Priority      int32         // the lowest is preferred as master
-	Full          bool          // it cannot accept messages as master, mostly because its disk is full
-	SinceResponse time.Duration // since the broker has received a response from this controller
-	Timeout       time.Duration // of a RocketMQ broker; 0: masterTimeout
-	Registering   bool          // this stands for a registration: the broker may not have saved its id yet, and would get another id after a crash
-	Health        health.Report
+	Registration int64
+	Epoch        int32
+	// IsMaster is true if the broker acts as the master in Epoch.
+	IsMaster bool
+	LogEnd   int64
+	// Confirmed is the offset in the log up to which consumers can read messages.
+	Confirmed int64
+	// Priority ranks the brokers in an election. The lowest value is preferred.
+	Priority int32
+	// Full is true if the broker could not accept messages as the master, usually because its disk is full.
+	Full bool
+	// SinceResponse is the time since the broker last received a response from this controller.
+	SinceResponse time.Duration
+	// Timeout is the heartbeat timeout that a RocketMQ broker asks for. 0 means masterTimeout.
+	Timeout time.Duration
+	// Registering is true if this value stands for a registration, and not for a real heartbeat. The broker may not
+	// have saved its id yet, and would get another id after a crash.
+	Registering bool
+	Health      health.Report
 	protocol.Formats
 }
 
-// Liveness stores when each broker was last heard of, and decides when a group needs another master. Each voter has one,
-// because brokers send heartbeats to all of them. So a new leader knows for how long each broker has been silent. The time
-// is a parameter of all methods.
+// Liveness stores the last heartbeat of each broker, and decides when a group needs another master. Every controller
+// has its own Liveness, and brokers send heartbeats to all controllers. A new leader therefore knows for how long each
+// broker has been silent. No method reads the clock: the caller passes the time.
 type Liveness struct {
 	brokers map[brokerKey]*contact
-	groups  map[string]*groupTime
-	last    time.Time // of the last Check
-	began   time.Time // since then this controller has responded without a pause
+	// groups holds the timers of each group. The key is the name of the group.
+	groups map[string]*groupTime
+	// last is the time of the last call of Check.
+	last time.Time
+	// began is the time since which this controller has run without a pause.
+	began time.Time
 
-	masters    map[string]int          // number of groups whose master runs on a server, see Spread
-	copying    map[string]bool         // ids of the servers with a broker that runs, but is not in sync; likewise
-	successors map[brokerKey]time.Time // since when Spread has wanted a broker as the master
+	// masters counts the masters on each server. The key is the result of serverOf. Spread renews the counts.
+	masters map[string]int
+	// copying holds the ids of the servers with a broker that runs, but is not in sync. Spread renews the set.
+	copying map[string]bool
+	// successors holds, for each broker that would be a better master, the time since which that has been so. See
+	// Spread.
+	successors map[brokerKey]time.Time
 
-	verdict health.Verdict // by serverOf, see Judge
-	judged  time.Time
-	lone    map[string]*loneMaster // by group, see Keep
+	// verdict holds the health of each server. The key is the result of serverOf.
+	verdict health.Verdict
+	// judged is the time at which Judge last renewed verdict.
+	judged time.Time
+	// lone holds the requests of masters to continue without followers, see Keep. The key is the name of the group.
+	lone map[string]*loneMaster
 
-	placement *Placement              // see Place
-	placed    map[string]*PlacedGroup // its groups by name
+	// placement is the last argument of Place. It may be nil.
+	placement *Placement
+	// placed holds the groups of placement. The key is the name of the group.
+	placed map[string]*PlacedGroup
 }
 
+// brokerKey identifies a broker by the name of its group and by its id in that group.
 type brokerKey struct {
 	group string
 	id    int64
 }
 
-// contact is what is known of a broker process.
+// contact is what this controller knows about the present process of a broker.
 type contact struct {
 	Heartbeat
-	heard    time.Time
-	answered time.Time // when the heartbeat arrived. Unlike heard, it does not change later
-	sent     time.Time // the heartbeat was sent then or later; zero: unknown
-	assumed  bool      // nothing was received yet: heard is when this controller began to wait
-	ended    time.Time // then the process had ended: its port refuses connections; zero: it has not
-	stopped  bool      // it has announced that it stops
+	// heard is the time from which the heartbeat timeout counts. Restart moves it forward.
+	heard time.Time
+	// answered is the time at which the last heartbeat arrived. Unlike heard, it is never moved.
+	answered time.Time
+	// sent is the earliest time at which the broker can have sent the last heartbeat. It is zero if that is unknown.
+	sent time.Time
+	// assumed is true if no heartbeat has arrived yet. heard is then the time at which this controller began to wait.
+	assumed bool
+	// ended is the time at which the broker's port refused a connection, which shows that the process has ended. It is
+	// zero until then.
+	ended time.Time
+	// stopped is true if the broker has announced that it is shutting down.
+	stopped bool
 }
 
-// groupTime contains the times at which a group was first seen in its present epoch.
+// groupTime holds the timers of a group. They begin again whenever the epoch or the master changes.
 type groupTime struct {
 	epoch  int32
 	master int64
-	since  time.Time // or when the master was last known to act as such
+	// since is the time at which the master last reported that it acts as the master. Until the first such report, it
+	// is the time at which this controller first saw the epoch.
+	since time.Time
 
-	began  time.Time   // the times of leases are counted from here
-	lease  lease.Lease // of the master
-	ending lease.Lease // the lease is not extended until then, because another master is to be elected
+	// began is the time from which lease and ending are measured.
+	began time.Time
+	// lease is the lease that the leader has granted to the master.
+	lease lease.Lease
+	// ending is valid while the master's lease must not be extended, because another master is to be elected.
+	ending lease.Lease
 
-	fittest time.Time // when there was no healthier broker than the master
-	relief  *Handover // the last result of relieve
+	// fittest is the last time at which no follower was healthier than the master.
+	fittest time.Time
+	// relief is the last result of relieve: the switch to a healthier master, or nil.
+	relief *Handover
 }
 
 // NewLiveness returns a Liveness that has not heard of any broker.
 func NewLiveness() *Liveness {
-	return &Liveness{brokers: map[brokerKey]*contact{}, groups: map[string]*groupTime{}, masters: map[string]int{}, copying: map[string]bool{}, successors: map[brokerKey]time.Time{}, lone: map[string]*loneMaster{}}
+	return &Liveness{
+		brokers:    map[brokerKey]*contact{},
+		groups:     map[string]*groupTime{},
+		masters:    map[string]int{},
+		copying:    map[string]bool{},
+		successors: map[brokerKey]time.Time{},
+		lone:       map[string]*loneMaster{},
+	}
 }
 
-// Heard stores a heartbeat of the registered process. A registration counts as one.
+// Heard stores a heartbeat of the registered process of a broker. A registration also counts as a heartbeat.
 func (l *Liveness) Heard(now time.Time, group string, id int64, h Heartbeat) {
 	key := brokerKey{group, id}
 	c := &contact{Heartbeat: h, heard: now, answered: now}
 	if last := l.brokers[key]; last != nil && last.Registration == h.Registration && !last.answered.IsZero() {
-		// It was sent SinceResponse after the response to the last one has arrived. If that is in the future, the response was lost.
-		if c.sent = last.answered.Add(h.SinceResponse); c.sent.After(now) {
+		// The broker sent this heartbeat SinceResponse after it received the response to the previous heartbeat. If the
+		// sum lies in the future, that response was lost, and the earlier estimate still holds.
+		c.sent = last.answered.Add(h.SinceResponse)
+		if c.sent.After(now) {
 			c.sent = last.sent
 		}
 		c.stopped = last.stopped
@@ -111,8 +161,9 @@ func (l *Liveness) Heard(now time.Time, group string, id int64, h Heartbeat) {
 	l.brokers[key] = c
 }
 
-// LostData returns why a broker that registers with the given end of its log must have lost confirmed messages, or "". This detects a
-// backup of the disk that was made while the last registered process ran.
+// LostData checks whether a broker that registers has lost confirmed messages. It returns the reason if the broker's
+// log, which ends at logEnd, is too short, and otherwise "". This detects a broker that was restored from a backup that
+// was made while its last registered process ran.
 func (l *Liveness) LostData(group string, id, logEnd int64) string {
 	if c := l.brokers[brokerKey{group, id}]; c != nil && c.Confirmed > logEnd {
 		return fmt.Sprintf("its log ends at %d, but messages up to %d were confirmed", logEnd, c.Confirmed)
@@ -120,38 +171,45 @@ func (l *Liveness) LostData(group string, id, logEnd int64) string {
 	return ""
 }
 
-// Ended stores that the process of a broker has ended.
+// Ended records that the process of a broker has ended.
 func (l *Liveness) Ended(now time.Time, group string, id, registration int64) {
 	if c := l.brokers[brokerKey{group, id}]; c != nil && c.Registration == registration {
 		c.ended = now
 	}
 }
 
-// Stops stores that the process of a broker is about to end, because somebody stops it.
+// Stops records that a broker has announced that it is shutting down.
 func (l *Liveness) Stops(now time.Time, g *Group, r *Replica) { l.contactOf(now, g, r).stopped = true }
 
-// contactOf returns what is known of a broker. A broker that was never heard of counts from now on.
+// contactOf returns what is known about the present process of a broker. If that process has not been heard of, its
+// heartbeat timeout begins now.
 func (l *Liveness) contactOf(now time.Time, g *Group, r *Replica) *contact {
 	key := brokerKey{g.Name, r.ID}
 	c := l.brokers[key]
-	if c == nil || c.Registration != r.Registration { // of an earlier process, or of a group that was removed
-		c = &contact{Heartbeat: Heartbeat{Registration: r.Registration, Epoch: r.Epoch, LogEnd: r.LogEnd}, heard: now, assumed: true}
+	// An entry with another registration number belongs to an earlier process, or to a group that was removed.
+	if c == nil || c.Registration != r.Registration {
+		c = &contact{
+			Heartbeat: Heartbeat{Registration: r.Registration, Epoch: r.Epoch, LogEnd: r.LogEnd},
+			heard:     now,
+			assumed:   true,
+		}
 		l.brokers[key] = c
 	}
 	return c
 }
 
-// Alive reports whether a broker runs and communicates.
+// Alive reports whether a broker counts as running: its heartbeats arrive in time, and it receives the responses.
 func (l *Liveness) Alive(now time.Time, g *Group, r *Replica) bool { return l.fault(now, g, r) == "" }
 
-// fault returns why a broker counts as failed, or "".
+// fault returns the reason why a broker counts as failed, or "" if the broker is alive.
 func (l *Liveness) fault(now time.Time, g *Group, r *Replica) string {
 	c := l.contactOf(now, g, r)
 	timeout := cmp.Or(c.Timeout, masterTimeout)
 	switch silent := now.Sub(c.heard); {
 	case !c.ended.IsZero():
 		return "its process has ended"
-	case silent > timeout: // the text must not change with the time, because each new one is logged
+	case silent > timeout:
+		// The text must not contain the measured time, because every new text is logged.
 		return fmt.Sprintf("no heartbeat for more than %d ms", timeout.Milliseconds())
 	case c.SinceResponse > timeout && now.Sub(l.began) > timeout:
 		return fmt.Sprintf("it has received no response for more than %d ms", timeout.Milliseconds())
@@ -159,8 +217,9 @@ func (l *Liveness) fault(now time.Time, g *Group, r *Replica) string {
 	return ""
 }
 
-// Check prepares a round of NeedsMaster. It must be called regularly. If it is late, this process was paused, and has neither read nor
-// answered the heartbeats that arrived. Then all timeouts begin again.
+// Check detects pauses of this process. It must be called once per interval, before NeedsMaster. A late call means that
+// the process was paused, and has neither read nor answered the heartbeats that arrived. Check then restarts all
+// timeouts.
 func (l *Liveness) Check(now time.Time, interval time.Duration) {
 	if now.Sub(l.last) > interval+latePause {
 		l.Restart(now)
@@ -168,7 +227,7 @@ func (l *Liveness) Check(now time.Time, interval time.Duration) {
 	l.last = now
 }
 
-// Restart begins all timeouts again.
+// Restart restarts all timeouts, as if every broker had just sent a heartbeat.
 func (l *Liveness) Restart(now time.Time) {
 	for _, c := range l.brokers {
 		c.heard = now
@@ -181,10 +240,12 @@ func (l *Liveness) Restart(now time.Time) {
 	l.began = now
 }
 
-// Leads begins to observe all groups again, because this controller has become leader. The last one may have extended leases until now.
+// Leads resets the timers of all groups. It is called when the leader has changed, because the previous leader may have
+// extended the leases of masters until now.
 func (l *Liveness) Leads() { clear(l.groups) }
 
-// timeOf returns the times of the present master of a group.
+// timeOf returns the timers of a group. If the epoch or the master has changed, it starts new timers, and assumes that
+// the master has just been granted a lease.
 func (l *Liveness) timeOf(now time.Time, g *Group) *groupTime {
 	t := l.groups[g.Name]
 	if t == nil || t.epoch != g.Epoch || t.master != g.Master {
@@ -195,8 +256,8 @@ func (l *Liveness) timeOf(now time.Time, g *Group) *groupTime {
 	return t
 }
 
-// ExtendLease extends the lease of a broker whose heartbeat is answered now. It returns false if the broker is not the master, or if another
-// one is to be elected.
+// ExtendLease extends the lease of a broker whose heartbeat is being answered. It returns false if the broker is not
+// the master, or if another master is to be elected.
 func (l *Liveness) ExtendLease(now time.Time, g *Group, id int64) bool {
 	t := l.timeOf(now, g)
 	at := now.Sub(t.began)
@@ -207,8 +268,9 @@ func (l *Liveness) ExtendLease(now time.Time, g *Group, id int64) bool {
 	return true
 }
 
-// EndLease reports whether the lease of the master of a group has ended, so that another one can be elected. If not, it is not extended
-// any longer, and the caller has to call EndLease again within lease.Granted.
+// EndLease reports whether the lease of a group's master has ended, so that another master can be elected. It also
+// keeps the lease from being extended for a while. After the result false, the caller must call EndLease again within
+// lease.Granted.
 func (l *Liveness) EndLease(now time.Time, g *Group) bool {
 	master := g.Replica(g.Master)
 	if master == nil || !master.Lease || !l.contactOf(now, g, master).ended.IsZero() {
@@ -220,39 +282,47 @@ func (l *Liveness) EndLease(now time.Time, g *Group) bool {
 	return !t.lease.Valid(at)
 }
 
-// KnowsLogEnds reports whether all live members of the in-sync set have said how long their logs are after the master has acknowledged its last
-// message. It is called when EndLease has returned true. With a lease, the master acknowledges messages that some of them lack, and the one with
-// the longest log has to be elected.
+// KnowsLogEnds reports whether the length of each candidate's log is known. That is so when all live members of the
+// in-sync set have sent a heartbeat after the old master acknowledged its last message. A master with a lease
+// acknowledges messages that some members lack, so the member with the longest log has to be elected. The caller must
+// wait until EndLease has returned true.
 func (l *Liveness) KnowsLogEnds(now time.Time, g *Group) bool {
 	t := l.timeOf(now, g)
-	last := t.began // its process was restarted
+	// last is the latest time at which the old master can have acknowledged a message. If the group has no master, the
+	// master's process was restarted before the timers began.
+	last := t.began
 	if master := g.Replica(g.Master); master != nil {
-		if last = l.contactOf(now, g, master).ended; last.IsZero() {
+		last = l.contactOf(now, g, master).ended
+		if last.IsZero() {
 			last = t.began.Add(t.lease.End())
 		}
 	}
 	return !slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
-		return r.Lease && r.ID != g.Master && g.IsInSync(r.ID) && r.Suspect == "" && l.Alive(now, g, r) && !l.contactOf(now, g, r).sent.After(last)
+		return r.Lease && r.ID != g.Master && g.IsInSync(r.ID) && r.Suspect == "" && l.Alive(now, g, r) &&
+			!l.contactOf(now, g, r).sent.After(last)
 	})
 }
 
-// CanReplace reports whether a broker has everything that the present master, which runs, has acknowledged with its lease. It is called when
-// EndLease has returned true.
+// CanReplace reports whether the broker with the given id has every message that the running master has acknowledged
+// under its lease. The caller must wait until EndLease has returned true.
 func (l *Liveness) CanReplace(now time.Time, g *Group, id int64) bool {
 	master := g.Replica(g.Master)
 	if master == nil || !master.Lease || !l.Alive(now, g, master) {
 		return true
 	}
-	t, old := l.timeOf(now, g), l.contactOf(now, g, master)
+	t := l.timeOf(now, g)
+	old := l.contactOf(now, g, master)
 	return old.sent.After(t.began.Add(t.lease.End())) && l.contactOf(now, g, g.Replica(id)).LogEnd >= old.Confirmed
 }
 
-// NeedsMaster returns why a group needs an election, or "", and a broker that should not be elected, 0 if there is none. nodes is
-// the number of servers that may have a broker of the group.
+// NeedsMaster returns the reason why a group needs an election, or "" if it needs none. except is the id of a broker
+// that should not be elected, or 0. nodes is the number of servers that may have a broker of the group.
 func (l *Liveness) NeedsMaster(now time.Time, g *Group, nodes int) (why string, except int64) {
 	t := l.timeOf(now, g)
 	if g.Epoch == 0 {
-		registering := slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return l.contactOf(now, g, r).Registering })
+		registering := slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
+			return l.contactOf(now, g, r).Registering
+		})
 		if (len(g.Replicas) < nodes || registering) && now.Sub(t.since) < firstElectionWait {
 			return "", 0
 		}
@@ -280,31 +350,36 @@ func (l *Liveness) NeedsMaster(now time.Time, g *Group, nodes int) (why string, 
 	return "", 0
 }
 
-// ElectionError says why no broker can be elected.
+// ElectionError is the error if no broker of a group can be elected.
 type ElectionError struct {
-	Group   string
-	Why     string
-	Stopped bool // the only broker of the group was stopped: this is no fault
+	Group string
+	Why   string
+	// Stopped is true if the group has only one broker, and that broker was shut down. This is not a fault.
+	Stopped bool
 }
 
+// Error returns the name of the group and the reason.
 func (e *ElectionError) Error() string {
 	return fmt.Sprintf("no master can be elected in group %s: %s", e.Group, e.Why)
 }
 
-// Elect is like Choose, but elects except if there is no other candidate: in a new epoch, it may succeed.
+// Elect is like Choose, but falls back to the broker except if there is no other candidate. That broker has failed to
+// become the master, but may succeed in a new epoch.
 func (l *Liveness) Elect(now time.Time, g *Group, except int64) (*Elect, error) {
 	e, err := l.Choose(now, g, except)
 	if err != nil && except != 0 {
 		e, err = l.Choose(now, g, 0)
 	}
 	if err == nil {
-		l.masters[serverOf(g.Replica(e.Master))]++ // for other groups that need a master now
+		// Count the new master at once, because other groups may need a master in the same round.
+		l.masters[serverOf(g.Replica(e.Master))]++
 	}
 	return e, err
 }
 
-// Choose returns the election of the best master for a group: a live member of the in-sync set. except is a broker that must
-// not be elected, 0: none. The other live members stay in the in-sync set, see startingSet. The error is an *ElectionError.
+// Choose returns the event that elects the best live member of the in-sync set as the master. except is the id of a
+// broker that must not be elected, or 0. startingSet decides which of the other live members stay in the in-sync set.
+// The error is an *ElectionError.
 func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error) {
 	if g.Epoch == 0 {
 		return l.chooseFirst(now, g)
@@ -317,7 +392,9 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 		case r.Suspect == "" && l.contactOf(now, g, r).stopped && (fault != "" || r.ID == except):
 			stopped = append(stopped, fmt.Sprintf("broker %d (%s)", r.ID, r.Addr))
 		case r.Suspect != "":
-			missing = append(missing, fmt.Sprintf("broker %d (%s) may have lost messages: %s, its log ends at %d in epoch %d", r.ID, r.Addr, r.Suspect, r.LogEnd, r.Epoch))
+			missing = append(missing,
+				fmt.Sprintf("broker %d (%s) may have lost messages: %s, its log ends at %d in epoch %d", r.ID, r.Addr,
+					r.Suspect, r.LogEnd, r.Epoch))
 		case fault != "":
 			missing = append(missing, fmt.Sprintf("broker %d (%s): %s", r.ID, r.Addr, fault))
 		default:
@@ -330,17 +407,29 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 			return e, nil
 		}
 		if len(stopped) > 0 {
-			return nil, &ElectionError{Group: g.Name, Stopped: len(g.Replicas) == 1, Why: strings.Join(stopped, ", ") + " has all messages, and was stopped. Start it again"}
+			return nil, &ElectionError{
+				Group:   g.Name,
+				Stopped: len(g.Replicas) == 1,
+				Why:     strings.Join(stopped, ", ") + " has all messages, and was stopped. Start it again",
+			}
 		}
 		return nil, &ElectionError{Group: g.Name, Why: fmt.Sprintf(
-			"only these brokers have all messages, and none can be master: %v. If they do not come back, 'goddard cluster elect %s --lossy' shows what another broker lacks, and makes it the master",
+			"only these brokers have all messages, and none can be master: %v. If they do not come back, "+
+				"'goddard cluster elect %s --lossy' shows what another broker lacks, and makes it the master",
 			missing, g.Name)}
 	}
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: best.ID, InSync: l.startingSet(now, g, best, live)}, nil
 }
 
-// best returns a broker that was heard of, with the best health and the most data, then the lowest priority value, then the one that the placement prefers, then on
-// the server with the fewest masters, then the lowest id; nil if there is none.
+// best returns the best master among the brokers in from, leaving out the broker except. It returns nil if none
+// remains. The criteria are, in this order:
+//
+//  1. A heartbeat of the broker has arrived.
+//  2. The broker has the best health and the longest log, see compareCandidates.
+//  3. The broker has the lowest priority value.
+//  4. The placement prefers the broker.
+//  5. The broker's server has the fewest masters.
+//  6. The broker has the lowest id.
 func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) *Replica {
 	from = slices.DeleteFunc(slices.Clone(from), func(r *Replica) bool { return r.ID == except })
 	if len(from) == 0 {
@@ -354,20 +443,26 @@ func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) 
 			}
 			return 1
 		}
-		return cmp.Or(l.compareCandidates(now, g, a, b), cmp.Compare(x.Priority, y.Priority),
-			cmp.Compare(l.preference(g, a), l.preference(g, b)), cmp.Compare(l.masters[serverOf(a)], l.masters[serverOf(b)]), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(
+			l.compareCandidates(now, g, a, b),
+			cmp.Compare(x.Priority, y.Priority),
+			cmp.Compare(l.preference(g, a), l.preference(g, b)),
+			cmp.Compare(l.masters[serverOf(a)], l.masters[serverOf(b)]),
+			cmp.Compare(a.ID, b.ID),
+		)
 	})
 }
 
-// chooseFirst returns the first election of a group. If one of its brokers has messages, it becomes master. If several have,
-// an operator has to decide, because their messages may differ.
+// chooseFirst returns the event that elects the first master of a group. If exactly one broker has messages, that
+// broker is elected. If several brokers have messages, an operator has to decide, because the messages may differ.
 func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 	var live, filled, held []*Replica
 	holders := g.Holders
 	if g.Origin != "" {
 		holders = append(slices.Clone(holders), g.Origin)
 	}
-	if slices.ContainsFunc(holders, func(server string) bool { return !g.hasBrokerOf(server) }) { // it may still recover its log
+	// A server with messages may not have registered its broker yet, because the broker still recovers its log.
+	if slices.ContainsFunc(holders, func(server string) bool { return !g.hasBrokerOf(server) }) {
 		return nil, errHolderMissing(g)
 	}
 	for _, r := range g.Replicas {
@@ -380,19 +475,28 @@ func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 		if slices.Contains(holders, r.Server) {
 			held = append(held, r)
 		}
+		// Only a broker that has sent a heartbeat has surely saved its id. If a broker were elected and then lost its
+		// id, the only member of the in-sync set would no longer exist.
 		if c := l.contactOf(now, g, r); l.Alive(now, g, r) && !c.assumed && !c.Registering {
-			live = append(live, r) // a broker that does not exist any more would be the only one with all messages
+			live = append(live, r)
 		}
 	}
-	if len(filled) == 0 && len(held) > 0 { // it may have topics
+	// No broker has messages. A server that brought a store along is still preferred, because the store may have
+	// topics.
+	if len(filled) == 0 && len(held) > 0 {
 		filled = held[:1]
 	}
 	switch {
 	case len(filled) > 1:
 		return nil, &ElectionError{Group: g.Name, Why: fmt.Sprintf(
-			"brokers %v have messages, which may differ: 'goddard cluster elect %s' shows their logs, and makes one of them the master with --id. Usually that is the one with the highest epoch and the longest log", idsOf(filled), g.Name)}
+			"brokers %v have messages, which may differ: 'goddard cluster elect %s' shows their logs, "+
+				"and makes one of them the master with --id. Usually that is the one with the highest epoch and the "+
+				"longest log", idsOf(filled), g.Name)}
 	case len(filled) == 1 && !slices.Contains(live, filled[0]):
-		return nil, &ElectionError{Group: g.Name, Why: fmt.Sprintf("broker %d, the only one with messages, does not run", filled[0].ID)}
+		return nil, &ElectionError{
+			Group: g.Name,
+			Why:   fmt.Sprintf("broker %d, the only one with messages, does not run", filled[0].ID),
+		}
 	case len(filled) == 1:
 		live = filled
 	case len(live) == 0:
@@ -401,9 +505,9 @@ func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 	return &Elect{Group: g.Name, Master: l.best(now, g, live, 0).ID}, nil
 }
 
-// allLostMemory returns an election for a group in which all members of the in-sync set have lost power and confirm messages
-// before they are on disk. When all of them are back, the one with the most data is elected. This is the loss that
-// ASYNC_FLUSH accepts. It returns nil in all other cases.
+// allLostMemory handles a group in which all members of the in-sync set have lost power, and had confirmed messages
+// that were not on disk yet. When all members run again, it returns the event that elects the member with the most
+// data. ASYNC_FLUSH accepts this loss. In all other cases allLostMemory returns nil.
 func (l *Liveness) allLostMemory(now time.Time, g *Group) *Elect {
 	var members []*Replica
 	for _, id := range g.InSync {
@@ -422,8 +526,9 @@ func (l *Liveness) allLostMemory(now time.Time, g *Group) *Elect {
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: best.ID, Lossy: true}
 }
 
-// damagedAlone returns an election for a group with only one broker, whose log is damaged. No other broker has the missing messages, so
-// it continues without them, like a broker without a controller. It returns nil in all other cases.
+// damagedAlone handles a group that has only one broker, whose log is damaged. It returns the event that elects this
+// broker. No other broker has the missing messages, so the broker continues without them, as it would without a
+// controller. In all other cases damagedAlone returns nil.
 func (l *Liveness) damagedAlone(now time.Time, g *Group) *Elect {
 	if len(g.Replicas) != 1 {
 		return nil
@@ -435,20 +540,25 @@ func (l *Liveness) damagedAlone(now time.Time, g *Group) *Elect {
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: r.ID, Lossy: true}
 }
 
-// Force returns the election of a broker that an operator has chosen although it may lack acknowledged messages.
+// Force returns the event that elects a broker that an operator has chosen, although the broker may lack acknowledged
+// messages. It returns an error if the master runs, or if an election without loss is possible.
 func (l *Liveness) Force(now time.Time, g *Group, r *Replica) (*Elect, error) {
 	if master := g.Replica(g.Master); master != nil && l.Alive(now, g, master) {
-		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "broker %d (%s) is the master of group %s, and runs", master.ID, master.Addr, g.Name)
+		return nil, protocol.Errorf(protocol.ControllerMasterStillExist,
+			"broker %d (%s) is the master of group %s, and runs", master.ID, master.Addr, g.Name)
 	}
 	if e, err := l.Choose(now, g, 0); err == nil {
-		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s becomes the master now, without a forced election", e.Master, g.Name)
+		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
+			"broker %d of group %s becomes the master now, without a forced election", e.Master, g.Name)
 	}
 	if l.contactOf(now, g, r).assumed {
-		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s has not sent a heartbeat yet", r.ID, g.Name)
+		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
+			"broker %d of group %s has not sent a heartbeat yet", r.ID, g.Name)
 	}
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: r.ID, Lossy: true}, nil
 }
 
+// idsOf returns the ids of the given brokers.
 func idsOf(replicas []*Replica) []int64 {
 	ids := make([]int64, len(replicas))
 	for i, r := range replicas {

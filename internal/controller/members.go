@@ -13,7 +13,8 @@ import (
 // formingTime is how long the servers in Config.Join of a new cluster count as peers without having joined.
 const formingTime = time.Minute
 
-// OwnAddr returns the address of this server, "" if it is not known yet, and whether the server is looking for a cluster.
+// OwnAddr returns the address of this server, "" if it is not known yet, and whether the server is looking for a
+// cluster.
 func (c *Controller) OwnAddr() (addr string, joining bool) {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()

@@ -49,7 +49,8 @@ func (ms *membership) beginChange(now time.Time) { ms.changing = now }
 // endChange is called when the pending change is applied.
 func (ms *membership) endChange() { ms.changing = time.Time{} }
 
-// voters returns how many of n controllers should vote. Two would tolerate no failure, like one, but both would have to work.
+// voters returns how many of n controllers should vote. Two would tolerate no failure, like one, but both would have to
+// work.
 func voters(n int) int {
 	switch {
 	case n < 3:
@@ -60,8 +61,9 @@ func voters(n int) int {
 	return 5
 }
 
-// voterTimeout is the time without a response after which a voter is replaced, if there is another controller that can vote. Otherwise a
-// machine that never returns would count as a failed one for ever, and the next failure would be one too many.
+// voterTimeout is the time without a response after which a voter is replaced, if there is another controller that can
+// vote. Otherwise a machine that never returns would count as a failed one for ever, and the next failure would be one
+// too many.
 const voterTimeout = 10 * time.Second
 
 // checkVoters makes other controllers voters if some are missing, do not respond, or are too many.
@@ -97,16 +99,20 @@ func (ms *membership) checkVoters(now time.Time) {
 		changes = append(changes, &raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: new(id)})
 	}
 	for _, id := range remove {
-		ms.log.Info("a controller no longer votes", "addr", ms.outbox.addrOf(id), "responds", !slices.Contains(dead, id))
-		changes = append(changes, &raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddLearnerNode.Enum(), NodeId: new(id)})
+		ms.log.Info("a controller no longer votes", "addr", ms.outbox.addrOf(id), "responds",
+			!slices.Contains(dead, id))
+		changes = append(changes, &raftpb.ConfChangeSingle{
+			Type:   raftpb.ConfChangeAddLearnerNode.Enum(),
+			NodeId: new(id),
+		})
 	}
 	if len(changes) > 0 {
 		ms.changeNodes(now, changes)
 	}
 }
 
-// changeVoters returns which controllers of n should begin and which ones should cease to vote. alive and dead are the present voters. The
-// first one of alive stays. learners could vote.
+// changeVoters returns which controllers of n should begin and which ones should cease to vote. alive and dead are the
+// present voters. The first one of alive stays. learners could vote.
 func changeVoters(n int, alive, dead, learners []uint64) (add, remove []uint64) {
 	missing := voters(n) - len(alive) - len(dead)
 	switch replaced := min(len(dead), len(learners)); {
@@ -145,7 +151,8 @@ const maxNodes = 200
 
 // admit adds a server to the cluster. It reports whether the server belongs to it already.
 func (ms *membership) admit(now time.Time, n Node) bool {
-	if i := slices.IndexFunc(ms.view.state.Nodes, func(old Node) bool { return old.ID == n.ID }); i >= 0 && ms.view.state.Nodes[i] == n {
+	if i := slices.IndexFunc(ms.view.state.Nodes, func(old Node) bool { return old.ID == n.ID }); i >= 0 &&
+		ms.view.state.Nodes[i] == n {
 		return true
 	}
 	if ms.isChanging(now) {
@@ -160,13 +167,15 @@ func (ms *membership) admit(now time.Time, n Node) bool {
 		changes[0].Type = raftpb.ConfChangeAddNode.Enum()
 	}
 	// A server with the same address has lost its disk. It must not vote as before, so it gets a new id.
-	if i := slices.IndexFunc(ms.view.state.Nodes, func(old Node) bool { return ms.view.addrOfNode(old) == n.Addr && old.ID != n.ID }); i >= 0 {
+	if i := slices.IndexFunc(ms.view.state.Nodes,
+		func(old Node) bool { return ms.view.addrOfNode(old) == n.Addr && old.ID != n.ID }); i >= 0 {
 		old := ms.view.state.Nodes[i].ID
 		if slices.Contains(ms.consensus.conf.GetVoters(), old) {
 			changes[0].Type = raftpb.ConfChangeAddNode.Enum()
 		}
 		changes = append(changes, &raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(old)})
-		ms.log.Warn("a server has returned with an empty disk and replaces its earlier entry", "addr", n.Addr, events.Cluster.Attr())
+		ms.log.Warn("a server has returned with an empty disk and replaces its earlier entry", "addr", n.Addr,
+			events.Cluster.Attr())
 	}
 	ms.changeNodes(now, changes, n)
 	return false
@@ -196,12 +205,13 @@ func (ms *membership) storeAddress(now time.Time) {
 	}
 }
 
-// indexOfAddr returns the index of the server with an address, or -1. If a server has moved to the address of one that is gone, it is the
-// one that has been silent for longer. Only the leader calls it.
+// indexOfAddr returns the index of the server with an address, or -1. If a server has moved to the address of one that
+// is gone, it is the one that has been silent for longer. Only the leader calls it.
 func (ms *membership) indexOfAddr(addr string) int {
 	found := -1
 	for i, n := range ms.view.state.Nodes {
-		if ms.view.addrOfNode(n) == addr && (found < 0 || ms.heard[n.ID].Before(ms.heard[ms.view.state.Nodes[found].ID])) {
+		if ms.view.addrOfNode(n) == addr &&
+			(found < 0 || ms.heard[n.ID].Before(ms.heard[ms.view.state.Nodes[found].ID])) {
 			found = i
 		}
 	}

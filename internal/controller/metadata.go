@@ -3,8 +3,9 @@
 
 package controller
 
-// The metadata of the cluster in the raft log, and CONTROLLER_CHANGE_METADATA (900110, Goddard only). See package metadata. No request
-// returns entries: each server reads them from its own controller.
+// This file keeps the metadata of the cluster (package metadata) in the raft log, and serves CONTROLLER_CHANGE_METADATA
+// (900110), which only Goddard has. No request returns entries of the metadata, because each server reads them from its
+// own controller.
 
 import (
 	"bytes"
@@ -27,22 +28,26 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Metadata is the part of the State that package metadata defines.
+// Metadata is the part of the State that holds topics, consumer groups, settings and users. See package metadata.
 type Metadata struct {
 	Table metadata.Table `json:"table"`
-	// Recent has the ids of the last changes. A change is repeated if the leader fails before its response, and must take effect once.
+	// Recent lists the ids of the last changes. A server repeats a change if the leader fails before it responds, and
+	// the change must still take effect only once.
 	Recent []uint64 `json:"recent"`
 }
 
+// maxRecent is the number of ids in Metadata.Recent.
 const maxRecent = 1000
 
-// ChangeMetadata is the event that the metadata changes. The first one creates the table.
+// ChangeMetadata is the event that changes the metadata. The first such event creates the table.
 type ChangeMetadata struct {
-	ID uint64 `json:"id"` // random
+	// ID is a random number that is the same in each repetition of a change.
+	ID uint64 `json:"id"`
 	metadata.Change
 }
 
-// applied reports whether a recent change has taken effect, and returns the revision of the table. m may be nil.
+// applied returns the revision of the table, and reports whether the recent change with the given id has taken effect.
+// m may be nil.
 func (m *Metadata) applied(id uint64) (revision int64, ok bool) {
 	if m == nil {
 		return 0, false
@@ -50,9 +55,11 @@ func (m *Metadata) applied(id uint64) (revision int64, ok bool) {
 	return m.Table.Revision(), slices.Contains(m.Recent, id)
 }
 
+// changeMetadata applies a ChangeMetadata event, unless it is a repetition.
 func (s *State) changeMetadata(e *ChangeMetadata) error {
 	if s.Metadata == nil {
-		s.Metadata, s.RefuseOlder = new(Metadata), strconv.Itoa(dataformat.Metadata)
+		s.Metadata = new(Metadata)
+		s.RefuseOlder = strconv.Itoa(dataformat.Metadata)
 	}
 	m := s.Metadata
 	if _, ok := m.applied(e.ID); ok {
@@ -66,10 +73,14 @@ func (s *State) changeMetadata(e *ChangeMetadata) error {
 	return err
 }
 
-// Times after a server has joined a cluster without metadata.
+// These times count from the moment at which this server joins a cluster that has no metadata yet.
 const (
-	undecidedFor = 3 * time.Second  // until it assumes that another server is too old
-	foundersWait = 10 * time.Second // for the servers that were there when the cluster was created. They may be older versions
+	// undecidedFor is how long the server waits for the metadata. After that, it assumes that another server is too old
+	// to share metadata.
+	undecidedFor = 3 * time.Second
+	// foundersWait is how long the leader waits for the other servers that took part in creating the cluster, before it
+	// creates the metadata. These servers may run older versions.
+	foundersWait = 10 * time.Second
 )
 
 // sharedMetadata gives this server access to the metadata in the State, and has the leader decide changes of it.
@@ -114,7 +125,7 @@ func (c *Controller) ChangeMetadata(ctx context.Context, change *metadata.Change
 	return c.metadata.change(ctx, change)
 }
 
-// since is Controller.MetadataSince.
+// since returns the update for a copy of the metadata that has the given source and revision.
 func (md *sharedMetadata) since(source string, revision int64) (metadata.Update, error) {
 	md.view.mu.Lock()
 	defer md.view.mu.Unlock()
@@ -122,7 +133,8 @@ func (md *sharedMetadata) since(source string, revision int64) (metadata.Update,
 	case md.view.joinedAt.IsZero():
 		return metadata.Update{}, metadata.ErrUnavailable
 	case md.view.state.Metadata != nil:
-	case source == md.view.state.ID: // the log is being read
+	case source == md.view.state.ID:
+		// The caller has had metadata of this cluster before, so this controller is still reading its raft log.
 		return metadata.Update{}, metadata.ErrUnavailable
 	case time.Since(md.view.joinedAt) < undecidedFor:
 		time.AfterFunc(undecidedFor-time.Since(md.view.joinedAt), md.wake.signal)
@@ -162,10 +174,11 @@ func (c *Controller) FormerSources() []string {
 	return c.view.state.clusterIDs()[1:]
 }
 
-// leaderlessFor is how long ChangeMetadata waits for a leader. An election takes less.
+// leaderlessFor is how long a change of the metadata waits for a leader. The election of a leader takes less time.
 const leaderlessFor = 2500 * time.Millisecond
 
-// change is Controller.ChangeMetadata.
+// change has the leader decide a change, and returns the new revision of the table. It repeats the request until it has
+// a decision, ctx ends, or there has been no leader for leaderlessFor.
 func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (int64, error) {
 	e := &ChangeMetadata{ID: cmp.Or(change.Request, rand.Uint64()), Change: *change}
 	body, err := json.Marshal(e)
@@ -173,7 +186,8 @@ func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (
 		return 0, fmt.Errorf("%w: %w", metadata.ErrInvalid, err)
 	}
 	if len(body) > metadata.MaxChange || bytes.Count(body, []byte("{")) > maxObjects {
-		return 0, fmt.Errorf("%w: it has more than %d MiB or %d objects: make it in several parts", metadata.ErrInvalid, metadata.MaxChange>>20, maxObjects)
+		return 0, fmt.Errorf("%w: it has more than %d MiB or %d objects: make it in several parts", metadata.ErrInvalid,
+			metadata.MaxChange>>20, maxObjects)
 	}
 	perMiB := time.Duration(len(body)>>20) * time.Second
 	for led := time.Now(); ; {
@@ -191,7 +205,7 @@ func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (
 		}
 		md.view.mu.Unlock()
 		switch {
-		case applied: // only the response is missing
+		case applied: // The change has taken effect, and only the response was lost.
 			return revision, nil
 		case ctx.Err() != nil, time.Since(led) > leaderlessFor+perMiB:
 			return 0, metadata.ErrUnavailable
@@ -199,12 +213,17 @@ func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (
 	}
 }
 
-// askLeaderToChange returns the response of the leader to an event, which body encodes, or nil.
-func (md *sharedMetadata) askLeaderToChange(ctx context.Context, e *ChangeMetadata, body []byte, timeout time.Duration) *remoting.Command {
+// askLeaderToChange sends the event e to the leader, and returns the response, or nil if there is none. body is the
+// JSON encoding of e.
+func (md *sharedMetadata) askLeaderToChange(
+	ctx context.Context, e *ChangeMetadata, body []byte, timeout time.Duration,
+) *remoting.Command {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	md.view.mu.Lock()
-	self, leader, cluster := md.view.isLeader, md.view.leaderAddrLocked(), md.view.state.ID
+	self := md.view.isLeader
+	leader := md.view.leaderAddrLocked()
+	cluster := md.view.state.ID
 	md.view.mu.Unlock()
 	if !self {
 		if leader == "" {
@@ -227,18 +246,19 @@ func (md *sharedMetadata) askLeaderToChange(ctx context.Context, e *ChangeMetada
 	}
 }
 
-// refusedChange is an error of metadata.Table.Apply that has come in a response.
+// refusedChange is an error of metadata.Table.Apply that the leader has sent in a response.
 type refusedChange struct {
 	text  string
 	cause error
 }
 
-// Error returns the text of the leader.
+// Error returns the text of the error as the leader has sent it.
 func (e refusedChange) Error() string { return e.text }
 
 // Unwrap returns metadata.ErrConflict or metadata.ErrInvalid.
 func (e refusedChange) Unwrap() error { return e.cause }
 
+// changeResult returns the revision and the error in the leader's response to a change.
 func changeResult(resp *remoting.Command) (int64, error) {
 	var h protocol.ChangeMetadataResponse
 	switch err := header.Decode(resp.Fields, &h); {
@@ -250,22 +270,30 @@ func changeResult(resp *remoting.Command) (int64, error) {
 	return h.Revision, refusedChange{h.Refusal, metadata.ErrInvalid}
 }
 
-// maxObjects limits the JSON objects in a change: each needs far more memory than its two bytes.
+// maxObjects is the highest number of JSON objects in one change. A limit is needed because an empty object has two
+// bytes of text, but needs far more memory when it is decoded.
 const maxObjects = 400_000
 
-// changeMetadataRequest serves 900110 at the leader.
+// changeMetadataRequest serves CONTROLLER_CHANGE_METADATA (900110). Servers send this request to the leader.
 func (md *sharedMetadata) changeMetadataRequest(x *remoting.Exchange) (*remoting.Command, error) {
-	body, e := x.Request.Body, new(ChangeMetadata)
+	body := x.Request.Body
+	e := new(ChangeMetadata)
 	if len(body) > metadata.MaxChange || bytes.Count(body, []byte("{")) > maxObjects || json.Unmarshal(body, e) != nil {
-		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "the body is not a change of metadata, or is too large")
+		return nil, protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the body is not a change of metadata, or is too large")
 	}
 	if refusal := md.protectSecretKeys(x, e); refusal != nil {
 		return refusal, nil
 	}
 	size := int64(len(body))
-	if md.received.Add(size) <= maxReceived/2 { // the rest is for messages of raft
+	// The other half of the limit is reserved for raft messages.
+	if md.received.Add(size) <= maxReceived/2 {
 		reply := x.ReplyTo()
-		if md.proposeMetadata(e, func(resp *remoting.Command) { md.received.Add(-size); reply.Send(resp) }) {
+		respond := func(resp *remoting.Command) {
+			md.received.Add(-size)
+			reply.Send(resp)
+		}
+		if md.proposeMetadata(e, respond) {
 			return nil, nil
 		}
 	}
@@ -273,17 +301,20 @@ func (md *sharedMetadata) changeMetadataRequest(x *remoting.Exchange) (*remoting
 	return nil, errBusy
 }
 
-// proposeMetadata proposes an event and passes the response to done, unless it returns false. It does not block.
+// proposeMetadata proposes an event, and later passes the response to done. It does not block. If the goroutine of
+// consensus is too busy, it returns false and never calls done.
 //
-// A repeated event is not appended to the log again. Slow controllers can be so busy with a large one that its sender gives up waiting, or
-// that they elect another leader, and each further copy would have the same effect.
+// A repeated event is not appended to the raft log again. A large event can keep slow controllers so busy that its
+// sender gives up waiting, or that they elect another leader. Each further copy of the event would have the same
+// effect.
 func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting.Command)) bool {
 	return md.consensus.tryCall(func() {
 		if md.view.state.Metadata == nil {
 			done(response(nil, errNotLeader))
 			return
 		}
-		if md.changes[e.ID] = append(md.changes[e.ID], done); len(md.changes[e.ID]) > 1 {
+		md.changes[e.ID] = append(md.changes[e.ID], done)
+		if len(md.changes[e.ID]) > 1 {
 			return
 		}
 		respond := func(r Result) {
@@ -292,8 +323,9 @@ func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting
 			}
 			delete(md.changes, e.ID)
 		}
-		md.consensus.confirm(func(leads bool) { // then the events of earlier leaders are applied
-			if _, applied := md.view.state.Metadata.applied(e.ID); applied || leads && e.Empty() {
+		// When the lead is confirmed, all events of earlier leaders have been applied, so a repetition is recognized.
+		md.consensus.confirm(func(leads bool) {
+			if _, applied := md.view.state.Metadata.applied(e.ID); applied || (leads && e.Empty()) {
 				respond(Result{})
 			} else if leads {
 				md.proposeAdmitted(e, respond)
@@ -304,13 +336,14 @@ func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting
 	})
 }
 
-// changeResponse returns the response to a change of metadata with its outcome.
+// changeResponse returns the response to a change of the metadata. err is the outcome of the change.
 func (md *sharedMetadata) changeResponse(err error) *remoting.Command {
 	h := &protocol.ChangeMetadataResponse{Conflict: errors.Is(err, metadata.ErrConflict)}
 	if err != nil && !h.Conflict && !errors.Is(err, metadata.ErrInvalid) {
 		return response(nil, err)
 	}
-	if h.Revision = md.view.state.Metadata.Table.Revision(); err != nil {
+	h.Revision = md.view.state.Metadata.Table.Revision()
+	if err != nil {
 		h.Refusal = err.Error()
 	}
 	return &remoting.Command{Fields: header.Collect(header.Of(h))}

@@ -16,7 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// proposeAdmitted proposes a change unless it needs the room that is reserved for users. It runs on the goroutine of consensus.
+// proposeAdmitted proposes a change unless it needs the room that is reserved for users. It runs on the goroutine of
+// consensus.
 func (md *sharedMetadata) proposeAdmitted(e *ChangeMetadata, done func(Result)) {
 	growth, err := md.view.state.Metadata.Table.Admit(&e.Change, md.growth)
 	if err != nil {
@@ -30,8 +31,9 @@ func (md *sharedMetadata) proposeAdmitted(e *ChangeMetadata, done func(Result)) 
 	})
 }
 
-// protectSecretKeys returns the response to a request that changes secret keys without the right to that, otherwise nil. An import only loses
-// these users, so that a server that joins keeps its topics. That server logs the users, and keeps them in a file.
+// protectSecretKeys returns the response to a request that changes secret keys without the right to that, otherwise
+// nil. An import only loses these users, so that a server that joins keeps its topics. That server logs the users, and
+// keeps them in a file.
 func (md *sharedMetadata) protectSecretKeys(x *remoting.Exchange, e *ChangeMetadata) *remoting.Command {
 	changesKeys := func(kind metadata.Kind, key string, value []byte) bool {
 		return kind == auth.Users && auth.ChangesKeys(md.view.storedUser(key), value)
@@ -42,7 +44,8 @@ func (md *sharedMetadata) protectSecretKeys(x *remoting.Exchange, e *ChangeMetad
 		return nil
 	}
 	gate := md.gate
-	err := gate.CheckSecretKeys(gate.Caller(x), x.Conn.IsLocal() || md.view.hasServerAt(x.Conn.RemoteAddrPort().Addr()), "change a user with a secret key")
+	err := gate.CheckSecretKeys(gate.Caller(x), x.Conn.IsLocal() || md.view.hasServerAt(x.Conn.RemoteAddrPort().Addr()),
+		"change a user with a secret key")
 	switch {
 	case err == nil:
 	case inOps:

@@ -20,7 +20,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Names, labels and meanings of the metrics are those of RocketMQ (ControllerMetricsConstant). There, dledger is the library for raft.
+// Names, labels and meanings of the metrics are those of RocketMQ (ControllerMetricsConstant). There, dledger is the
+// library for raft.
 
 // latencyBounds are 15 of RocketMQ's buckets.
 var latencyBounds = histogram.Bounds{
@@ -118,25 +119,31 @@ func newCollector(v *view, m *metrics, fsys vfs.FS, dir string) *collector {
 		return prometheus.NewDesc(name, help, append([]string{"address", "group", "peer_id"}, labels...), nil)
 	}
 	return &collector{
-		view:        v,
-		metrics:     m,
-		fs:          fsys,
-		dir:         dir,
-		role:        describe("role", "Role of the controller: 0 it has not joined the cluster yet, 1 it knows no leader, 2 follower, 3 leader."),
-		disk:        describe("dledger_disk_usage_bytes", "Size of the controller's files."),
-		brokers:     describe("active_broker_num", "Live brokers of a broker group.", "cluster", "broker_set"),
-		requests:    describe("request_total", "Requests to the controller.", "request_type", "request_handle_status"),
-		requestTook: describe("request_latency_microseconds", "Histogram of the time from reading a request to its response.", "request_type"),
-		appends:     describe("dledger_op_total", "Changes that the controller has proposed as leader.", "dledger_operation", "dLedger_operation_status"),
-		appendTook: describe("dledger_op_latency_microseconds", "Histogram of the time until most controllers have stored a change.",
+		view:    v,
+		metrics: m,
+		fs:      fsys,
+		dir:     dir,
+		role: describe("role",
+			"Role of the controller: 0 it has not joined the cluster yet, 1 it knows no leader, 2 follower, 3 leader."),
+		disk:     describe("dledger_disk_usage_bytes", "Size of the controller's files."),
+		brokers:  describe("active_broker_num", "Live brokers of a broker group.", "cluster", "broker_set"),
+		requests: describe("request_total", "Requests to the controller.", "request_type", "request_handle_status"),
+		requestTook: describe("request_latency_microseconds",
+			"Histogram of the time from reading a request to its response.", "request_type"),
+		appends: describe("dledger_op_total", "Changes that the controller has proposed as leader.",
 			"dledger_operation", "dLedger_operation_status"),
-		elections: describe("election_total", "Elections of a master that the controller has decided as leader.", "cluster", "broker_set", "election_result"),
+		appendTook: describe("dledger_op_latency_microseconds",
+			"Histogram of the time until most controllers have stored a change.",
+			"dledger_operation", "dLedger_operation_status"),
+		elections: describe("election_total", "Elections of a master that the controller has decided as leader.",
+			"cluster", "broker_set", "election_result"),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.role, c.disk, c.brokers, c.requests, c.requestTook, c.appends, c.appendTook, c.elections} {
+	for _, d := range []*prometheus.Desc{c.role, c.disk, c.brokers, c.requests, c.requestTook, c.appends, c.appendTook,
+		c.elections} {
 		out <- d
 	}
 }

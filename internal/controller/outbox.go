@@ -45,7 +45,14 @@ func (o *outbox) send(m *raftpb.Message) {
 		return
 	}
 	o.links.send(addr, &remoting.Command{
-		Code: protocol.ControllerRaftMessage, Header: header.Of(&protocol.ControllerRaftHeader{ClusterID: o.storage.cluster, Format: dataformat.Current, FromAddr: o.view.addr, ServerReport: o.view.report()}), Body: b,
+		Code: protocol.ControllerRaftMessage,
+		Header: header.Of(&protocol.ControllerRaftHeader{
+			ClusterID:    o.storage.cluster,
+			Format:       dataformat.Current,
+			FromAddr:     o.view.addr,
+			ServerReport: o.view.report(),
+		}),
+		Body: b,
 	})
 	if m.GetType() == raftpb.MsgSnap {
 		o.consensus.node.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // a lost one is sent again

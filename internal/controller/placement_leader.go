@@ -3,8 +3,8 @@
 
 package controller
 
-// What the leader does for the placement: it follows the servers that join and leave, makes the moves, and serves CONTROLLER_GET_PLACEMENT
-// (900150) and CONTROLLER_CHANGE_PLACEMENT (900151).
+// What the leader does for the placement: it follows the servers that join and leave, makes the moves, and serves
+// CONTROLLER_GET_PLACEMENT (900150) and CONTROLLER_CHANGE_PLACEMENT (900151).
 
 import (
 	"errors"
@@ -24,7 +24,8 @@ import (
 const (
 	placeInterval = 200 * time.Millisecond // between two looks at a placement in which nothing has changed
 	reportTimeout = 2 * time.Second        // without a raft message, until a server does not respond
-	foundingWait  = 30 * time.Second       // for a server that has taken part in the creation of the cluster, but does not join it
+	// for a server that has taken part in the creation of the cluster, but does not join it
+	foundingWait = 30 * time.Second
 )
 
 // placer decides on which servers the broker groups run, and moves their replicas step by step.
@@ -54,11 +55,13 @@ type serverReport struct {
 	at time.Time
 }
 
-// newPlacement returns the placement of the cluster that this server creates with others, or nil if none of them has asked for one.
+// newPlacement returns the placement of the cluster that this server creates with others, or nil if none of them has
+// asked for one.
 func newPlacement(replicas, groups int, others []protocol.ControllerJoinResponse) *Placement {
 	p := &Placement{Replicas: replicas, Rate: DefaultRate, Founding: &Founding{Groups: groups}}
 	for _, h := range others {
-		p.Replicas, p.Founding.Servers = max(p.Replicas, int(h.Replicas)), append(p.Founding.Servers, nodeName(uint64(h.NodeID)))
+		p.Replicas, p.Founding.Servers = max(p.Replicas, int(h.Replicas)),
+			append(p.Founding.Servers, nodeName(uint64(h.NodeID)))
 	}
 	if p.Replicas <= 0 {
 		return nil
@@ -70,7 +73,8 @@ func newPlacement(replicas, groups int, others []protocol.ControllerJoinResponse
 
 // noteReport stores what a server has said about itself in a raft message.
 func (pl *placer) noteReport(id uint64, r *protocol.ServerReport) {
-	if !slices.ContainsFunc(pl.view.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack || len(r.Group) > maxText || len(r.Stores) > maxRequest ||
+	if !slices.ContainsFunc(pl.view.state.Nodes, func(n Node) bool { return n.ID == id }) || len(r.Rack) > MaxRack ||
+		len(r.Group) > maxText || len(r.Stores) > maxRequest ||
 		r.Group == undecidedGroup {
 		return
 	}
@@ -85,7 +89,8 @@ func (pl *placer) noteReport(id uint64, r *protocol.ServerReport) {
 // MaxRack is the length of the longest name of a rack, in bytes. It can be a host name.
 const MaxRack = 253
 
-// reportsLocked returns the reports of the servers that respond, by id. complete is false while a new leader may still hear from others.
+// reportsLocked returns the reports of the servers that respond, by id. complete is false while a new leader may still
+// hear from others.
 func (pl *placer) reportsLocked(now time.Time) (reports map[string]protocol.ServerReport, complete bool) {
 	reports = map[string]protocol.ServerReport{}
 	for _, n := range pl.view.state.Nodes {
@@ -95,7 +100,8 @@ func (pl *placer) reportsLocked(now time.Time) (reports map[string]protocol.Serv
 			reports[nodeName(n.ID)] = pl.view.report()
 		}
 	}
-	return reports, len(reports) == len(pl.view.state.Nodes) || now.Sub(pl.leaderSince) >= reportTimeout && now.Sub(pl.view.live.began) >= reportTimeout
+	return reports, len(reports) == len(pl.view.state.Nodes) ||
+		now.Sub(pl.leaderSince) >= reportTimeout && now.Sub(pl.view.live.began) >= reportTimeout
 }
 
 // checkPlacement proposes the next change of the placement, if there is one.
@@ -160,8 +166,10 @@ func (pl *placer) logPlacement(before, after *Placement) {
 		return addrs
 	}
 	for _, g := range after.Groups {
-		if old := before.Group(g.Name); old == nil || !slices.Equal(old.Hosts, g.Hosts) || !slices.Equal(old.Target, g.Target) {
-			pl.log.Info("placement of a group changed", "group", g.Name, "servers", addrs(g.Hosts), "target", addrs(g.Target), events.Cluster.Attr())
+		if old := before.Group(g.Name); old == nil || !slices.Equal(old.Hosts, g.Hosts) ||
+			!slices.Equal(old.Target, g.Target) {
+			pl.log.Info("placement of a group changed", "group", g.Name, "servers", addrs(g.Hosts), "target",
+				addrs(g.Target), events.Cluster.Attr())
 		}
 	}
 }
@@ -216,7 +224,8 @@ func (pl *placer) changePlacement(x *remoting.Exchange, done func(*remoting.Comm
 	case q.DryRun:
 		respond(p.Placement)
 	default:
-		pl.log.Info("changing the placement", "action", q.Action, "replicas", p.Placement.Replicas, "server", q.Server, "group", q.Group, "by", x.Conn.RemoteAddr())
+		pl.log.Info("changing the placement", "action", q.Action, "replicas", p.Placement.Replicas, "server", q.Server,
+			"group", q.Group, "by", x.Conn.RemoteAddr())
 		pl.proposePlacement(Event{Layout: &p.Layout}, func(err error) {
 			switch {
 			case errors.Is(err, errPlacementChanged):

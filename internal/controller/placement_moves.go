@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-// NextMove returns the next step towards the targets of the placement. ok is false if there is none now. responds reports whether a server
-// runs. A group gets one new replica at a time, and a server copies one group at a time, so Placement.Rate applies to each server.
+// NextMove returns the event that brings the placement one step closer to its targets. ok is false if no step is
+// possible now. The function responds reports whether a server runs.
+//
+// A group gets one new replica at a time, and a server copies one group at a time. So Placement.Rate limits the traffic
+// of each server.
 func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string) bool) (e Event, ok bool) {
 	busy := map[string]bool{}
 	for _, placed := range s.Placement.Groups {
@@ -33,7 +36,9 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 		if master == nil || !l.runs(now, g, master) {
 			continue
 		}
-		inSync := g.inSyncOn(func(r *Replica) bool { return l.runs(now, g, r) && slices.Contains(placed.Hosts, r.Server) })
+		inSync := g.inSyncOn(func(r *Replica) bool {
+			return l.runs(now, g, r) && slices.Contains(placed.Hosts, r.Server)
+		})
 		if inSync[placed.Adding] {
 			setAdding(i, "")
 			continue
@@ -41,11 +46,14 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 		if server := placed.surplus(master.Server, inSync, responds); server != "" {
 			return Event{Release: &Release{Group: g.Name, Server: server, SetEpoch: g.SetEpoch}}, true
 		}
-		at := slices.IndexFunc(placed.Target, func(id string) bool { return !slices.Contains(placed.Hosts, id) && !busy[id] && responds(id) })
+		at := slices.IndexFunc(placed.Target, func(id string) bool {
+			return !slices.Contains(placed.Hosts, id) && !busy[id] && responds(id)
+		})
 		if at >= 0 && placed.Adding == "" {
 			server := placed.Target[at]
 			changed := setAdding(i, server)
-			changed.Hosts, busy[server] = append(changed.Hosts, server), true
+			changed.Hosts = append(changed.Hosts, server)
+			busy[server] = true
 		}
 	}
 	if next == nil {
@@ -54,20 +62,23 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 	return Event{Layout: &Layout{Placement: next}}, true
 }
 
-// runs reports whether a broker is alive, and this is not only assumed.
+// runs reports whether a broker is alive, and this controller has really heard from its present process.
 func (l *Liveness) runs(now time.Time, g *Group, r *Replica) bool {
 	return l.Alive(now, g, r) && !l.contactOf(now, g, r).assumed
 }
 
-// moves reports whether a group has not reached its target.
+// moves reports whether the servers of a group still differ from its target.
 func (g *PlacedGroup) moves() bool { return !g.complete() || len(g.Hosts) > len(g.Target) }
 
 // complete reports whether all servers of the target have copied the group.
 func (g *PlacedGroup) complete() bool {
-	return g.Adding == "" && !slices.ContainsFunc(g.Target, func(id string) bool { return !slices.Contains(g.Hosts, id) })
+	return g.Adding == "" && !slices.ContainsFunc(g.Target, func(id string) bool {
+		return !slices.Contains(g.Hosts, id)
+	})
 }
 
-// surplus returns a server that the group can leave now, or "". inSync has the servers whose brokers run and are in sync.
+// surplus returns a server that can give up its replica of the group now, or "". master is the server of the master.
+// inSync holds the servers whose brokers run and are in sync.
 func (g *PlacedGroup) surplus(master string, inSync map[string]bool, responds func(server string) bool) string {
 	caughtUp := !slices.ContainsFunc(g.Target, func(id string) bool { return responds(id) && !inSync[id] })
 	found := ""
@@ -78,25 +89,31 @@ func (g *PlacedGroup) surplus(master string, inSync map[string]bool, responds fu
 			if len(inSync) > len(g.Target) && found == "" {
 				found = id
 			}
-		case id == g.Adding, len(inSync) >= len(g.Target), caughtUp && !responds(id): // the last: another server of the target has failed, too
+		case id == g.Adding, len(inSync) >= len(g.Target):
+			return id
+		case caughtUp && !responds(id):
+			// This server has failed, and so has a server of the target. The rest of the target is in sync.
 			return id
 		}
 	}
 	return found
 }
 
-// Place passes the placement on which elections and Spread base their choice of masters. p may be nil, and must not be modified later.
+// Place sets the placement that elections and Spread use to choose masters. p may be nil. The caller must not modify p
+// afterwards.
 func (l *Liveness) Place(p *Placement) {
 	if p == l.placement {
 		return
 	}
-	l.placement, l.placed = p, map[string]*PlacedGroup{}
+	l.placement = p
+	l.placed = map[string]*PlacedGroup{}
 	for i := 0; p != nil && i < len(p.Groups); i++ {
 		l.placed[p.Groups[i].Name] = &p.Groups[i]
 	}
 }
 
-// preference returns 0 for the preferred master of a placed group, 2 for a broker that leaves it, and otherwise 1.
+// preference returns the rank that the placement gives a broker as the master. The rank is 0 for the preferred master,
+// 2 for a broker that is being moved off its server, and 1 for any other broker.
 func (l *Liveness) preference(g *Group, r *Replica) int {
 	switch placed := l.placed[g.Name]; {
 	case placed == nil:
@@ -108,7 +125,7 @@ func (l *Liveness) preference(g *Group, r *Replica) int {
 	return 1
 }
 
-// masterLeaves reports whether the master of a group has to hand over, so that a move can end.
+// masterLeaves reports whether a move waits only for the master of the group to hand over.
 func (l *Liveness) masterLeaves(g *Group) bool {
 	return l.preference(g, g.Replica(g.Master)) == 2 && l.placed[g.Name].complete()
 }

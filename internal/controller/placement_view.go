@@ -17,7 +17,12 @@ func (pl *placer) describeLocked(now time.Time, p *Placement) *protocol.Placemen
 	reports, complete := pl.reportsLocked(now)
 	addServer := func(s PlacedServer) {
 		_, responds := reports[s.ID]
-		view.Servers = append(view.Servers, protocol.PlacedServer{Addr: s.Addr, Rack: s.Rack, Leaving: s.Leaving, Responds: responds || !complete})
+		view.Servers = append(view.Servers, protocol.PlacedServer{
+			Addr:     s.Addr,
+			Rack:     s.Rack,
+			Leaving:  s.Leaving,
+			Responds: responds || !complete,
+		})
 	}
 	if p != nil {
 		view.Replicas, view.Rate, view.Keep = int32(p.Replicas), p.Rate, p.Keep
@@ -32,14 +37,19 @@ func (pl *placer) describeLocked(now time.Time, p *Placement) *protocol.Placemen
 	} else {
 		for _, n := range pl.view.state.Nodes {
 			id := nodeName(n.ID)
-			if reports[id].Group != "" || slices.ContainsFunc(pl.view.state.Groups, func(g *Group) bool { return g.newestOn(id) != nil }) {
+			if reports[id].Group != "" ||
+				slices.ContainsFunc(pl.view.state.Groups, func(g *Group) bool { return g.newestOn(id) != nil }) {
 				addServer(PlacedServer{ID: id, Addr: pl.view.addrOfNode(n), Rack: reports[id].Rack})
 			}
 		}
 	}
 	for _, g := range pl.view.state.Groups {
 		if p.Group(g.Name) == nil && pl.view.state.Placement.Group(g.Name) == nil { // otherwise p removes it
-			view.Groups = append(view.Groups, protocol.PlacedGroup{Name: g.Name, Cluster: g.Cluster, Replicas: pl.otherReplicasLocked(now, g, nil)})
+			view.Groups = append(view.Groups, protocol.PlacedGroup{
+				Name:     g.Name,
+				Cluster:  g.Cluster,
+				Replicas: pl.otherReplicasLocked(now, g, nil),
+			})
 		}
 	}
 	slices.SortFunc(view.Servers, func(a, b protocol.PlacedServer) int { return strings.Compare(a.Addr, b.Addr) })
@@ -52,7 +62,9 @@ func (pl *placer) describeGroupLocked(now time.Time, p *Placement, placed *Place
 	if g == nil {
 		g = &Group{}
 	}
-	leaving := slices.DeleteFunc(slices.Clone(placed.Hosts), func(id string) bool { return slices.Contains(placed.Target, id) })
+	leaving := slices.DeleteFunc(slices.Clone(placed.Hosts), func(id string) bool {
+		return slices.Contains(placed.Target, id)
+	})
 	for i, id := range slices.Concat(placed.Target, leaving) {
 		r := pl.describeReplicaLocked(now, g, g.newestOn(id))
 		r.Server, r.Preferred = p.server(id).Addr, i == 0
@@ -70,7 +82,8 @@ func (pl *placer) describeGroupLocked(now time.Time, p *Placement, placed *Place
 	return view
 }
 
-// otherReplicasLocked describes the brokers of a group that are not on some servers, without those whose disk was replaced.
+// otherReplicasLocked describes the brokers of a group that are not on some servers, without those whose disk was
+// replaced.
 func (pl *placer) otherReplicasLocked(now time.Time, g *Group, servers []string) []protocol.PlacedReplica {
 	replicas := []protocol.PlacedReplica{}
 	for _, r := range g.Replicas {
@@ -78,7 +91,8 @@ func (pl *placer) otherReplicasLocked(now time.Time, g *Group, servers []string)
 			continue
 		}
 		view := pl.describeReplicaLocked(now, g, r)
-		if n := pl.view.state.ServerOf(r); n != nil && (servers == nil || nodeName(n.ID) == r.Server) { // no move concerns a broker in a process of its own
+		// no move concerns a broker in a process of its own
+		if n := pl.view.state.ServerOf(r); n != nil && (servers == nil || nodeName(n.ID) == r.Server) {
 			view.Server = pl.view.addrOfNode(*n)
 		}
 		replicas = append(replicas, view)
@@ -92,7 +106,12 @@ func (pl *placer) describeReplicaLocked(now time.Time, g *Group, r *Replica) pro
 	}
 	heard := pl.view.live.contactOf(now, g, r)
 	return protocol.PlacedReplica{
-		Addr: r.Addr, Runs: pl.view.live.Alive(now, g, r), InSync: g.IsInSync(r.ID) && r.Suspect == "", Master: g.Master == r.ID, LogEnd: heard.LogEnd, Full: heard.Full,
+		Addr:       r.Addr,
+		Runs:       pl.view.live.Alive(now, g, r),
+		InSync:     g.IsInSync(r.ID) && r.Suspect == "",
+		Master:     g.Master == r.ID,
+		LogEnd:     heard.LogEnd,
+		Full:       heard.Full,
 		Incomplete: heard.Health.Incomplete,
 	}
 }

@@ -23,7 +23,8 @@ type prober struct {
 
 // inquire asks whichever server an address leads to now. ownAddr, if not "", is the greeting of this server.
 //
-// A host name gets a connection of its own. Those of the shared client refuse an unexpected server, which may be a member that has moved.
+// A host name gets a connection of its own. Those of the shared client refuse an unexpected server, which may be a
+// member that has moved.
 func (pb *prober) inquire(ctx context.Context, addr, ownAddr string) (protocol.ControllerJoinResponse, error) {
 	client := pb.client
 	if identity.HasName(addr) {
@@ -34,12 +35,16 @@ func (pb *prober) inquire(ctx context.Context, addr, ownAddr string) (protocol.C
 }
 
 // identify requests the id of the server at an address.
-func identify(ctx context.Context, client *remoting.Client, addr string, id int64) (protocol.ControllerJoinResponse, error) {
+func identify(
+	ctx context.Context, client *remoting.Client, addr string, id int64,
+) (protocol.ControllerJoinResponse, error) {
 	return check(ctx, client, addr, &protocol.ControllerJoinRequest{NodeID: id})
 }
 
 // check sends CONTROLLER_JOIN as a question only.
-func check(ctx context.Context, client *remoting.Client, addr string, q *protocol.ControllerJoinRequest) (h protocol.ControllerJoinResponse, err error) {
+func check(
+	ctx context.Context, client *remoting.Client, addr string, q *protocol.ControllerJoinRequest,
+) (h protocol.ControllerJoinResponse, err error) {
 	q.Check = true
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()

@@ -35,7 +35,10 @@ func newProposer(log *slog.Logger, c *consensus, m *metrics) *proposer {
 }
 
 // errNotLeader is the response if this controller cannot decide. The sender repeats its request.
-var errNotLeader = &protocol.Error{Code: protocol.ControllerNotLeader, Remark: "there is no controller leader at present"}
+var errNotLeader = &protocol.Error{
+	Code:   protocol.ControllerNotLeader,
+	Remark: "there is no controller leader at present",
+}
 
 // propose adds an event to the raft log. done is called when it is applied, or with an error if its outcome is unknown.
 func (pr *proposer) propose(e Event, done func(Result)) {

@@ -19,12 +19,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Without a cluster key, anybody can send messages of raft. They can disturb elections, but must neither end a controller nor leave a state
-// with which it cannot start again, and the memory that they need is limited.
+// Without a cluster key, anybody can send messages of raft. They can disturb elections, but must neither end a
+// controller nor leave a state with which it cannot start again, and the memory that they need is limited.
 
 const (
 	maxReceived = 64 << 20 // bytes of raft messages that wait for the goroutine of consensus
-	maxParts    = 1 << 16  // entries of a message. The smallest one has 2 bytes, but needs more than 100 bytes of memory
+	// entries of a message. The smallest one has 2 bytes, but needs more than 100 bytes of memory
+	maxParts = 1 << 16
 )
 
 // inbox receives the raft messages of the other controllers. It checks each message, hands what the header says about
@@ -104,7 +105,8 @@ func (in *inbox) receive(m *raftpb.Message, q *protocol.ControllerRaftHeader, fr
 		return
 	}
 	if err := in.consensus.check(m); err != nil {
-		in.refused.Failed(in.log, slog.LevelWarn, "invalid raft message refused", "addr", from, "type", m.GetType().String(), "err", err)
+		in.refused.Failed(in.log, slog.LevelWarn, "invalid raft message refused", "addr", from, "type",
+			m.GetType().String(), "err", err)
 		return
 	}
 	in.outbox.noteSender(m.GetFrom(), q.FromAddr)

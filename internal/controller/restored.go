@@ -3,7 +3,8 @@
 
 package controller
 
-// Servers with restored stores create a cluster that has the groups of these stores and no others, whichever server has which.
+// Servers with restored stores create a cluster that has the groups of these stores and no others, whichever server has
+// which.
 
 import (
 	"cmp"
@@ -13,11 +14,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// restoredReplicas is the number of servers of each group in a restored cluster that needs a placement, unless a server has a setting.
+// restoredReplicas is the number of servers of each group in a restored cluster that needs a placement, unless a server
+// has a setting.
 const restoredReplicas = 3
 
-// fitToStores gives a new cluster the groups of which its first servers have messages. Groups whose names the servers cannot share are left out,
-// see sharesGroup.
+// fitToStores gives a new cluster the groups of which its first servers have messages. Groups whose names the servers
+// cannot share are left out, see sharesGroup.
 func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinResponse) {
 	stored := []string{cfg.Group}
 	for _, h := range servers {
@@ -26,15 +28,21 @@ func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinRespon
 	slices.Sort(stored)
 	stored = slices.Compact(stored)
 	sharedWith := func(first string) []string {
-		return slices.DeleteFunc((&State{DefaultGroup: first}).groupNames(2*MaxPlacedGroups), func(name string) bool { return !slices.Contains(stored, name) })
+		return slices.DeleteFunc((&State{DefaultGroup: first}).groupNames(2*MaxPlacedGroups), func(name string) bool {
+			return !slices.Contains(stored, name)
+		})
 	}
-	if s.DefaultGroup = cfg.Report.Group; s.DefaultGroup == protocol.AnyGroup { // otherwise a setting names the first group
-		s.DefaultGroup = slices.MaxFunc(stored, func(a, b string) int { return len(sharedWith(a)) - len(sharedWith(b)) })
+	// otherwise a setting names the first group
+	if s.DefaultGroup = cfg.Report.Group; s.DefaultGroup == protocol.AnyGroup {
+		s.DefaultGroup = slices.MaxFunc(stored, func(a, b string) int {
+			return len(sharedWith(a)) - len(sharedWith(b))
+		})
 	}
 	shared := sharedWith(s.DefaultGroup)
 	s.GroupCount = min(max(len(shared), cfg.PlacedGroups), MaxGroups)
 	// Without a placement, the names have no gaps, so groups that were removed would return.
-	if s.Placement == nil && slices.ContainsFunc(shared, func(name string) bool { return !slices.Contains(s.ServerGroups(), name) }) {
+	if s.Placement == nil && slices.ContainsFunc(shared,
+		func(name string) bool { return !slices.Contains(s.ServerGroups(), name) }) {
 		s.Placement = newPlacement(restoredReplicas, cfg.PlacedGroups, servers)
 	}
 	if p := s.Placement; p != nil {
@@ -42,7 +50,8 @@ func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinRespon
 	}
 }
 
-// sharesGroup reports whether a server with the restored store of a group runs the groups of the cluster. Otherwise it runs this group alone.
+// sharesGroup reports whether a server with the restored store of a group runs the groups of the cluster. Otherwise it
+// runs this group alone.
 func (s *State) sharesGroup(server, group string) bool {
 	switch p := s.Placement; {
 	case p == nil:
@@ -54,7 +63,8 @@ func (s *State) sharesGroup(server, group string) bool {
 	}
 }
 
-// undecidedGroup is in the report of a server that does not know yet whether it has a group of its own. The leader ignores such a report.
+// undecidedGroup is in the report of a server that does not know yet whether it has a group of its own. The leader
+// ignores such a report.
 const undecidedGroup = "?"
 
 // report returns what this server tells the leader about itself. The caller holds mu, or is the goroutine of consensus.
@@ -64,7 +74,8 @@ func (v *view) report() protocol.ServerReport {
 	case !v.configured.restored:
 	case v.state.ID == "": // the state has not arrived yet
 		r.Group = undecidedGroup
-	case r.Group != protocol.AnyGroup && r.Group != v.state.DefaultGroup: // a setting gives the server a group of its own
+	// a setting gives the server a group of its own
+	case r.Group != protocol.AnyGroup && r.Group != v.state.DefaultGroup:
 	case !v.state.sharesGroup(nodeName(v.id), v.configured.group):
 		r.Group = v.configured.group
 	}

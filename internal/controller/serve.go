@@ -25,7 +25,11 @@ func NewServer(c *Controller, further ...router.Route) *Server {
 	wire := remoting.DefaultConfig()
 	wire.Logger, wire.Memory = c.log, c.cfg.Memory
 	wire.TLS, wire.AcceptPlain = c.cfg.Key.ServerConfig(), c.cfg.Key.AcceptPlain
-	r := router.New(router.Config{Logger: c.log, Role: "controller", Gate: c.cfg.gate()}, append(c.Routes(), further...))
+	r := router.New(router.Config{
+		Logger: c.log,
+		Role:   "controller",
+		Gate:   c.cfg.gate(),
+	}, append(c.Routes(), further...))
 	return &Server{Controller: c, server: remoting.NewServer(r, wire), router: r}
 }
 

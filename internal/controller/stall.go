@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/events"
 )
 
-// stallTime is how long one step of consensus may wait for the disk. No raft heartbeat is sent meanwhile, so the other voters have
-// elected another leader by then.
+// stallTime is how long one step of consensus may wait for the disk. No raft heartbeat is sent meanwhile, so the other
+// voters have elected another leader by then.
 const stallTime = 4 * electionTicks * tick
 
 // stallDetector notices that the goroutine of consensus has been waiting for the disk for too long (a stall).
@@ -24,8 +24,8 @@ type stallDetector struct {
 	waited time.Duration
 }
 
-// detectPauses calls Liveness.Check while the goroutine of consensus waits for the disk. Heartbeats are accepted meanwhile, so this is no pause
-// of the process. With a slow disk, failed brokers would otherwise never be noticed.
+// detectPauses calls Liveness.Check while the goroutine of consensus waits for the disk. Heartbeats are accepted
+// meanwhile, so this is no pause of the process. With a slow disk, failed brokers would otherwise never be noticed.
 func (sd *stallDetector) detectPauses(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
@@ -42,11 +42,13 @@ func (sd *stallDetector) detectPauses(ctx context.Context) {
 	}
 }
 
-// noteWaitLocked is called once per tick, beside the goroutine of consensus. Ticks are counted, because a pause of the process is no stall.
+// noteWaitLocked is called once per tick, beside the goroutine of consensus. Ticks are counted, because a pause of the
+// process is no stall.
 func (sd *stallDetector) noteWaitLocked() {
 	if sd.waited += tick; sd.stalledLocked() && sd.view.isLeader && len(sd.view.voters) > 1 {
 		sd.view.leader, sd.view.isLeader = 0, false
-		sd.log.Error("this controller waits for its disk, and no longer acts as the leader", "waited", sd.waited, events.Health.Attr())
+		sd.log.Error("this controller waits for its disk, and no longer acts as the leader", "waited", sd.waited,
+			events.Health.Attr())
 	}
 }
 

@@ -15,80 +15,117 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// State is what all controllers of a cluster store. They change it with the same events in the same order.
+// State is the data that raft replicates. All controllers of a cluster apply the same events to it in the same order.
 type State struct {
-	ID           string   `json:"id"`           // random, so that messages of another cluster are recognized
-	Cluster      string   `json:"cluster"`      // name of the broker cluster
-	DefaultGroup string   `json:"defaultGroup"` // name of the first broker group of servers without a setting for it
-	GroupCount   int      `json:"groupCount"`   // number of broker groups of these servers, see ServerGroups; 0: not decided yet
-	Groups       []*Group `json:"groups"`       // sorted by name
-	Nodes        []Node   `json:"nodes"`        // sorted by id
-	Removed      []uint64 `json:"removed"`      // ids of servers that were removed, the newest last
-	Former       []Former `json:"former"`       // clusters that this one has continued after Recover, the newest last
+	// ID is the random id of the cluster. With it, a controller recognizes the messages of another cluster.
+	ID string `json:"id"`
+	// Cluster is the name of the broker cluster.
+	Cluster string `json:"cluster"`
+	// DefaultGroup is the name of the first broker group of each server whose settings name no group.
+	DefaultGroup string `json:"defaultGroup"`
+	// GroupCount is the number of broker groups on each server, see ServerGroups. It is 0 until the number is decided.
+	GroupCount int `json:"groupCount"`
+	// Groups lists the broker groups, sorted by name.
+	Groups []*Group `json:"groups"`
+	// Nodes lists the servers of the cluster, sorted by id.
+	Nodes []Node `json:"nodes"`
+	// Removed lists the ids of the servers that were removed from the cluster. The newest is last.
+	Removed []uint64 `json:"removed"`
+	// Former lists the clusters that this cluster continues, one for each call of Recover. The newest is last.
+	Former []Former `json:"former"`
 
-	Placement *Placement `json:"placement,omitempty"` // nil: every server has every group
-	Released  []string   `json:"released,omitempty"`  // see Assignment; the newest last
+	// Placement assigns the groups to servers. If it is nil, every server has every group.
+	Placement *Placement `json:"placement,omitempty"`
+	// Released lists the instances of the brokers that were moved off their servers, see Assignment.Released. The
+	// newest is last.
+	Released []string `json:"released,omitempty"`
 
-	Mirror *Mirror `json:"mirror,omitempty"` // nil: the cluster never was one
+	// Mirror is nil unless the cluster was created as a mirror of another cluster.
+	Mirror *Mirror `json:"mirror,omitempty"`
 
-	Metadata *Metadata `json:"metadata,omitempty"` // nil: not all controllers understand it yet
-	// RefuseOlder is set with Metadata. Older versions would drop Metadata from a snapshot, and later have another state than the others.
-	// They take this key for groupCount, cannot decode a text there, and stop.
+	// Metadata holds topics, consumer groups, settings and users. It is nil until all controllers understand it.
+	Metadata *Metadata `json:"metadata,omitempty"`
+	// RefuseOlder stops the versions that do not know Metadata, and is set together with Metadata. Such a version would
+	// drop Metadata from a snapshot, and its state would then differ from that of the other controllers. JSON keys
+	// match in any case, so that version reads this key as groupCount, finds a text instead of a number, and stops.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the data format of the last finished upgrade, or of a cluster that began empty; 0: none above dataformat.LastAutomatic.
+	// Format is the data format of the last finished upgrade, or the format with which an empty cluster was created. 0
+	// means that no format above dataformat.LastAutomatic is in use.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 is set with Format, and stops the versions that do not know Format: they take this key for defaultGroup.
+	// RefuseFormat4 stops the versions that do not know Format, and is set together with Format. Such a version reads
+	// this key as defaultGroup, finds a number instead of a text, and stops.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
-// Group is a broker group: all brokers with the same name.
+// Group is a broker group: all brokers with the same broker name.
 type Group struct {
-	Name     string     `json:"name"`
-	Cluster  string     `json:"cluster"`
-	Epoch    int32      `json:"epoch"`    // newest epoch; 0: no master was elected yet
-	Master   int64      `json:"master"`   // id of the master of Epoch; 0: none, its process has ended
-	InSync   []int64    `json:"inSync"`   // ids of the in-sync set, sorted
-	SetEpoch int32      `json:"setEpoch"` // increases with each change of InSync
-	MaxEpoch int32      `json:"maxEpoch"` // highest epoch with which a broker has registered
-	NextID   int64      `json:"nextId"`
-	Replicas []*Replica `json:"replicas"` // sorted by id
-	// Origin is the id of the server that had messages of this group before there was a cluster, see Replica.Server. Its broker has to become
-	// the first master. "": there was none, or the server was removed.
+	Name    string `json:"name"`
+	Cluster string `json:"cluster"`
+	// Epoch is the number of the newest election. It is 0 until the first master is elected.
+	Epoch int32 `json:"epoch"`
+	// Master is the id of the broker that was elected in Epoch. It is 0 if there is no master, because the process of
+	// that broker has ended.
+	Master int64 `json:"master"`
+	// InSync lists the ids of the brokers in the in-sync set, sorted.
+	InSync []int64 `json:"inSync"`
+	// SetEpoch is the version of the in-sync set. It increases with each change of InSync.
+	SetEpoch int32 `json:"setEpoch"`
+	// MaxEpoch is the highest epoch with which a broker has registered. The next election uses a higher epoch.
+	MaxEpoch int32 `json:"maxEpoch"`
+	// NextID is the id that the next new broker gets.
+	NextID int64 `json:"nextId"`
+	// Replicas lists the brokers of the group, sorted by id.
+	Replicas []*Replica `json:"replicas"`
+	// Origin is the id of the server that had messages of this group before the cluster existed, as in Replica.Server.
+	// The broker of that server has to become the first master. Origin is "" if there was no such server, or if it was
+	// removed.
 	Origin string `json:"origin,omitempty"`
-	// Holders are the ids of all servers that had messages of this group when the cluster was created. The first election waits for their
-	// brokers. Earlier releases know only Origin.
+	// Holders lists the ids of all servers that had messages of this group when the cluster was created. The first
+	// election waits for their brokers. Earlier releases know only Origin.
 	Holders []string `json:"holders,omitempty"`
 }
 
 // Replica is one broker of a group.
 type Replica struct {
-	ID           int64  `json:"id"`
-	Addr         string `json:"addr"`
-	Registration int64  `json:"registration"` // counts its processes; 0: a RocketMQ broker. It copies messages, but is never elected
-	Instance     string `json:"instance"`     // random text of the registered process; of a RocketMQ broker its check code
-	Server       string `json:"server"`       // id of the server, see protocol.RegisterReplicaRequest; "": unknown
-	Suspect      string `json:"suspect"`      // why the broker may have lost messages; "": it has not. Only members of InSync are suspect
-	Epoch        int32  `json:"epoch"`        // newest epoch on its disk when it registered
-	LogEnd       int64  `json:"logEnd"`       // end of its log when it registered
-	Lease        bool   `json:"lease"`        // as master it needs a lease, see package lease
-	// Since is the newest epoch at the time when the broker was new, or was no longer suspect. It must not act in this epoch or an older
-	// one: its earlier process may have been master there.
+	ID   int64  `json:"id"`
+	Addr string `json:"addr"`
+	// Registration counts the starts of the broker's process. It is 0 for a RocketMQ broker, which copies messages but
+	// is never elected.
+	Registration int64 `json:"registration"`
+	// Instance is the random text that the registered process drew at its start. For a RocketMQ broker, it is the check
+	// code with which that broker applied for its id.
+	Instance string `json:"instance"`
+	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
+	Server string `json:"server"`
+	// Suspect is the reason why the broker may have lost messages, or "" if there is none. Only members of the in-sync
+	// set can be suspect.
+	Suspect string `json:"suspect"`
+	// Epoch is the newest epoch that the broker had on its disk when it registered.
+	Epoch int32 `json:"epoch"`
+	// LogEnd is the offset at which the broker's log ended when it registered.
+	LogEnd int64 `json:"logEnd"`
+	// Lease is true if the broker needs a lease while it is the master. See package lease.
+	Lease bool `json:"lease"`
+	// Since is the epoch of the group at the time when the broker was added, or ceased to be suspect. The broker must
+	// not act in this epoch or an older one, because an earlier process of the broker may have been the master then.
 	Since int32 `json:"since"`
 }
 
 // Node is a server of the cluster.
 type Node struct {
-	ID         uint64 `json:"id"`
-	Addr       string `json:"addr"`       // for controller requests
-	NameServer bool   `json:"nameServer"` // Addr is also a name server
+	ID uint64 `json:"id"`
+	// Addr is the HOST:PORT at which the server accepts controller requests.
+	Addr string `json:"addr"`
+	// NameServer is true if a name server answers at Addr, too.
+	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the highest number of broker groups of a server.
+// MaxGroups is the highest number of broker groups in a cluster in which every server has every group.
 const MaxGroups = 16
 
-// ServerGroups returns the names of the broker groups of which each server of the cluster has a broker: the default group, then
-// broker-b, broker-c and so on.
+// ServerGroups returns the names of the broker groups of which each server of the cluster has a broker: the default
+// group, then broker-b, broker-c and so on.
 func (s *State) ServerGroups() []string {
 	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
 }
@@ -104,6 +141,7 @@ func (s *State) setNode(n Node) {
 	s.Nodes = slices.Insert(s.Nodes, i, n)
 }
 
+// removeNode removes a server, and remembers its id in Removed. No first election waits for that server any longer.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -116,8 +154,8 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server to which a broker belongs, or nil. A broker in a process without a controller belongs to the server on its host,
-// if there is only one.
+// ServerOf returns the server to which a broker belongs, or nil. If the broker's process has no controller, the broker
+// belongs to the server on the same host, provided that there is exactly one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -135,25 +173,32 @@ func (s *State) ServerOf(r *Replica) *Node {
 	return onHost[0]
 }
 
-// Group returns the group with a name, or nil.
+// Group returns the group with the given name, or nil.
 func (s *State) Group(name string) *Group {
-	i, ok := slices.BinarySearchFunc(s.Groups, name, func(g *Group, name string) int { return strings.Compare(g.Name, name) })
+	i, ok := s.searchGroup(name)
 	if !ok {
 		return nil
 	}
 	return s.Groups[i]
 }
 
-// addGroup returns the group with a name. It creates the group if necessary.
+// searchGroup returns the index at which Groups has a name, or would have it, and whether the group exists.
+func (s *State) searchGroup(name string) (int, bool) {
+	return slices.BinarySearchFunc(s.Groups, name, func(g *Group, name string) int {
+		return strings.Compare(g.Name, name)
+	})
+}
+
+// addGroup returns the group with the given name. It creates the group if necessary.
 func (s *State) addGroup(cluster, name string) *Group {
-	i, ok := slices.BinarySearchFunc(s.Groups, name, func(g *Group, name string) int { return strings.Compare(g.Name, name) })
+	i, ok := s.searchGroup(name)
 	if !ok {
 		s.Groups = slices.Insert(s.Groups, i, &Group{Name: name, Cluster: cluster, NextID: 1})
 	}
 	return s.Groups[i]
 }
 
-// Replica returns the broker with an id, or nil.
+// Replica returns the broker with the given id, or nil.
 func (g *Group) Replica(id int64) *Replica {
 	for _, r := range g.Replicas {
 		if r.ID == id {
@@ -174,7 +219,7 @@ func (g *Group) addReplica() *Replica {
 	return r
 }
 
-// setInSync replaces the in-sync set.
+// setInSync replaces the in-sync set, and increases its version.
 func (g *Group) setInSync(ids []int64) {
 	g.InSync = slices.Clone(ids)
 	slices.Sort(g.InSync)
@@ -182,11 +227,15 @@ func (g *Group) setInSync(ids []int64) {
 	g.SetEpoch++
 }
 
-// Limits of what brokers can register. Each controller connects to each broker, and the whole state must fit into one message.
+// These constants limit what brokers can register. Limits are needed because each controller connects to each broker,
+// and because the whole state must fit into one raft message.
 const (
-	maxReplicas = 1000 // of all groups
-	maxText     = 400  // bytes of each text
-	maxPrevious = 1000 // instances
+	// maxReplicas is the highest number of brokers in all groups together.
+	maxReplicas = 1000
+	// maxText is the greatest length of a name, an address or another text, in bytes.
+	maxText = 400
+	// maxPrevious is the highest number of instances in Register.Previous.
+	maxPrevious = 1000
 )
 
 // check returns an error if a broker cannot register with these values. newest is the newest epoch of its group.
@@ -194,26 +243,30 @@ func (e *Register) check(newest int32) error {
 	host, port, err := net.SplitHostPort(e.Addr)
 	switch {
 	case e.Group == "" || len(e.Group) > maxText || len(e.Cluster) > maxText:
-		return protocol.Errorf(protocol.ControllerInvalidRequest, "the name of the broker or of its cluster is empty or too long")
+		return protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the name of the broker or of its cluster is empty or too long")
 	case err != nil || host == "" || port == "" || len(e.Addr) > maxText:
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "brokerAddress %.100q is not HOST:PORT", e.Addr)
-	case len(e.Instance) > maxText || len(e.Server) > maxText || len(e.Suspect) > maxText || len(e.Previous) > maxPrevious:
+	case len(e.Instance) > maxText || len(e.Server) > maxText || len(e.Suspect) > maxText ||
+		len(e.Previous) > maxPrevious:
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "the registration is too long")
 	case e.Epoch < 0 || e.Epoch > max(maxEpoch, newest) || e.LogEnd < 0:
-		return protocol.Errorf(protocol.ControllerInvalidRequest, "epoch %d or log end %d is invalid", e.Epoch, e.LogEnd)
+		return protocol.Errorf(protocol.ControllerInvalidRequest, "epoch %d or log end %d is invalid", e.Epoch,
+			e.LogEnd)
 	}
 	return nil
 }
 
-// check returns an error if no events can lead to this state. It is used for states of other controllers: with some of them, this controller
-// could not continue, not even after a restart.
+// check returns an error if no sequence of events can lead to this state. It is used for a state that another
+// controller has sent. With an invalid state, this controller could not continue, not even after a restart.
 func (s *State) check() error {
 	replicas := 0
 	for i, g := range s.Groups {
 		switch {
-		case g == nil || g.Name == "" || i > 0 && g.Name <= s.Groups[i-1].Name:
+		case g == nil || g.Name == "" || (i > 0 && g.Name <= s.Groups[i-1].Name):
 			return errors.New("the broker groups are not sorted, or a name is missing")
-		case min(g.Epoch, g.SetEpoch, g.MaxEpoch) < 0 || max(g.Epoch, g.SetEpoch, g.MaxEpoch) > math.MaxInt32/4*3 || g.NextID <= 0 || g.NextID > math.MaxInt64/2:
+		case min(g.Epoch, g.SetEpoch, g.MaxEpoch) < 0 || max(g.Epoch, g.SetEpoch, g.MaxEpoch) > math.MaxInt32/4*3 ||
+			g.NextID <= 0 || g.NextID > math.MaxInt64/2:
 			return fmt.Errorf("the numbers of group %.100q are invalid", g.Name)
 		}
 		for _, r := range g.Replicas {
@@ -228,7 +281,8 @@ func (s *State) check() error {
 		}
 		replicas += max(len(g.Replicas), 1)
 	}
-	if replicas > maxReplicas || s.GroupCount < 0 || s.GroupCount > MaxGroups || len(s.Nodes) > 2*maxNodes || len(s.Removed) > maxRemoved || len(s.Released) > maxReleased {
+	if replicas > maxReplicas || s.GroupCount < 0 || s.GroupCount > MaxGroups || len(s.Nodes) > 2*maxNodes ||
+		len(s.Removed) > maxRemoved || len(s.Released) > maxReleased {
 		return errors.New("it has too many brokers, groups or servers")
 	}
 	if err := s.Placement.check(); err != nil {
@@ -237,7 +291,7 @@ func (s *State) check() error {
 	return nil
 }
 
-// hasRoom returns an error if a new broker would exceed the limit.
+// hasRoom returns an error if one more broker would exceed maxReplicas.
 func (s *State) hasRoom() error {
 	n := 0
 	for _, g := range s.Groups {
@@ -245,30 +299,38 @@ func (s *State) hasRoom() error {
 	}
 	if n >= maxReplicas {
 		return protocol.Errorf(protocol.ControllerInvalidRequest,
-			"%d brokers are registered, which is the limit: remove those that do not exist any more with mqadmin cleanBrokerMetadata", n)
+			"%d brokers are registered, which is the limit: remove those that do not exist any more with mqadmin "+
+				"cleanBrokerMetadata", n)
 	}
 	return nil
 }
 
-// maxEpoch is the highest epoch that a broker may bring along, unless its group has a higher one. Elections need higher ones.
+// maxEpoch is the highest epoch with which a broker may register, unless its group already has a higher epoch. The
+// numbers above maxEpoch are reserved for later elections.
 const maxEpoch = 1 << 30
 
-// Register is the event that a broker process has started (1003).
+// Register is the event that a broker process has started (request code 1003). Replica describes most of the fields.
 type Register struct {
 	Cluster, Group string
-	ID             int64 // 0: new, the controller assigns an id
-	Addr           string
-	Instance       string   // random text of the process; "": a RocketMQ broker
-	Previous       []string // of earlier processes, from the last one that was admitted on
-	Suspect        string
-	Epoch          int32
-	LogEnd         int64
-	Server         string // id of the server, see protocol.RegisterReplicaRequest; "": unknown
-	Groups         int    // the cluster gets at least this number of broker groups on each server, if Server belongs to it
-	Lease          bool
+	// ID is the id of the broker. It is 0 for a new broker, to which the controller assigns an id.
+	ID   int64
+	Addr string
+	// Instance is the random text that the process drew at its start. It is "" for a RocketMQ broker.
+	Instance string
+	// Previous lists the instances of the broker's earlier processes: the last one that the controllers admitted, and
+	// all later ones.
+	Previous []string
+	Suspect  string
+	Epoch    int32
+	LogEnd   int64
+	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
+	Server string
+	// Groups raises State.GroupCount to at least this number, if Server belongs to the cluster.
+	Groups int
+	Lease  bool
 }
 
-// register adds a broker or its new process.
+// register adds a broker to its group, or records that a known broker has started a new process.
 func (s *State) register(e *Register) (*Group, *Replica, error) {
 	if e.Instance == "" {
 		return s.registerJava(e)
@@ -287,33 +349,44 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	if r == nil { // new, or its group was removed
+	// The broker is new, or its group was removed. If the request is a repetition, its instance is known.
+	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
 	switch {
 	case r == nil:
-		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch // from the same source as the master
+		// A broker of a mirror has copied its messages from the same source as the master, so they do not differ.
+		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch
 		if e.LogEnd > 0 && g.Epoch > 0 && !copied {
 			return g, nil, protocol.Errorf(protocol.ControllerInvalidReplicas,
-				"the broker has messages of another group, or was removed from group %s, which has a master with other messages. To keep its messages, start it with another brokerName. To discard them, start it with an empty data directory", g.Name)
+				"the broker has messages of another group, or was removed from group %s, "+
+					"which has a master with other messages. To keep its messages, start it with another brokerName. "+
+					"To discard them, start it with an empty data directory", g.Name)
 		}
 		if err := s.hasRoom(); err != nil {
 			return g, nil, err
 		}
 		r = g.addReplica()
-	case r.Instance == e.Instance: // a repeated request
+	case r.Instance == e.Instance: // The request is a repetition.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The store is a copy or an old backup, or this request is late. The process registers again as suspect. Nothing changes
-		// until then, because a late request must not affect the present process.
+		// Either the broker's store is a copy or an old backup, or this request is late. In the first case, the process
+		// will register again as suspect. Nothing changes until then, because a late request must not affect the
+		// present process.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
-	r.Addr, r.Instance, r.Server, r.Epoch, r.LogEnd, r.Lease = e.Addr, e.Instance, e.Server, e.Epoch, e.LogEnd, e.Lease
+	r.Addr = e.Addr
+	r.Instance = e.Instance
+	r.Server = e.Server
+	r.Epoch = e.Epoch
+	r.LogEnd = e.LogEnd
+	r.Lease = e.Lease
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			old.Server = r.Server // it had another disk of the same server
+			// A broker with the same address ran on the same server, with an earlier disk.
+			old.Server = r.Server
 		}
 	}
 	g.clearSuspects()
@@ -322,28 +395,32 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 		s.GroupCount = max(s.GroupCount, min(e.Groups, MaxGroups))
 	}
 	if g.Master == r.ID {
-		g.Master = 0 // the process that was master has ended
+		// The process that was the master has ended.
+		g.Master = 0
 	}
 	return g, r, nil
 }
 
-// registerJava stores the address of a RocketMQ broker, which has got its id by an ApplyID event.
+// registerJava stores the address of a RocketMQ broker. That broker has received its id by an earlier ApplyID event.
 func (s *State) registerJava(e *Register) (*Group, *Replica, error) {
 	if len(e.Addr) > maxText {
 		return nil, nil, protocol.Errorf(protocol.ControllerInvalidRequest, "brokerAddress %.100q is too long", e.Addr)
 	}
 	g := s.Group(e.Group)
 	if g == nil {
-		return nil, nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "Broker-set: %s hasn't been registered in controller", e.Group)
+		return nil, nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered,
+			"Broker-set: %s hasn't been registered in controller", e.Group)
 	}
 	r := g.Replica(e.ID)
 	if r == nil || r.Registration != 0 {
-		return nil, nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered, "BrokerId: %d hasn't been registered in broker-set: %s", e.ID, e.Group)
+		return nil, nil, protocol.Errorf(protocol.ControllerBrokerNeedToBeRegistered,
+			"BrokerId: %d hasn't been registered in broker-set: %s", e.ID, e.Group)
 	}
 	r.Addr = e.Addr
 	return g, r, nil
 }
 
+// withInstance returns the broker whose registered process has the given instance, or nil.
 func (g *Group) withInstance(instance string) *Replica {
 	for _, r := range g.Replicas {
 		if r.Instance == instance {
@@ -353,16 +430,18 @@ func (g *Group) withInstance(instance string) *Replica {
 	return nil
 }
 
-// ApplyID is the event that a RocketMQ broker has chosen an id (1013).
+// ApplyID is the event that a RocketMQ broker applies for an id (request code 1013).
 type ApplyID struct {
 	Cluster, Group string
 	ID             int64
 	CheckCode      string
 }
 
+// applyID adds a RocketMQ broker if it has applied for the next free id. A repeated request succeeds, too.
 func (s *State) applyID(e *ApplyID) error {
 	if e.Group == "" || len(e.Group) > maxText || len(e.Cluster) > maxText || len(e.CheckCode) > maxText {
-		return protocol.Errorf(protocol.ControllerInvalidRequest, "the name of the broker or its check code is empty or too long")
+		return protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the name of the broker or its check code is empty or too long")
 	}
 	if err := s.hasRoom(); err != nil {
 		return err
@@ -373,7 +452,8 @@ func (s *State) applyID(e *ApplyID) error {
 	case r != nil && r.Instance == e.CheckCode && r.Registration == 0:
 		return nil
 	case e.ID != g.NextID:
-		return protocol.Errorf(protocol.ControllerBrokerIDInvalid, "Fail to apply brokerId: %d in broker-set: %s, the next one is %d", e.ID, e.Group, g.NextID)
+		return protocol.Errorf(protocol.ControllerBrokerIDInvalid,
+			"Fail to apply brokerId: %d in broker-set: %s, the next one is %d", e.ID, e.Group, g.NextID)
 	}
 	r = g.addReplica()
 	r.Instance = e.CheckCode
@@ -381,18 +461,22 @@ func (s *State) applyID(e *ApplyID) error {
 	return nil
 }
 
-// Alter is the event that a master changes the in-sync set (1001).
+// Alter is the event that a master changes the in-sync set (request code 1001).
 type Alter struct {
-	Group         string
-	Master        int64
-	Epoch         int32   // of the master
-	InSync        []int64 // the new set
-	SetEpoch      int32   // of the set that it replaces
+	Group  string
+	Master int64
+	// Epoch is the epoch in which Master was elected.
+	Epoch int32
+	// InSync is the new in-sync set.
+	InSync []int64
+	// SetEpoch is the version of the in-sync set that the master wants to replace.
+	SetEpoch int32
+	// Registrations maps the id of each broker that joins the set to the registration number that the master knows.
 	Registrations map[int64]int64
 }
 
-// alter replaces the in-sync set, if the request is from the master of the newest epoch and knows the present set. A refused
-// request would be refused again later, so its sender may forget it.
+// alter replaces the in-sync set. The request must come from the master of the newest epoch, and must name the present
+// version of the set. A refused request would also be refused at any later time, so its sender may forget it.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -400,21 +484,27 @@ func (s *State) alter(e *Alter) (*Group, error) {
 	}
 	switch {
 	case e.Master != g.Master:
-		return g, protocol.Errorf(protocol.ControllerInvalidMaster, "broker %d is not the master, broker %d is", e.Master, g.Master)
+		return g, protocol.Errorf(protocol.ControllerInvalidMaster, "broker %d is not the master, broker %d is",
+			e.Master, g.Master)
 	case e.Epoch != g.Epoch:
-		return g, protocol.Errorf(protocol.ControllerFencedMasterEpoch, "master epoch %d is not the newest, %d is", e.Epoch, g.Epoch)
+		return g, protocol.Errorf(protocol.ControllerFencedMasterEpoch, "master epoch %d is not the newest, %d is",
+			e.Epoch, g.Epoch)
 	case e.SetEpoch != g.SetEpoch:
-		return g, protocol.Errorf(protocol.ControllerFencedSyncStateSetEpoch, "the request replaces in-sync set %d, but the newest is %d", e.SetEpoch, g.SetEpoch)
+		return g, protocol.Errorf(protocol.ControllerFencedSyncStateSetEpoch,
+			"the request replaces in-sync set %d, but the newest is %d", e.SetEpoch, g.SetEpoch)
 	case !slices.Contains(e.InSync, e.Master):
-		return g, protocol.Errorf(protocol.ControllerAlterSyncStateSetFailed, "the requested in-sync set does not contain the master, broker %d", e.Master)
+		return g, protocol.Errorf(protocol.ControllerAlterSyncStateSetFailed,
+			"the requested in-sync set does not contain the master, broker %d", e.Master)
 	}
 	for _, id := range e.InSync {
 		r := g.Replica(id)
 		if r == nil || r.Registration == 0 {
-			return g, protocol.Errorf(protocol.ControllerInvalidReplicas, "broker %d cannot be in the in-sync set of group %s", id, g.Name)
+			return g, protocol.Errorf(protocol.ControllerInvalidReplicas,
+				"broker %d cannot be in the in-sync set of group %s", id, g.Name)
 		}
 		if !g.IsInSync(id) && e.Registrations[id] != r.Registration {
-			return g, protocol.Errorf(protocol.ControllerInvalidReplicas, "broker %d has registered again since: its number is %d, not %d",
+			return g, protocol.Errorf(protocol.ControllerInvalidReplicas,
+				"broker %d has registered again since: its number is %d, not %d",
 				id, r.Registration, e.Registrations[id])
 		}
 	}
@@ -427,34 +517,42 @@ func (s *State) alter(e *Alter) (*Group, error) {
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {
-			r.Suspect, r.Since = "", g.Epoch
+			r.Suspect = ""
+			r.Since = g.Epoch
 		}
 	}
 }
 
 // Elect is the event that a master is elected.
 type Elect struct {
-	Group  string
-	Epoch  int32 // newest epoch when the leader decided; other elections may have come first
+	Group string
+	// Epoch is the epoch of the group when the leader decided. If another election has come first, the event is
+	// refused.
+	Epoch  int32
 	Master int64
-	InSync []int64 // the new in-sync set
-	// Lossy allows a master that may lack acknowledged messages. Without it, master and new set must be in the old set.
+	// InSync is the new in-sync set. Master is added to it.
+	InSync []int64
+	// Lossy allows a master that may lack acknowledged messages. Without Lossy, the master and all members of the new
+	// in-sync set must be in the old set.
 	Lossy bool
 }
 
-// elect begins a new epoch.
+// elect makes a broker the master of its group, and begins a new epoch.
 func (s *State) elect(e *Elect) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
 		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "there is no broker group %s", e.Group)
 	}
 	if e.Epoch != g.Epoch {
-		return g, protocol.Errorf(protocol.ControllerElectMasterFailed, "another election came first: the newest epoch is %d, not %d", g.Epoch, e.Epoch)
+		return g, protocol.Errorf(protocol.ControllerElectMasterFailed,
+			"another election came first: the newest epoch is %d, not %d", g.Epoch, e.Epoch)
 	}
 	for _, id := range append([]int64{e.Master}, e.InSync...) {
 		r := g.Replica(id)
-		if r == nil || r.Registration == 0 || !e.Lossy && (g.Epoch > 0 && !g.IsInSync(id) || r.Suspect != "") {
-			return g, protocol.Errorf(protocol.ControllerElectMasterFailed, "broker %d of group %s may lack acknowledged messages", id, g.Name)
+		hasAllMessages := r != nil && r.Suspect == "" && (g.Epoch <= 0 || g.IsInSync(id))
+		if r == nil || r.Registration == 0 || (!hasAllMessages && !e.Lossy) {
+			return g, protocol.Errorf(protocol.ControllerElectMasterFailed,
+				"broker %d of group %s may lack acknowledged messages", id, g.Name)
 		}
 	}
 	g.Epoch = max(g.Epoch, g.MaxEpoch) + 1
@@ -467,17 +565,20 @@ func (s *State) elect(e *Elect) (*Group, error) {
 	return g, nil
 }
 
-// Remove is the event that an operator removes brokers from a group (1011).
+// Remove is the event that an operator removes brokers from a group (request code 1011).
 type Remove struct {
 	Group string
-	IDs   []int64 // none: all
+	// IDs lists the brokers to remove. If it is empty, the whole group is removed.
+	IDs []int64
 }
 
-// remove removes brokers, but never the master or the last member of the in-sync set while the group remains.
+// remove removes brokers or a whole group. If the group remains, remove refuses to remove its master, or the last
+// member of its in-sync set.
 func (s *State) remove(e *Remove) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
-		return nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata, "Broker set %s is not existed", e.Group)
+		return nil, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata, "Broker set %s is not existed",
+			e.Group)
 	}
 	if len(e.IDs) == 0 {
 		s.Groups = slices.DeleteFunc(s.Groups, func(other *Group) bool { return other == g })
@@ -486,7 +587,8 @@ func (s *State) remove(e *Remove) (*Group, error) {
 	rest := slices.DeleteFunc(slices.Clone(g.InSync), func(id int64) bool { return slices.Contains(e.IDs, id) })
 	switch {
 	case slices.Contains(e.IDs, g.Master):
-		return g, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata, "broker %d is the master of group %s: elect another one first", g.Master, g.Name)
+		return g, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
+			"broker %d is the master of group %s: elect another one first", g.Master, g.Name)
 	case len(rest) == 0 && len(g.InSync) > 0:
 		return g, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
 			"the brokers to remove are the only ones with all messages of group %s", g.Name)

@@ -44,7 +44,8 @@ func decodeEntry(b []byte) (e entry, err error) {
 		return e, checkUnderstood(e.Event.Upgrade.Format)
 	}
 	if e.Event == (Event{}) {
-		return e, fmt.Errorf("raft entry %.100q is of a kind that this version does not know: install the version of the other controllers", b)
+		return e, fmt.Errorf("raft entry %.100q is of a kind that this version does not know: "+
+			"install the version of the other controllers", b)
 	}
 	return e, nil
 }
@@ -136,7 +137,8 @@ func (sm *stateMachine) applyNodes(changes []*raftpb.ConfChangeSingle, context [
 		}
 	}
 	for _, n := range nodes {
-		if slices.ContainsFunc(changes, func(change *raftpb.ConfChangeSingle) bool { return change.GetNodeId() == n.ID }) {
+		if slices.ContainsFunc(changes,
+			func(change *raftpb.ConfChangeSingle) bool { return change.GetNodeId() == n.ID }) {
 			sm.view.state.setNode(n)
 		}
 	}

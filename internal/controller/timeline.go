@@ -36,7 +36,8 @@ func (el *elections) resignationLocked(now time.Time, g *Group, q *protocol.Elec
 	return ""
 }
 
-// masterIsFaulty reports whether the master of a group has failed or is impaired, so that an election is a failover and no planned switch.
+// masterIsFaulty reports whether the master of a group has failed or is impaired, so that an election is a failover and
+// no planned switch.
 func (el *elections) masterIsFaulty(g *Group) bool {
 	master, now := g.Replica(g.Master), time.Now()
 	if master == nil {
@@ -62,6 +63,7 @@ func (g *Group) addrsOf(ids, except []int64) string {
 // logSet logs how the in-sync set of a group differs from an earlier one.
 func logSet(log *slog.Logger, g *Group, before []int64) {
 	if left, joined := g.addrsOf(before, g.InSync), g.addrsOf(g.InSync, before); left != "" || joined != "" {
-		log.Info("in-sync set changed", "group", g.Name, "epoch", g.Epoch, "in_sync", g.InSync, "left", left, "joined", joined, events.InSync.Attr())
+		log.Info("in-sync set changed", "group", g.Name, "epoch", g.Epoch, "in_sync", g.InSync, "left", left, "joined",
+			joined, events.InSync.Attr())
 	}
 }

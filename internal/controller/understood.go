@@ -3,8 +3,9 @@
 
 package controller
 
-// A controller refuses raft entries of a kind that it does not know. So the leader proposes those of format 3 only when all controllers
-// have reported this format in their raft messages. The first one begins the metadata. From then on, older servers cannot take part.
+// A controller refuses raft entries of a kind that it does not know. So the leader proposes those of format 3 only when
+// all controllers have reported this format in their raft messages. The first one begins the metadata. From then on,
+// older servers cannot take part.
 
 import (
 	"fmt"
@@ -17,8 +18,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// allUnderstand returns an error that names the controllers that may not understand entries of format 3. It is called at the leader, on the
-// goroutine of consensus.
+// allUnderstand returns an error that names the controllers that may not understand entries of format 3. It is called
+// at the leader, on the goroutine of consensus.
 func (up *upgrades) allUnderstand() error {
 	if up.view.state.Metadata != nil {
 		return nil
@@ -34,7 +35,9 @@ func (up *upgrades) allUnderstand() error {
 		}
 	}
 	if len(steps) > 0 {
-		return protocol.Errorf(protocol.ControllerInvalidRequest, "not all servers are known to understand data format %d: %s", dataformat.Metadata, strings.Join(steps, "; "))
+		return protocol.Errorf(protocol.ControllerInvalidRequest,
+			"not all servers are known to understand data format %d: %s", dataformat.Metadata,
+			strings.Join(steps, "; "))
 	}
 	return nil
 }
@@ -52,7 +55,9 @@ func (up *upgrades) checkJoiningFormat(q *protocol.ControllerJoinRequest) error 
 	if dataformat.Reported(q.Format) >= up.requiredFormat() {
 		return nil
 	}
-	return protocol.Errorf(protocol.ControllerInvalidRequest, "the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have", up.requiredFormat(), q.Addr)
+	return protocol.Errorf(protocol.ControllerInvalidRequest,
+		"the cluster uses data format %d: upgrade %s to the version of Goddard that the other servers have",
+		up.requiredFormat(), q.Addr)
 }
 
 // beginMetadata creates the table as soon as all controllers understand it. The leader calls it at each tick.
@@ -72,7 +77,8 @@ func (up *upgrades) beginMetadata(now time.Time) {
 	up.proposer.propose(Event{Metadata: &ChangeMetadata{}}, func(r Result) {
 		if up.beginning = false; r.Err == nil {
 			up.membership.endChange()
-			up.log.Info("the servers of the cluster now share topics, groups and settings; older versions of Goddard cannot join any more")
+			up.log.Info("the servers of the cluster now share topics, groups and settings; " +
+				"older versions of Goddard cannot join any more")
 		}
 	})
 }

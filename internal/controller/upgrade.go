@@ -3,8 +3,8 @@
 
 package controller
 
-// The end of an upgrade: CONTROLLER_GET_UPGRADE (902502) and CONTROLLER_FINISH_UPGRADE (902503), Goddard only. Brokers send them, see package
-// broker/upgrade.
+// The end of an upgrade: CONTROLLER_GET_UPGRADE (902502) and CONTROLLER_FINISH_UPGRADE (902503), Goddard only. Brokers
+// send them, see package broker/upgrade.
 
 import (
 	"fmt"
@@ -35,7 +35,8 @@ func (s *State) finishUpgrade(format int) {
 // checkUnderstood returns an error if this binary must not take part in a cluster with a data format.
 func checkUnderstood(format int) error {
 	if format > dataformat.Current {
-		return fmt.Errorf("the cluster uses data format %d, and this binary understands formats up to %d: install the version of the other controllers", format, dataformat.Current)
+		return fmt.Errorf("the cluster uses data format %d, and this binary understands formats up to %d: "+
+			"install the version of the other controllers", format, dataformat.Current)
 	}
 	return nil
 }
@@ -53,8 +54,9 @@ type upgrades struct {
 	finishing int            // The number of events that finish the upgrade, and are not applied yet.
 }
 
-// upgradeObstacles returns the controllers and brokers that may not understand the newest format. A server that does not run counts whatever
-// it has reported before: it may have been stopped to go back. The leader calls upgradeObstacles on the goroutine of consensus.
+// upgradeObstacles returns the controllers and brokers that may not understand the newest format. A server that does
+// not run counts whatever it has reported before: it may have been stopped to go back. The leader calls
+// upgradeObstacles on the goroutine of consensus.
 func (up *upgrades) upgradeObstacles(now time.Time) (found dataformat.Obstacles) {
 	up.view.mu.Lock()
 	defer up.view.mu.Unlock()
@@ -73,7 +75,8 @@ func (up *upgrades) upgradeObstacles(now time.Time) (found dataformat.Obstacles)
 	for _, g := range up.view.state.Groups {
 		for _, r := range g.Replicas {
 			if up.view.live.Alive(now, g, r) {
-				found.AddMember(dataformat.Member{Addr: r.Addr, Format: up.view.live.formatsOf(g, r).Format}, dataformat.Current)
+				found.AddMember(dataformat.Member{Addr: r.Addr, Format: up.view.live.formatsOf(g, r).Format},
+					dataformat.Current)
 			} else if g.successorOf(r) == nil {
 				found.AddMember(dataformat.Member{Addr: r.Addr}, dataformat.Current)
 			}
@@ -89,7 +92,10 @@ func (up *upgrades) getUpgrade(x *remoting.Exchange, done func(*remoting.Command
 		done(nil, err)
 		return
 	}
-	s := protocol.UpgradeStatus{Newest: dataformat.Current, Finished: max(up.view.state.Format, dataformat.LastAutomatic)}
+	s := protocol.UpgradeStatus{
+		Newest:   dataformat.Current,
+		Finished: max(up.view.state.Format, dataformat.LastAutomatic),
+	}
 	if s.Finished < s.Newest {
 		s.Obstacles = up.upgradeObstacles(time.Now())
 		s.Inherits = q.Group == up.view.state.DefaultGroup || up.view.state.Mirror.Group(q.Group) != nil
@@ -105,7 +111,8 @@ func (up *upgrades) finishUpgrade(x *remoting.Exchange, done func(*remoting.Comm
 	}
 	now := time.Now()
 	if found := up.upgradeObstacles(now); len(found) > 0 {
-		done(nil, protocol.Errorf(protocol.ControllerInvalidRequest, "not all servers are known to understand data format %d: %s", dataformat.Current, found))
+		done(nil, protocol.Errorf(protocol.ControllerInvalidRequest,
+			"not all servers are known to understand data format %d: %s", dataformat.Current, found))
 		return
 	}
 	if up.membership.isChanging(now) { // an older server may be joining
@@ -118,12 +125,14 @@ func (up *upgrades) finishUpgrade(x *remoting.Exchange, done func(*remoting.Comm
 			done(nil, r.Err)
 			return
 		}
-		up.log.Info("the upgrade of the cluster is finished; older versions of Goddard cannot join any more", "format", dataformat.Current, events.Cluster.Attr())
+		up.log.Info("the upgrade of the cluster is finished; older versions of Goddard cannot join any more", "format",
+			dataformat.Current, events.Cluster.Attr())
 		up.getUpgrade(x, done)
 	})
 }
 
-// requiredFormat returns the data format that a server must understand to read the raft log, including the proposed entries.
+// requiredFormat returns the data format that a server must understand to read the raft log, including the proposed
+// entries.
 func (up *upgrades) requiredFormat() int {
 	switch {
 	case up.finishing > 0:

@@ -3,7 +3,8 @@
 
 package controller
 
-// What the verdict of health (package cluster/health) means for masters and in-sync sets.
+// Package cluster/health decides which servers are impaired, which means that they run but work much worse than the
+// others. This file applies that verdict to the choice of masters and in-sync sets.
 
 import (
 	"cmp"
@@ -17,13 +18,16 @@ import (
 )
 
 const (
-	// reportLifetime is how long a heartbeat counts for the verdict. Those of an impaired server may be too late for masterTimeout.
+	// reportLifetime is how long the health report in a heartbeat counts for the verdict. It is longer than
+	// masterTimeout, because the heartbeats of an impaired server may be late.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long brokers get a verdict. A controller that waits for its disk may no longer be the leader.
+	// verdictLifetime is how long a verdict is passed on to brokers. An older verdict means that this controller waits
+	// for its disk, and may no longer be the leader.
 	verdictLifetime = time.Second
 )
 
-// Judge renews the verdict of health, at most once per heartbeat, and reports whether it has. It must be called regularly.
+// Judge renews the verdict about the health of the servers, at most once per HeartbeatInterval. It reports whether it
+// has renewed the verdict. It must be called regularly.
 func (l *Liveness) Judge(now time.Time, s *State) bool {
 	if now.Sub(l.judged) < HeartbeatInterval {
 		return false
@@ -44,8 +48,11 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 				continue
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
-			if stalled := l.stalled(now, g).Milliseconds(); b.Master { // followers that cannot connect lag even without messages
-				b.LagMillis, b.LagFloorMillis = max(b.LagMillis, stalled), max(b.LagFloorMillis, stalled)
+			if b.Master {
+				// Followers that cannot connect to the master count as lagging, even if there are no new messages.
+				stalled := l.stalled(now, g).Milliseconds()
+				b.LagMillis = max(b.LagMillis, stalled)
+				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
 			}
 			brokers = append(brokers, b)
 		}
@@ -53,19 +60,21 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 	}
 	slices.Sort(cluster.Servers)
 	cluster.Servers = slices.Compact(cluster.Servers)
-	l.verdict, l.judged = health.Judge(l.verdict, now, cluster), now
+	l.verdict = health.Judge(l.verdict, now, cluster)
+	l.judged = now
 	return true
 }
 
-// handicap says how badly a broker would serve as master.
+// handicap is the degree to which a broker is unfit to be the master. A higher value is worse.
 type handicap int
 
 const (
 	healthy  handicap = iota
-	impaired          // its server is
-	disabled          // it cannot store or read messages
+	impaired          // The broker's server works much worse than the other servers.
+	disabled          // The broker cannot store messages, or cannot read them.
 )
 
+// handicapOf returns the handicap of a broker, from the verdict about its server and from its last heartbeat.
 func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	switch record := l.verdict[serverOf(r)]; {
 	case record.Disabled() || l.contactOf(now, g, r).Full:
@@ -76,36 +85,41 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the master of a group should move from one broker to another for its health. This is the only such rule, and
-// no other planned switch goes against it.
+// healthier reports whether the broker to is so much healthier than the broker from that the master should move. This
+// is the only rule that moves masters for their health. No other planned switch goes against it.
 func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
 	if next != old || next == disabled {
 		return next < old
 	}
-	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health) // most disks may be full
+	// If most disks are full, no server counts as impaired. So the disks of the two brokers are compared directly.
+	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
-// preferable reports whether broker a would be a better master than b: it is healthier, or as healthy and only b lacks something.
+// preferable reports whether broker a would be a better master than broker b. That is so if a is healthier. It is also
+// so if both are equally healthy, and only b reports that its copy of the master is incomplete.
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
-	return l.healthier(now, g, a, b) || onlyBLacks && !l.healthier(now, g, b, a)
+	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
 }
 
 // electable returns the followers of a group that could become its master now.
 func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool {
-		return r.ID == g.Master || !g.IsInSync(r.ID) || r.Suspect != "" || !l.runs(now, g, r) || l.handicapOf(now, g, r) == disabled
+		return r.ID == g.Master || !g.IsInSync(r.ID) || r.Suspect != "" || !l.runs(now, g, r) ||
+			l.handicapOf(now, g, r) == disabled
 	})
 }
 
-// reliefWait is how long another broker must have been the healthier one if there is no verdict about the master. Disks that fill together
-// are measured up to a second apart.
+// reliefWait is how long a follower must have been healthier than the master before it takes over, unless the master
+// has a lasting symptom. The wait is needed because disks that fill up together are measured up to a second apart.
 const reliefWait = 1500 * time.Millisecond
 
-// relieve returns the switch that takes a group from a master that runs but is not healthy, or nil. It must be called regularly.
+// relieve returns the switch that moves a group from a running but unhealthy master to a better broker. It returns nil
+// if no such switch is due. It must be called regularly.
 func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
-	master, t := g.Replica(g.Master), l.timeOf(now, g)
+	master := g.Replica(g.Master)
+	t := l.timeOf(now, g)
 	t.relief = nil
 	if master == nil || !l.Alive(now, g, master) {
 		return nil
@@ -113,9 +127,10 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	stranded := l.stranded(now, g)
 	var next *Replica
 	if stranded || l.handicapOf(now, g, master) != healthy || health.LacksRoom(&l.contactOf(now, g, master).Health) {
-		next = l.best(now, g, slices.DeleteFunc(l.electable(now, g), func(r *Replica) bool {
-			return l.healthier(now, g, master, r) || !stranded && !l.healthier(now, g, r, master)
-		}), 0)
+		candidates := slices.DeleteFunc(l.electable(now, g), func(r *Replica) bool {
+			return l.healthier(now, g, master, r) || (!stranded && !l.healthier(now, g, r, master))
+		})
+		next = l.best(now, g, candidates, 0)
 	}
 	if next == nil {
 		t.fittest = now
@@ -125,11 +140,15 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins: the live members, without those that it would have to wait for. An
-// unhealthy old master is among these, because it opens its store again before it follows.
+// startingSet returns the in-sync set with which a new master begins. The set consists of the live members, without
+// those for which the master would have to wait. These are the brokers on slow servers, and an unhealthy old master,
+// which has to reopen its store before it can follow. If too few members would remain, all live members stay.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
-		return r != master && (l.verdict[serverOf(r)].Slows() || r.ID == g.Master && l.handicapOf(now, g, r) != healthy)
+		if r == master {
+			return false
+		}
+		return l.verdict[serverOf(r)].Slows() || (r.ID == g.Master && l.handicapOf(now, g, r) != healthy)
 	})
 	if int64(len(prompt)) < max(2, l.contactOf(now, g, master).Health.MinCopies) {
 		return idsOf(live)
@@ -137,7 +156,9 @@ func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []
 	return idsOf(prompt)
 }
 
-// advice returns what the leader tells the brokers of a group. Followers get it, too, so that they have it when they are elected.
+// advice returns what the leader tells the brokers of a group about health: which brokers to keep out of the in-sync
+// set, and whether a follower has room on its disk. Followers get the advice, too, so that they already have it when
+// they are elected.
 func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	if now.Sub(l.judged) > verdictLifetime {
 		return protocol.HealthAdvice{}
@@ -148,12 +169,14 @@ func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 			avoid = append(avoid, strconv.FormatInt(r.ID, 10))
 		}
 	}
-	return protocol.HealthAdvice{Judged: true, Avoid: strings.Join(avoid, ","), RoomElsewhere: slices.ContainsFunc(l.electable(now, g), func(r *Replica) bool {
+	roomElsewhere := slices.ContainsFunc(l.electable(now, g), func(r *Replica) bool {
 		return health.HasRoom(&l.contactOf(now, g, r).Health)
-	})}
+	})
+	return protocol.HealthAdvice{Judged: true, Avoid: strings.Join(avoid, ","), RoomElsewhere: roomElsewhere}
 }
 
-// checkDesignated returns an error if a broker that an operator has chosen as master would hand the group back at once.
+// checkDesignated returns an error if an operator has chosen a broker that is less healthy than the running master.
+// Such a broker would hand the group back at once.
 func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 	master := g.Replica(g.Master)
 	if master == nil || !l.Alive(now, g, master) || !l.healthier(now, g, master, r) {
@@ -164,31 +187,36 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 		cause = record.Cause
 	}
 	return protocol.Errorf(protocol.ControllerElectMasterFailed,
-		"broker %d of group %s is less healthy than the master (%s), and would hand the group back: see 'goddard cluster describe'", r.ID, g.Name, cause)
+		"broker %d of group %s is less healthy than the master (%s), and would hand the group back: "+
+			"see 'goddard cluster describe'", r.ID, g.Name, cause)
 }
 
-// compareCandidates orders two members of the in-sync set by health and by the length of their logs, the better master first.
+// compareCandidates compares two members of the in-sync set by their health and by the length of their logs. The result
+// is negative if a is the better master.
 func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int {
 	x, y := l.contactOf(now, g, a), l.contactOf(now, g, b)
-	byLog, byHealth := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd)), 0
+	byLog := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd))
+	byHealth := 0
 	if l.preferable(now, g, a, b) {
 		byHealth = -1
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) { // the shorter log may lack acknowledged messages
+	// With a lease, the shorter log may lack acknowledged messages. So the length of the log counts before the health.
+	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}
 	return cmp.Or(byHealth, byLog)
 }
 
-// MissesMajority reports whether the heartbeats of most servers have just begun to time out at this controller. Then its own link is the
-// likely cause, and it must not treat the others as failed.
+// MissesMajority reports whether the heartbeats of most servers have recently timed out at this controller. The likely
+// cause is then the network link of this controller, so it must not treat the other servers as failed.
 func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 	late := map[string]bool{}
 	for _, g := range s.Groups {
 		for _, r := range g.Replicas {
-			if c := l.contactOf(now, g, r); c.ended.IsZero() && now.Sub(c.answered) <= reportLifetime && !l.Alive(now, g, r) {
+			c := l.contactOf(now, g, r)
+			if c.ended.IsZero() && now.Sub(c.answered) <= reportLifetime && !l.Alive(now, g, r) {
 				late[r.Server] = true
 			}
 		}

@@ -69,7 +69,13 @@ func (v *view) clusterNameLocked() string { return cmp.Or(v.state.Cluster, v.con
 func (v *view) info() Info {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	info := Info{ID: v.state.ID, Addr: v.addr, Cluster: v.state.Cluster, Groups: v.state.ServerGroups(), GroupCount: v.state.GroupCount}
+	info := Info{
+		ID:         v.state.ID,
+		Addr:       v.addr,
+		Cluster:    v.state.Cluster,
+		Groups:     v.state.ServerGroups(),
+		GroupCount: v.state.GroupCount,
+	}
 	info.OwnGroup = v.report().Group != v.configured.report.Group
 	for _, n := range v.nodesLocked() { // two have the same address if one has moved to that of a lost one
 		if !slices.Contains(info.Controllers, n.Addr) {
@@ -82,8 +88,8 @@ func (v *view) info() Info {
 	return info
 }
 
-// leaderSilence is the time without a message of the leader after which Masters no longer relies on it. Voters would start an election by
-// then, but the other controllers never forget a leader.
+// leaderSilence is the time without a message of the leader after which Masters no longer relies on it. Voters would
+// start an election by then, but the other controllers never forget a leader.
 const leaderSilence = electionTicks * tick
 
 // hasLeaderLocked reports whether this controller is the leader, or has heard of it recently.

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package placement plans which servers have the replicas of which broker groups. Its functions are pure: the same cluster leads to the
-// same plan. Package controller stores the plan and moves the replicas. RocketMQ has no counterpart.
+// Package placement plans which servers have the replicas of which broker groups. Its functions are pure, so the same
+// cluster always leads to the same plan. Package controller stores the plan and moves the replicas. RocketMQ has no
+// counterpart.
 //
-//   - replica: the broker that one server has of a group
-//   - rack: servers that can fail together. A server without a rack counts as a rack of its own
-//   - load: the number of replicas of a server. The sizes of groups are not considered
-//   - preferred master: the replica that is the master while all servers run
+// # Terms
+//
+//   - A replica is the broker that one server runs for a group.
+//   - A rack is a set of servers that can fail together. A server without a rack counts as a rack of its own.
+//   - The load of a server is the number of its replicas. The size of a group does not count.
+//   - The preferred master of a group is the replica that is the master while all servers run.
 package placement
