@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package nameserver implements the name server role: brokers register their topics with it, and clients query which brokers
-// have a topic.
+// Package nameserver implements the name server role. Brokers register their topics with a name server, and clients ask
+// it which brokers have a topic.
 //
-// Brokers register with every name server. Name servers do not communicate with each other and store only the key-value
-// settings on disk. A restarted name server has all routes again when each broker has repeated its registration, which takes
-// at most a minute.
+// Brokers register with every name server. Name servers do not exchange routes with each other, and keep the routes
+// only in memory. A restarted name server has all routes again when each broker has repeated its registration, which
+// takes at most a minute. The key-value settings are stored on disk.
 //
 // routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
-// unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters brokers whose
-// heartbeat timed out or whose connection closed. outdated.go compares the table with the decisions of a controller in the same process.
+// unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters a broker
+// when its heartbeat times out or its connection closes. outdated.go compares the route table with the decisions of a
+// controller that runs in the same process.
 //
-// Terms:
+// # Terms
 //
-//	broker name     the name that a master (id 0) and its slaves share; each of them has its own address
-//	registration    the entry of one broker address in one cluster; it ends when it expires, its connection closes or the
-//	                broker unregisters
-//	acting master   the slave with the smallest id, which clients may read from while there is no master
+//   - A broker name is the name that a master (id 0) and its slaves share. Each of these brokers has its own address.
+//   - A registration is the entry of one broker address in one cluster. It ends when it expires, when its connection
+//     closes, or when the broker unregisters.
+//   - The acting master is the slave with the smallest id. Clients may read from it while the group has no master.
 //
-// RocketMQ: namesrv. RouteInfoManager is the route table, KVConfigManager the key-value settings, and
-// BatchUnregistrationService the queue of unregistrations.
+// The package corresponds to RocketMQ's namesrv. There, RouteInfoManager is the route table, KVConfigManager holds the
+// key-value settings, and BatchUnregistrationService is the queue of unregistrations.
 package nameserver

@@ -13,18 +13,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// unregisterQueue contains unregistrations that Server.Run has not applied yet. Connections and handlers that add them do not
-// wait for the route table, and many unregistrations at the same time are applied together.
+// unregisterQueue holds the unregistrations that Server.Run has not applied yet. Because of the queue, connections and
+// handlers do not wait for the route table, and many simultaneous unregistrations are applied together.
 type unregisterQueue struct {
-	wake    chan struct{} // has capacity 1; receives a value when pending is not empty
-	mu      vsync.Mutex   // guards pending
+	// wake has room for one value. It receives a value when pending is no longer empty.
+	wake chan struct{}
+	// mu guards pending.
+	mu      vsync.Mutex
 	pending []unregistration
 }
 
 func newUnregisterQueue() *unregisterQueue { return &unregisterQueue{wake: make(chan struct{}, 1)} }
 
-// add appends unregistrations to the queue. It reports false, and adds none, if the queue would then have more than limit
-// entries. With limit 0 the queue is unbounded.
+// add appends unregistrations to the queue. If the queue would then have more than limit entries, add appends none and
+// returns false. A limit of 0 means no limit.
 func (q *unregisterQueue) add(us []unregistration, limit int) bool {
 	if len(us) == 0 {
 		return true
@@ -51,7 +53,7 @@ func (q *unregisterQueue) take() []unregistration {
 	return us
 }
 
-// connections contains the open connections through which brokers registered, by connection id.
+// connections holds the open connections through which brokers have registered. The key is the id of the connection.
 type connections struct {
 	mu   vsync.Mutex
 	byID map[uint64]*remoting.Conn
@@ -77,8 +79,8 @@ func (c *connections) remove(id uint64) *remoting.Conn {
 	return conn
 }
 
-// connClosed unregisters the brokers that registered through a connection. The remoting server calls it when the connection is
-// closed.
+// connClosed unregisters the brokers that registered through a connection. The remoting server calls it when the
+// connection is closed.
 func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	s.conns.remove(conn.ID())
 	s.masterCheck.removeClient(conn)
@@ -88,7 +90,7 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	}
 	s.metrics.unregistrations.WithLabelValues("closed").Add(float64(len(us)))
 	log := s.log
-	if err != nil { // otherwise the broker has closed it
+	if err != nil { // Without an error, the broker itself has closed the connection.
 		log = log.With("err", err)
 	}
 	for _, u := range us {
@@ -97,8 +99,8 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	s.unregistrations.add(us, 0)
 }
 
-// Run applies unregistrations, unregisters expired brokers and notifies brokers of changes of the smallest id. It blocks until
-// ctx is canceled and always returns nil.
+// Run applies unregistrations, unregisters expired brokers, and tells brokers when the smallest broker id of their
+// group has changed. It blocks until ctx is canceled, and always returns nil.
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })
@@ -120,6 +122,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
+// applyUnregistrations removes the queued brokers from the route table.
 func (s *Server) applyUnregistrations() {
 	changes := s.table.unregister(s.unregistrations.take())
 	if s.config.Load().Brokers.NotifyMinID {
@@ -129,7 +132,8 @@ func (s *Server) applyUnregistrations() {
 	}
 }
 
-// expire unregisters brokers whose heartbeat timed out and closes the connections that no other live broker uses.
+// expire unregisters the brokers whose heartbeat has timed out. It closes their connections, unless another live broker
+// uses them.
 func (s *Server) expire(now time.Time) {
 	us, conns := s.table.expired(now)
 	if len(us) == 0 {

@@ -7,14 +7,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics contains the metrics of one name server. RocketMQ has none.
+// metrics contains the metrics of one name server. RocketMQ's name server has no metrics.
 type metrics struct {
-	registrations   *prometheus.CounterVec // result: ok, stale, refused, bad
-	replacements    *prometheus.CounterVec // other, the property that differs: address, name, id
-	unregistrations *prometheus.CounterVec // cause: requested, closed, expired
-	routes          *prometheus.CounterVec // result: found, unknown, not_ready
-	encodings       prometheus.Counter
-	pushes          *prometheus.CounterVec // result: sent, failed, dropped
+	// registrations has the label "result", with the values ok, stale, refused and bad.
+	registrations *prometheus.CounterVec
+	// replacements has the label "other", which names the property that differs: address, name or id.
+	replacements *prometheus.CounterVec
+	// unregistrations has the label "cause", with the values requested, closed and expired.
+	unregistrations *prometheus.CounterVec
+	// routes has the label "result", with the values found, unknown and not_ready.
+	routes    *prometheus.CounterVec
+	encodings prometheus.Counter
+	// pushes has the label "result", with the values sent, failed and dropped.
+	pushes *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer, t *routeTable) (*metrics, error) {
@@ -29,15 +34,17 @@ func newMetrics(reg prometheus.Registerer, t *routeTable) (*metrics, error) {
 		}, func() float64 { return float64(value()) })
 	}
 	m := &metrics{
-		registrations:   counter("registrations_total", "Broker registrations received.", "result"),
-		replacements:    counter("replacements_total", "Live broker registrations replaced by one with another address, name or id.", "other"),
+		registrations: counter("registrations_total", "Broker registrations received.", "result"),
+		replacements: counter("replacements_total",
+			"Live broker registrations replaced by one with another address, name or id.", "other"),
 		unregistrations: counter("unregistrations_total", "Broker registrations that ended.", "cause"),
 		routes:          counter("route_requests_total", "Route requests answered.", "result"),
 		encodings: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: "goddard", Subsystem: "nameserver", Name: "route_encodings_total",
 			Help: "Routes encoded because the topic or its brokers changed.",
 		}),
-		pushes: counter("min_id_pushes_total", "Notifications to brokers that the smallest broker id of their broker name changed.", "result"),
+		pushes: counter("min_id_pushes_total",
+			"Notifications to brokers that the smallest broker id of their broker name changed.", "result"),
 	}
 	if reg == nil {
 		return m, nil

@@ -19,43 +19,65 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Clients use a route for 30 s, and ask the same name server as long as it responds. With a controller in the same process, a name server knows
-// when its routes are incomplete or old. Queries then wait for the missing registrations. If these do not come, clients are made to ask another
-// name server. They still get a response, because the others may have failed.
+// A client uses a route for 30 s, and keeps asking the same name server as long as that server responds. So a wrong
+// route does lasting harm. If a controller runs in the same process, the name server can tell when its routes are
+// incomplete or outdated. Route queries then wait for the missing registrations. If the registrations do not arrive,
+// the name server makes its clients ask another name server. It still answers their queries, because the other name
+// servers may have failed.
 
 const (
-	queryWait    = 2 * time.Second        // longest wait of queries for a registration. Java clients give up after 3 s
-	outdatedTime = time.Second            // after which routes count as outdated. An election takes less
-	clientTime   = 500 * time.Millisecond // for which the connection of a client stays open while routes are outdated
-	checkEvery   = 250 * time.Millisecond
-	pollEvery    = 5 * time.Millisecond // of queries that wait
+	// queryWait is the longest time that a query waits for a registration. Java clients give up after 3 s.
+	queryWait = 2 * time.Second
+	// outdatedTime is how long the routes must differ from the controller's decisions before they count as outdated. An
+	// election takes less time.
+	outdatedTime = time.Second
+	// clientTime is how long the connection of a client stays open while the routes are outdated.
+	clientTime = 500 * time.Millisecond
+	// checkEvery is the time between two comparisons in watchRoutes.
+	checkEvery = 250 * time.Millisecond
+	// pollEvery is the time between two attempts to answer a waiting query.
+	pollEvery = 5 * time.Millisecond
 )
 
-// Masters returns the address of the elected master of each group by broker name, "" if it has none. known is false if the controller has no
-// contact with a leader.
+// Masters is a function that returns the address of each group's elected master, by broker name. The address is "" if a
+// group has no master. known is false if the controller has no contact with a leader.
 type Masters func() (addrs map[string]string, known bool)
 
 var errNoLeader = errors.New("its controller has no contact with a leader")
 
 // masterCheck compares the route table with the decisions of the controllers.
 type masterCheck struct {
-	table    *routeTable
-	set      chan struct{} // closed when masters is set
-	stopping atomic.Bool   // queries no longer wait
+	table *routeTable
+	// set is closed when masters has been set.
+	set chan struct{}
+	// stopping is true when the name server shuts down. Queries no longer wait then.
+	stopping atomic.Bool
 
-	mu        sync.Mutex // guards everything below
-	masters   Masters    // nil: there is no controller
-	last      comparison
-	since     time.Time // from when there has been a difference; zero: there is none
+	// mu guards all following fields.
+	mu sync.Mutex
+	// masters is nil if the process has no controller.
+	masters Masters
+	last    comparison
+	// since is the time from which the route table has differed from the decisions. It is zero while there is no
+	// difference.
+	since time.Time
+	// waitUntil is the time until which queries wait for missing registrations.
 	waitUntil time.Time
-	clients   map[uint64]struct{} // connections that have sent a query
+	// clients holds the ids of the connections that have sent a query.
+	clients map[uint64]struct{}
 }
 
 func newMasterCheck(table *routeTable, started time.Time) *masterCheck {
-	return &masterCheck{table: table, set: make(chan struct{}), waitUntil: started.Add(queryWait), clients: map[uint64]struct{}{}}
+	return &masterCheck{
+		table:     table,
+		set:       make(chan struct{}),
+		waitUntil: started.Add(queryWait),
+		clients:   map[uint64]struct{}{},
+	}
 }
 
-// SetMasters connects the name server with a controller. It may be called once, also while the name server runs.
+// SetMasters connects the name server with a controller. It may be called only once, before or while the name server
+// runs.
 func (s *Server) SetMasters(masters Masters) {
 	s.table.keepLostGroups()
 	m := s.masterCheck
@@ -65,20 +87,25 @@ func (s *Server) SetMasters(masters Masters) {
 	close(m.set)
 }
 
-// compare reports whether queries should wait, and why the routes are outdated.
+// compare compares the route table with the controller's decisions. wait is true if queries should wait for
+// registrations. outdated is the reason why the routes are outdated, or nil.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.masters == nil {
 		return false, nil
 	}
-	now, before := time.Now(), m.last
+	now := time.Now()
+	before := m.last
 	masters, known := m.masters()
 	c := m.table.compare(masters)
 	c.noLeader = !known
 	m.last = c
-	// A master has just failed or been elected, or the network is back. If only the leader has failed, the routes are as good as before.
-	if c.noMaster != "" && before.noMaster == "" || c.absent > before.absent || before.noLeader && known {
+	// Registrations are expected when a master has just failed or been elected, and when the network is back. If only
+	// the leader of the controllers has failed, the routes are as good as before, and queries need not wait.
+	masterMissing := c.noMaster != "" && before.noMaster == ""
+	leaderIsBack := before.noLeader && known
+	if masterMissing || c.absent > before.absent || leaderIsBack {
 		m.waitUntil = now.Add(queryWait)
 	}
 	wait = now.Before(m.waitUntil)
@@ -86,7 +113,8 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 		m.since = time.Time{}
 		return false, nil
 	}
-	switch m.since = cmp.Or(m.since, now); {
+	m.since = cmp.Or(m.since, now)
+	switch {
 	case now.Sub(m.since) < outdatedTime:
 	case c.noLeader:
 		outdated = errNoLeader
@@ -98,14 +126,21 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 
 // comparison is the difference between the route table and the decisions of the controllers.
 type comparison struct {
-	noLeader bool   // the decisions may be old
-	noMaster string // a group of which some brokers are registered, but not the master with its topics
-	absent   int    // groups of which no broker is registered. This may stay so: they may use other name servers, or no longer exist
+	// noLeader is true if the controller has no contact with a leader, so that its decisions may be old.
+	noLeader bool
+	// noMaster names a group that has registered brokers, but whose master has not registered its topics. It is "" if
+	// there is no such group.
+	noMaster string
+	// absent counts the groups without any registered broker. Such a group may never register, because it may use other
+	// name servers, or no longer exist.
+	absent int
 }
 
-// ownTopics is the number of topics with which a new master registers first: the names of its cluster and of its group.
+// ownTopics is the number of topics in the first registration of a new master. These topics are named after the
+// master's cluster and its group.
 const ownTopics = 2
 
+// compare returns the difference between the route table and the elected masters, which are given by broker name.
 func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -120,12 +155,16 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query returns the route of a request whose response depends on registrations. Its handler may return router.ErrWouldBlock, and is then
-// called again.
-func (m *masterCheck) query(code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane) router.Route {
+// query returns the router entry for a request whose response depends on the registrations. The entry makes the request
+// wait while registrations are missing. handle may return router.ErrWouldBlock, and is then called again.
+func (m *masterCheck) query(
+	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
+) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		if wait && m.stopping.Load() { // its brokers have left. Clients keep their routes, or ask another name server
+		// The brokers of a stopping server have unregistered. After an error, clients keep their routes, or ask another
+		// name server.
+		if wait && m.stopping.Load() {
 			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
 		}
 		if wait && time.Since(x.Arrived) < queryWait {
@@ -144,7 +183,10 @@ func (m *masterCheck) query(code int32, name string, access router.Access, handl
 		return resp, nil
 	}
 	return router.Route{
-		Code: code, Name: name, Access: access, Lane: lane,
+		Code:   code,
+		Name:   name,
+		Access: access,
+		Lane:   lane,
 		Inline: func(x *remoting.Exchange) (*remoting.Command, error) {
 			m.addClient(x.Conn)
 			return try(x)
@@ -179,7 +221,7 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 	return ok
 }
 
-// watchRoutes closes the connections of clients while the routes are outdated, until ctx ends.
+// watchRoutes runs until ctx ends. While the routes are outdated, it closes the connections of clients.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
 	case <-s.masterCheck.set:
@@ -196,11 +238,13 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if masters, known := s.masterCheck.masters(); known { // it does not change after set is closed
+		// The field masters needs no lock here, because it does not change after set is closed.
+		if masters, known := s.masterCheck.masters(); known {
 			s.table.forgetLostGroups(masters)
 		}
 		if _, outdated := s.masterCheck.compare(); outdated != nil {
-			fault.Failed(s.log, slog.LevelWarn, "routes of this name server may be outdated: clients are made to ask another one", "reason", outdated)
+			fault.Failed(s.log, slog.LevelWarn,
+				"routes of this name server may be outdated: clients are made to ask another one", "reason", outdated)
 			seen = s.closeClients(seen, errors.Is(outdated, errNoLeader))
 		} else {
 			fault.Resolved(s.log, "routes of this name server are up to date")
@@ -209,13 +253,15 @@ func (s *Server) watchRoutes(ctx context.Context) {
 	}
 }
 
-// closeClients closes the connections of RocketMQ's clients after clientTime, so that their next query goes to another name server. It returns
-// since when the remaining ones have been seen; seen is the result of the previous call. Go clients change the name server by themselves.
+// closeClients closes the connections of RocketMQ clients after clientTime, so that their next query goes to another
+// name server. Go clients change the name server by themselves. The result maps each connection that is to be closed
+// later to the time at which it was first seen. seen is the result of the previous call.
 //
-// With unused, it also closes connections that have never sent anything. Java clients of version 5 connect to each name server every 3 s, and
-// would continue with this one.
+// If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5
+// connect to every name server every 3 s, and would otherwise continue with this name server.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
-	now, open := time.Now(), map[uint64]time.Time{}
+	now := time.Now()
+	open := map[uint64]time.Time{}
 	s.server.Each(func(c *remoting.Conn) {
 		language, _ := c.Peer()
 		client := s.masterCheck.isClient(c) && language != remoting.LanguageGo && !s.conns.has(c.ID())

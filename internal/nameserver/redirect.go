@@ -3,9 +3,10 @@
 
 package nameserver
 
-// GET_REDIRECT (901700) and SET_REDIRECT (901701), both Goddard only. At the cut-over to a mirror, clients keep the addresses of their name
-// servers, which pass queries on to the name servers of the mirror. The old brokers stay registered, but no route names them any more, whatever
-// their elections decide.
+// This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. At the cut-over to a
+// mirror, clients keep the addresses of their old name servers. These name servers then pass each query on to the name
+// servers of the mirror. The old brokers stay registered, but no route names them any more, whichever of them is
+// elected master.
 
 import (
 	"context"
@@ -29,17 +30,22 @@ import (
 )
 
 const (
-	// redirectFile is beside the key-value settings. The redirect is not one of them, because mirrors and backups copy those.
-	redirectFile     = "redirect.json"
+	// redirectFile is the file that stores the redirect, in the directory of the key-value settings. The redirect is
+	// not itself a key-value setting, because mirrors and backups copy those settings.
+	redirectFile = "redirect.json"
+	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
-	redirectTimeout  = 2500 * time.Millisecond // of a query. Java clients give up after 3 s
-	maxRedirected    = 10_000                  // queries that wait for the other site
+	// redirectTimeout is how long a query waits for the other site. Java clients give up after 3 s.
+	redirectTimeout = 2500 * time.Millisecond
+	// maxRedirected is the highest number of queries that wait for the other site at the same time.
+	maxRedirected = 10_000
 )
 
-// redirector passes queries on to another site.
+// redirector passes queries on to the name servers of another site.
 type redirector struct {
-	fs      vfs.FS
-	path    string // "": in memory only
+	fs vfs.FS
+	// path is the file that stores the redirect. If it is "", the redirect is kept only in memory.
+	path    string
 	log     *slog.Logger
 	client  *remoting.Client
 	waiting atomic.Int64
@@ -48,12 +54,13 @@ type redirector struct {
 	now     atomic.Pointer[redirect]
 }
 
-// redirect is never modified.
+// redirect is a protocol.Redirect together with the name servers that it names. It is never modified.
 type redirect struct {
 	protocol.Redirect
 	servers *route.NameServers
 }
 
+// openRedirector reads the saved redirect, if there is one. kvPath is the file of the key-value settings, or "".
 func openRedirector(fsys vfs.FS, kvPath string, client *remoting.Client, log *slog.Logger) (*redirector, error) {
 	r := &redirector{fs: fsys, client: client, log: log}
 	var saved protocol.Redirect
@@ -82,19 +89,26 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
+// set saves a redirect, and puts it into effect. It refuses a redirect that conflicts with the present one, or that has
+// arrived too late.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
 	old := r.now.Load()
 	switch late := old.To.CheckOrder(to.To); {
 	case old.To.Conflicts(to.To):
-		return protocol.Errorf(protocol.IllegalOperation, "this name server sends its clients to another mirror already, at %s", old.To)
+		return protocol.Errorf(protocol.IllegalOperation,
+			"this name server sends its clients to another mirror already, at %s", old.To)
 	case late != nil:
 		return late
 	case old.To.IsZero() && to.To.IsZero():
 		return nil
 	case r.path != "":
-		if err := errors.Join(vfs.CreateDir(r.fs, filepath.Dir(r.path)), statefile.Write(r.fs, r.path, javajson.Marshal(&to, javajson.Bare))); err != nil {
+		err := errors.Join(
+			vfs.CreateDir(r.fs, filepath.Dir(r.path)),
+			statefile.Write(r.fs, r.path, javajson.Marshal(&to, javajson.Bare)),
+		)
+		if err != nil {
 			return fmt.Errorf("save the redirect: %w", err)
 		}
 	}
@@ -109,7 +123,8 @@ func (r *redirector) serveGet(*remoting.Exchange) (*remoting.Command, error) {
 func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 	var to protocol.Redirect
 	if n := len(x.Request.Body); n > maxRedirectBytes {
-		return nil, protocol.Errorf(protocol.InvalidParameter, "the redirect has %d bytes, at most %d are accepted", n, maxRedirectBytes)
+		return nil, protocol.Errorf(protocol.InvalidParameter, "the redirect has %d bytes, at most %d are accepted", n,
+			maxRedirectBytes)
 	}
 	if err := javajson.UnmarshalUntrusted(x.Request.Body, &to); err != nil {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "body is not a redirect: %v", err)
@@ -117,35 +132,54 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := to.To.Check(); err != nil {
 		return nil, err
 	}
-	if !to.To.IsZero() && r.now.Load().To.IsZero() { // otherwise clients would get no routes at all
+	// Before a redirect begins, check that the mirror answers. Otherwise clients would get no routes at all.
+	if !to.To.IsZero() && r.now.Load().To.IsZero() {
 		probe := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 		probe.Fields.Add("topic", protocol.TopicSelfTest)
 		if resp := r.connect(to).ask(probe); resp.Code != protocol.Success {
-			return nil, protocol.Errorf(protocol.SystemError, "this name server gets no routes from the mirror: %s", resp.Remark)
+			return nil, protocol.Errorf(protocol.SystemError, "this name server gets no routes from the mirror: %s",
+				resp.Remark)
 		}
 	}
 	return &remoting.Command{}, r.set(to)
 }
 
-// addTo returns the routes of a name server with those of the redirector, and with queries that follow the redirect.
+// addTo returns the request handlers of a name server, extended by GET_REDIRECT and SET_REDIRECT. It also makes the
+// handlers of queries follow the redirect.
 func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Route {
 	for i := range routes {
 		switch q := &routes[i]; q.Code {
-		case protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.GetAllTopicListFromNameServer, protocol.GetTopicsByCluster:
+		case protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.GetAllTopicListFromNameServer,
+			protocol.GetTopicsByCluster:
 			q.Inline = r.before(q.Inline)
 		}
 	}
 	return append(routes,
-		router.Route{Code: protocol.GetRedirect, Name: "GET_REDIRECT", Access: router.Get.On(router.Cluster), Handle: r.serveGet},
-		router.Route{Code: protocol.SetRedirect, Name: "SET_REDIRECT", Access: router.Internal.On(router.Cluster), Handle: r.serveSet, Lane: disk},
+		router.Route{
+			Code:   protocol.GetRedirect,
+			Name:   "GET_REDIRECT",
+			Access: router.Get.On(router.Cluster),
+			Handle: r.serveGet,
+		},
+		router.Route{
+			Code:   protocol.SetRedirect,
+			Name:   "SET_REDIRECT",
+			Access: router.Internal.On(router.Cluster),
+			Handle: r.serveSet,
+			Lane:   disk,
+		},
 	)
 }
 
+// before returns a handler that passes a query on to the other site if the redirect applies to it, and otherwise calls
+// handle.
 func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
-		to, req := r.now.Load(), &x.Request
-		if to.To.IsZero() || !to.Complete && req.Code != protocol.GetRouteInfoByTopic || req.Fields.Text(protocol.OwnBrokersField) != "" ||
-			req.Remark == router.ForwardedMark { // two sites must not pass a query back and forth
+		to := r.now.Load()
+		req := &x.Request
+		applies := !to.To.IsZero() && (to.Complete || req.Code == protocol.GetRouteInfoByTopic)
+		// A query that was forwarded once is answered here, so that two sites cannot pass it back and forth.
+		if !applies || req.Fields.Text(protocol.OwnBrokersField) != "" || req.Remark == router.ForwardedMark {
 			return handle(x)
 		}
 		if r.waiting.Add(1) > maxRedirected {
@@ -161,17 +195,23 @@ func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	}
 }
 
-// ask returns the response of the other site. The query keeps the signature of its client.
+// ask sends a query to the other site, and returns the response. The query keeps the signature of its client.
 func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	ctx, cancel := context.WithTimeout(context.Background(), redirectTimeout)
 	defer cancel()
-	resp, err := r.servers.Call(ctx, &remoting.Command{Code: req.Code, Remark: router.ForwardedMark, Fields: slices.Clone(req.Fields)})
+	resp, err := r.servers.Call(ctx, &remoting.Command{
+		Code:   req.Code,
+		Remark: router.ForwardedMark,
+		Fields: slices.Clone(req.Fields),
+	})
 	if err != nil {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// The dialect of a route depends on the version of the sender, which was this server.
-	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 && req.Fields.Text("acceptStandardJsonOnly") != "true" {
+	// The other site has encoded the route in the JSON dialect for this server's version. An old client needs the old
+	// dialect.
+	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
+		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData
 		if resp.Code == protocol.Success && javajson.Unmarshal(body, &data) == nil {
 			body = javajson.Marshal(&data, javajson.Bare)
@@ -180,7 +220,7 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files that a name server must not keep when its site returns as a mirror.
+// SiteFiles returns the paths of the files that a name server must delete when its site starts again as a mirror.
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

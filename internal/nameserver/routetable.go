@@ -13,60 +13,80 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// routeTable contains the live brokers and the queues that they have of each topic. It opens no sockets and reads no clock.
+// routeTable holds the live brokers, and the queues that each of them has of each topic. It opens no sockets and reads
+// no clock.
 //
-// A registration, an unregistration or a change of permissions can affect a hundred thousand topics. Such a change holds
-// writing until it is complete, so that changes never overlap. It releases mu after every few hundred topics (pauseLocked), so
-// that route queries do not wait. They may see some topics of a registration before the others.
+// A registration, an unregistration or a change of permissions can affect a hundred thousand topics. Such a change
+// holds the mutex writing until it is complete, so changes never overlap. It releases mu after every few hundred topics
+// (pauseLocked), so that route queries do not have to wait. A query may therefore see some topics of a registration
+// before the others.
 //
-// Invariants while writing is not held:
-//   - each topic has queues on at least one broker
-//   - a broker with queues of a topic is in brokers, and its brokerGroup.topics contains the topic
-//   - each broker address in brokers is in live
+// These invariants hold whenever writing is not locked:
+//   - Each topic has queues on at least one broker.
+//   - A broker that has queues of a topic is in brokers, and its brokerGroup.topics contains the topic.
+//   - Each broker address in brokers is also in live.
 type routeTable struct {
-	writing vsync.Mutex // locked before mu
-	steps   int         // guarded by writing, see pauseLocked
+	// writing serializes changes. It is locked before mu.
+	writing vsync.Mutex
+	// steps counts the calls of pauseLocked. writing guards it.
+	steps int
 
-	mu       vsync.RWMutex // guards everything below
-	topics   map[string]*topic
-	brokers  map[string]*brokerGroup        // by broker name
-	clusters map[string]map[string]struct{} // broker names by cluster
+	// mu guards all following fields.
+	mu     vsync.RWMutex
+	topics map[string]*topic
+	// brokers maps each broker name to its group.
+	brokers map[string]*brokerGroup
+	// clusters maps the name of each cluster to the set of its broker names.
+	clusters map[string]map[string]struct{}
 	live     map[brokerKey]*liveBroker
-	mapped   map[brokerKey]string // addresses for clients, of the live brokers that have one: see mapped.go
-	// conns contains, for each connection, the brokers that registered through it. The value is false if the broker has
-	// since registered again through another connection.
-	conns   map[uint64]map[brokerKey]bool
-	seq     uint64 // number of registrations so far
-	changes uint64 // number of changes of brokers so far, see brokerGroup.changed
-	// lost has brokerGroup.ordered of the groups that have no broker now, by broker name. It is nil without a controller.
+	// mapped holds the address that clients use for a live broker, if that differs from the registered address. See
+	// mapped.go.
+	mapped map[brokerKey]string
+	// conns maps the id of each connection to the brokers that have registered through it. A broker's value is false if
+	// the broker has since registered again through another connection.
+	conns map[uint64]map[brokerKey]bool
+	// seq counts the registrations so far.
+	seq uint64
+	// changes counts the changes of brokers so far. See brokerGroup.changed.
+	changes uint64
+	// lost keeps brokerGroup.ordered of each group that has no registered broker at present. The key is the broker
+	// name. lost is nil if the process has no controller.
 	lost map[string]map[string]int32
 }
 
 // topic contains the queues of one topic on all brokers.
 type topic struct {
-	queues   []brokerQueues                             // sorted by broker name
-	mappings map[string]*protocol.TopicQueueMappingInfo // by broker name; static topics only
-	// encoded caches the encoded route for each JSON dialect. Readers store it, holding mu for reading. Writers clear it when
-	// queues or mappings change, holding mu.
+	// queues is sorted by broker name.
+	queues []brokerQueues
+	// mappings holds the queue mappings of a static topic, by broker name. Other topics have none.
+	mappings map[string]*protocol.TopicQueueMappingInfo
+	// encoded caches the encoded route, once for each JSON dialect. Readers fill the cache while they hold
+	// routeTable.mu for reading. Writers clear it, with routeTable.mu locked, when queues or mappings change.
 	encoded [2]atomic.Pointer[encodedRoute]
 }
 
-// brokerQueues describes the queues of a topic on the brokers with one name.
+// brokerQueues describes the queues that one broker group has of a topic.
 type brokerQueues struct {
 	protocol.QueueData
 	group *brokerGroup
 }
 
-// brokerGroup contains the brokers with one name: a master and its slaves.
+// brokerGroup contains the brokers with the same broker name: a master and its slaves.
 type brokerGroup struct {
-	data     protocol.BrokerData
-	topics   map[string]*topic // topics with queues on these brokers
-	ordered  map[string]int32  // registered write queues of the ordered ones among them, see order.go
-	since    time.Time         // first registration under this name
-	touched  time.Time         // last registration under this name
-	changed  uint64            // routeTable.changes at the last change of the data that routes contain
+	data protocol.BrokerData
+	// topics holds the topics that have queues in this group, by name.
+	topics map[string]*topic
+	// ordered maps each ordered topic of this group to its registered number of write queues. See order.go.
+	ordered map[string]int32
+	// since is the time of the first registration under this broker name.
+	since time.Time
+	// touched is the time of the last registration under this broker name.
+	touched time.Time
+	// changed is the value that routeTable.changes had when a part of data last changed that routes contain.
+	changed  uint64
 	replaced replacementLog
-	complete bool // the registrations of the master remove the topics that it no longer has
+	// complete is true if the master's registrations list all its topics, so that they also remove deleted topics.
+	complete bool
 }
 
 // brokerKey identifies one broker process.
@@ -74,16 +94,19 @@ type brokerKey struct{ cluster, addr string }
 
 // liveBroker is the current registration of one broker process.
 type liveBroker struct {
-	name          string
-	id            int64
-	lastUpdate    time.Time
-	timeout       time.Duration // the registration expires this long after lastUpdate
+	name       string
+	id         int64
+	lastUpdate time.Time
+	// timeout is the time after lastUpdate at which the registration expires.
+	timeout       time.Duration
 	version       protocol.DataVersion
 	conn          uint64
 	haAddr        string
 	filterServers []string
-	seq           uint64          // routeTable.seq when it registered
-	lacking       map[string]bool // topics of this registration that requests have deleted
+	// seq is the value that routeTable.seq had when the broker registered.
+	seq uint64
+	// lacking holds the topics of this registration that a request has since deleted from the route table.
+	lacking map[string]bool
 }
 
 func newRouteTable() *routeTable {
@@ -104,19 +127,21 @@ func (t *routeTable) sizes() (topics, brokers int) {
 	return len(t.topics), len(t.live)
 }
 
-// pauseEvery is the number of topics after which a change releases mu for waiting readers, about every 100 microseconds.
+// pauseEvery is the number of topics after which a change releases mu for waiting readers, about every 100
+// microseconds.
 const pauseEvery = 256
 
-// pauseLocked releases mu for a moment at every pauseEvery-th call. A change that can affect many topics calls it after each
-// topic. The caller holds writing and mu.
+// pauseLocked releases mu for a moment, once in every pauseEvery calls. A change that can affect many topics calls it
+// after each topic. The caller holds both writing and mu.
 func (t *routeTable) pauseLocked() {
-	if t.steps++; t.steps%pauseEvery == 0 {
+	t.steps++
+	if t.steps%pauseEvery == 0 {
 		t.mu.Unlock()
 		t.mu.Lock()
 	}
 }
 
-// lock locks writing and mu, for changes that call pauseLocked.
+// lock locks both writing and mu. A change that calls pauseLocked needs both.
 func (t *routeTable) lock() {
 	t.writing.Lock()
 	t.mu.Lock()
@@ -127,9 +152,12 @@ func (t *routeTable) unlock() {
 	t.writing.Unlock()
 }
 
-// find returns the index of a broker name in queues, or the index at which to insert it.
+// find returns the index of a broker name in queues, and whether it is there. If it is not, the index is the place at
+// which to insert it.
 func (p *topic) find(brokerName string) (int, bool) {
-	return slices.BinarySearchFunc(p.queues, brokerName, func(q brokerQueues, name string) int { return strings.Compare(q.BrokerName, name) })
+	return slices.BinarySearchFunc(p.queues, brokerName, func(q brokerQueues, name string) int {
+		return strings.Compare(q.BrokerName, name)
+	})
 }
 
 // clearEncodedLocked removes the cached routes of a topic.
@@ -202,27 +230,28 @@ func (t *routeTable) setPermsLocked(brokerName string, change func(perm int32) i
 	return len(g.topics)
 }
 
-// wipeWritePerm removes the write permission from all topics of a broker and returns the number of these topics. The next
-// registration with a changed data version restores it.
+// wipeWritePerm removes the write permission from all topics of a broker, and returns the number of these topics. The
+// broker's next registration with a changed data version restores the permission.
 func (t *routeTable) wipeWritePerm(brokerName string) int {
 	t.lock()
 	defer t.unlock()
 	return t.setPermsLocked(brokerName, func(perm int32) int32 { return perm &^ protocol.PermWrite })
 }
 
-// addWritePerm sets the permission of all topics of a broker to read and write and returns the number of these topics. As in
-// RocketMQ the inherit bit is lost.
+// addWritePerm sets the permission of all topics of a broker to read and write, and returns the number of these topics.
+// As in RocketMQ, this clears the permission bit "inherit".
 func (t *routeTable) addWritePerm(brokerName string) int {
 	t.lock()
 	defer t.unlock()
 	return t.setPermsLocked(brokerName, func(int32) int32 { return protocol.PermReadWrite })
 }
 
-// deleteTopic removes a topic from the routes to the brokers of a cluster, or to all brokers if cluster is "". If a broker
-// still has the topic, its next registration adds it again.
+// deleteTopic removes a topic from the brokers of the given cluster, or from all brokers if cluster is "". If a broker
+// still has the topic, the broker's next registration adds it again.
 //
-// An abandoned request may have waited while this process was paused, and the topic may have been created again since. So it is ignored
-// for brokers whose registrations remove topics anyway.
+// abandoned is true if the sender no longer waits for the response. Such a request may have waited while this process
+// was paused, and the topic may have been created again since. So the request is ignored for each broker whose
+// registrations remove deleted topics anyway.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
@@ -236,7 +265,8 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	p.clearEncodedLocked()
 	for _, q := range slices.Clone(p.queues) {
 		g := t.brokers[q.BrokerName]
-		if _, in := t.clusters[cluster][q.BrokerName]; !in && cluster != "" || abandoned && g.complete {
+		_, inCluster := t.clusters[cluster][q.BrokerName]
+		if (cluster != "" && !inCluster) || (abandoned && g.complete) {
 			continue
 		}
 		t.removeQueuesLocked(name, q.BrokerName)
@@ -246,8 +276,8 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	}
 }
 
-// registerTopic sets the queues of a topic on several brokers. It stops at the first broker that is not registered. If the
-// topic is new and any of the brokers is not registered, it does nothing.
+// registerTopic sets the queues of a topic on several brokers. It stops at the first broker that is not registered. If
+// the topic is new and any of the brokers is not registered, it does nothing.
 func (t *routeTable) registerTopic(name string, queues []protocol.QueueData) {
 	t.lock()
 	defer t.unlock()

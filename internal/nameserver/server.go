@@ -24,21 +24,32 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Deps contains the dependencies of a name server. All are optional.
+// Deps holds the dependencies of a name server. All of them are optional.
 type Deps struct {
-	Logger   *slog.Logger          // nil: no logs
-	Metrics  prometheus.Registerer // nil: metrics are not exported
-	FS       vfs.FS                // nil: vfs.OS
-	Key      *clusterkey.Key       // of the cluster; nil: none
-	Memory   *budget.Budget        // of all servers of the process; nil: this one has its own
-	Metadata *metadata.Store       // of the server; nil: the key-value settings are not shared
-	// Routes are the requests of another role that uses the same port. BROKER_HEARTBEAT goes to both, and the other role answers.
+	// Logger receives the log. If it is nil, nothing is logged.
+	Logger *slog.Logger
+	// Metrics is where the name server registers its metrics. If it is nil, they are not exported.
+	Metrics prometheus.Registerer
+	// FS is the file system. If it is nil, vfs.OS is used.
+	FS vfs.FS
+	// Key is the cluster key, which secures the connections between servers.
+	Key *clusterkey.Key
+	// Memory is the memory budget that all roles of the process share. If it is nil, the name server has its own.
+	Memory *budget.Budget
+	// Metadata is the server's copy of the cluster's metadata. If it is nil, the key-value settings are not shared with
+	// other servers.
+	Metadata *metadata.Store
+	// Routes lists the request handlers of another role that uses the same port. Both roles receive BROKER_HEARTBEAT,
+	// and the other role answers it.
 	Routes []router.Route
-	Gate   router.Gate    // access control; the name server sets its Key
-	HTTP2  func(net.Conn) // serves the gRPC clients that connect to this port; nil: they are refused
+	// Gate checks the access rights of callers. The name server sets its field Key.
+	Gate router.Gate
+	// HTTP2 serves a gRPC client that has connected to this port. If it is nil, such clients are refused.
+	HTTP2 func(net.Conn)
 }
 
-// Server is a name server. The caller must run both Serve, which handles connections, and Run, which runs the background tasks.
+// Server is a name server. The caller must run both Serve, which handles connections, and Run, which runs the
+// background tasks.
 type Server struct {
 	config          *config.Live[Config]
 	log             *slog.Logger
@@ -57,14 +68,16 @@ type Server struct {
 
 	server *remoting.Server
 	router *router.Router
-	client *remoting.Client // for notifications to brokers
+	// client sends notifications to brokers.
+	client *remoting.Client
 
-	mu        vsync.Mutex // guards listeners
+	// mu guards listeners.
+	mu        vsync.Mutex
 	listeners []net.Listener
 }
 
-// New creates a name server. It locks the directories of its files and reads the key-value settings. The caller must call
-// Shutdown or Close.
+// New creates a name server. It locks the directories of its files and reads the key-value settings. The caller must
+// call Shutdown or Close.
 func New(cfg Config, d Deps) (_ *Server, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("name server settings: %w", err)
@@ -111,14 +124,19 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	wire.IdleTimeout = cfg.Listen.Idle
 	wire.Logger = log
 	out := wire
-	out.Sign, d.Gate.Key = router.Signer(d.Gate.Guard.Credentials()), d.Key
-	if s.redirector, err = openRedirector(d.FS, cfg.Files.KV, remoting.NewClient(nil, d.Key.DialOtherCluster, wire), log); err != nil {
+	out.Sign = router.Signer(d.Gate.Guard.Credentials())
+	d.Gate.Key = d.Key
+	toOtherSite := remoting.NewClient(nil, d.Key.DialOtherCluster, wire)
+	if s.redirector, err = openRedirector(d.FS, cfg.Files.KV, toOtherSite, log); err != nil {
 		return nil, err
 	}
 	s.client = remoting.NewClient(nil, d.Key.Dial, out)
-	wire.TLS, wire.AcceptPlain, wire.Memory = d.Key.ServerConfig(), d.Key.AcceptPlain, d.Memory
-	wire.ConnClosed, wire.HTTP2 = s.connClosed, d.HTTP2
-	wire.ProxyProtocolFrom, _ = remoting.ParseAddresses(cfg.Listen.ProxyProtocol) // Validate has checked it
+	wire.TLS = d.Key.ServerConfig()
+	wire.AcceptPlain = d.Key.AcceptPlain
+	wire.Memory = d.Memory
+	wire.ConnClosed = s.connClosed
+	wire.HTTP2 = d.HTTP2
+	wire.ProxyProtocolFrom, _ = remoting.ParseAddresses(cfg.Listen.ProxyProtocol) // Validate has checked the addresses.
 	s.router = router.New(router.Config{Logger: log, Role: "nameserver", Gate: d.Gate}, addRoutes(s.routes(), d.Routes))
 	s.server = remoting.NewServer(s.router, wire)
 	return s, nil
@@ -148,9 +166,10 @@ func (s *Server) Config() *config.Live[Config] { return s.config }
 // leaveInterval is how often Leave checks whether anybody is connected.
 const leaveInterval = 20 * time.Millisecond
 
-// Leave is called before Shutdown. With enableShutdownGracefully it responds with GO_AWAY to those who support it, and returns when nobody
-// is connected or shutdownWaitTimeSeconds have passed. The setting is deprecated for name servers: clients and brokers use another one as
-// soon as they are disconnected.
+// Leave is called before Shutdown. If enableShutdownGracefully is set, the name server answers with GO_AWAY from then
+// on, to every peer that supports this code. Leave then returns when nobody is connected, or when
+// shutdownWaitTimeSeconds have passed. The setting is deprecated for name servers, because clients and brokers use
+// another name server as soon as they are disconnected.
 func (s *Server) Leave() {
 	c := s.config.Load().Listen
 	if !c.GoAway {

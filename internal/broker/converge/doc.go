@@ -1,23 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package converge keeps the topics, consumer groups and settings of a broker the same as in the metadata of its cluster.
+// Package converge keeps the topics, consumer groups and settings of a broker equal to those in the metadata of its
+// cluster.
 //
-// Both sides can change. The controllers decide changes for the whole cluster, also while a broker group has no master. A master creates
-// topics and groups without them, and takes requests that are meant for it alone. So the master compares both with their last agreement:
+// Both sides can change. The controllers decide changes for the whole cluster, even while a broker group has no master.
+// A master auto-creates topics and groups without asking the controllers, and accepts requests that are meant for this
+// master alone. So the master compares both sides with their last agreement:
 //
-//			changed since the agreement    the master
-//			the definition                 changes its table, which its slaves copy as always
-//			its table                      reports the change to the controllers
-//			both                           reports its change: it has confirmed it to somebody
+//	changed since the agreement   what the master does
+//	only the definition           It changes its table. Its slaves copy the table as usual.
+//	only the master's table       It reports the change to the controllers.
+//	both                          It reports its own change, because it has confirmed that change to a client.
 //
-//		  - definition: the entry of a topic or group in the metadata, see metadata.Definition
-//		  - agreement: the settings when table and definition were last the same. All brokers of the group have the agreements
-//		  - import: the first comparison of a broker group with the table of new controllers. It changes nothing that the group has
-//	  - marker: a position in the log that is stored with the agreements, see freshness.go
+// # Terms
 //
-// A name does not identify a topic. In the metadata, a creation is identified by the source, which is the id of the cluster, and by the time of
-// the deletion before it. In a broker group, it is identified by the position in the log at which it began. An agreement connects the two.
+//   - A definition is the entry of a topic or consumer group in the metadata. See metadata.Definition.
+//   - An agreement records the settings at the time when table and definition were last equal. All brokers of the
+//     broker group have the agreements.
+//   - An import is the first comparison of a broker group with the metadata of new controllers. It changes nothing that
+//     the broker group already has.
+//   - A marker is a position in the log up to which the master knew that its metadata was current. It is stored with
+//     the agreements. See freshness.go.
 //
-// Only a recorded deletion of the same creation removes anything. RocketMQ has no counterpart.
+// A name alone does not identify a topic, because a topic can be deleted and created again. The metadata identifies
+// each creation by the id of the cluster (the source), and by the time of the deletion before it. A broker group
+// identifies a creation by the position in the log at which the topic began. An agreement connects these two
+// identities.
+//
+// A master removes a topic or group only if the metadata has recorded the deletion of the same creation. RocketMQ has
+// no counterpart.
 package converge

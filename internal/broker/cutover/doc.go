@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package cutover is the part of a broker in the cut-over from one site to its mirror. Package admin/clusteradmin has the steps.
+// Package cutover implements the broker's part of a cut-over, which moves clients from one site to its mirror. Package
+// admin/clusteradmin has the steps of a cut-over.
 //
-//	fence      the master of the old site stores no message any more. The fence is a table of package state, so it outlasts elections and restarts
-//	promotion  the point of the log at which a mirror began to lead. It ends the fence that the mirror has copied
-//	tail       what the old site had behind that point. After a forced promotion, other messages get its queue offsets and physical offsets
-//	stale      a request of a client that still has an offset from the tail, see stale.go
+// # Terms
 //
-// RocketMQ has no such part.
+//   - A fence keeps the master of the old site from storing any more messages. The fence is a table of package state,
+//     so it survives elections and restarts.
+//   - The promotion is the point in the log at which a mirror began to accept messages itself. It lifts the fence that
+//     the mirror has copied from the old site.
+//   - The tail is the part of the old site's log after the point of the promotion. After a forced promotion, new
+//     messages get the same queue offsets and physical offsets as the messages of the tail.
+//   - A stale request comes from a client that still uses an offset from the tail. See stale.go.
+//
+// RocketMQ has no counterpart.
 package cutover

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inherit makes the settings that belong to the data travel with it: a replica or mirror takes them from its master, saves them
-// beside its log, and keeps them when it takes over. config.Scope says which settings those are.
+// Package inherit passes on the settings that belong to the data. A replica or a mirror takes these settings from its
+// master, saves them beside its log, and keeps them when it becomes the master. config.Scope says which settings belong
+// to the data.
 //
-//   - own: a setting that an operator has given this broker, in whatever way. It is never replaced, except that a config.Index setting is
-//     switched on. A planned takeover names the difference
-//   - inherited: any other setting. It has the value of the last master, or the default
-//   - removed: a setting that was own at an earlier start. It is inherited until it is own at no broker of the group, and then returns to its
-//     default. So one forgotten flag changes nothing, and a rolling restart can still remove a setting
+// # Terms
 //
-// A replica reads the settings with GET_BROKER_CONFIG, which Java brokers and earlier releases serve, too. It does so before it copies the
-// log, after each copy of the tables, and when the master announces a change with an optional state record.
+//   - An own setting is one that an operator has given to this broker, in any way. The master's value never replaces
+//     it, except that a setting with the scope config.Index is switched on. A planned takeover reports the difference.
+//   - An inherited setting is any other setting. It has the value that the last master had, or else the default.
+//   - A removed setting was an own setting at an earlier start. It is inherited as long as any broker of the group has
+//     it as an own setting, and then returns to its default. So a flag that is forgotten on one broker changes nothing,
+//     but a rolling restart can still remove a setting.
 //
-// RocketMQ has no counterpart: each of its brokers has only its own file.
+// A replica reads the settings with GET_BROKER_CONFIG, which Java brokers and earlier releases serve, too. It reads
+// them before it copies the log, after each copy of the tables, and whenever the master announces a change with an
+// optional state record.
+//
+// RocketMQ has no counterpart. Each of its brokers uses only its own file of settings.
 package inherit

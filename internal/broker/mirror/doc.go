@@ -3,16 +3,24 @@
 
 // Package mirror copies a broker group of another cluster. See docs/operate/mirror.md.
 //
-//	source     the cluster that is copied, or the master of one of its groups. It never waits for a mirror
-//	promotion  the decision of the mirror's controllers that a group stops following and elects a master
+// # Terms
 //
-// A mirror keeps the name of the group and the position of each record, because clients name messages by their position. The rules:
+//   - The source is the cluster that is copied, or the master of one of its groups. A source never waits for a mirror.
+//   - The promotion is the decision of the mirror's controllers that a group stops copying its source, and elects a
+//     master of its own.
 //
-//  1. Only confirmed records are read.
-//  2. A table with progress is applied when the log has reached it. Progress ahead of the log loses messages; progress behind it repeats them.
-//  3. Each new connection compares the last record. The mirror stops if that differs, or if retention has overtaken the mirror.
-//  4. A mirror appends nothing of its own. So each of its servers reads the source by itself, and their logs differ only in length.
-//  5. Tiered objects are copied to a store of the mirror. Two clusters in one store would delete each other's objects.
+// A mirror keeps the name of the group and the position of each record, because clients identify messages by their
+// position. It follows these rules:
+//
+//  1. The mirror reads only records that the source has confirmed.
+//  2. A table that holds progress, such as consumer offsets, is applied only when the copied log has reached that
+//     progress. Progress ahead of the log would lose messages, whereas progress behind the log only repeats them.
+//  3. On each new connection, the mirror compares its last record with the source. The mirror stops if the records
+//     differ, or if the source's retention has removed records that the mirror lacks.
+//  4. A mirror appends no records of its own. So each of its servers can read the source independently, and their logs
+//     differ only in length.
+//  5. Objects in tiered storage are copied to an object store that belongs to the mirror. Two clusters that shared a
+//     store would delete each other's objects.
 //
 // RocketMQ has no counterpart.
 package mirror

@@ -27,52 +27,70 @@ import (
 // Deps holds the dependencies of a Follower.
 type Deps struct {
 	Site
-	Logger   *slog.Logger
-	FS       vfs.FS
-	Root     string // of the store
-	Group    string
-	FileSize int64  // of the log files
-	TierURL  string // tieredStoreURL
-	Format   *dataformat.Gate
-	// Inherit takes over the settings of the source before its log is copied. After an error, the log is not copied.
+	Logger *slog.Logger
+	FS     vfs.FS
+	// Root is the directory of the store.
+	Root  string
+	Group string
+	// FileSize is the size of each file of the log, in bytes.
+	FileSize int64
+	// TierURL is the value of the setting tieredStoreURL.
+	TierURL string
+	Format  *dataformat.Gate
+	// Inherit adopts the settings of the source, before the source's log is copied. If it fails, the log is not copied.
 	Inherit func(settings map[string]string) error
 	State   *state.State
 	Tier    *tier.Tier
 	Java    Opener
 }
 
-// Member is what a Follower needs of the role of its broker.
+// Member holds what a Follower needs from the role of its broker (package role).
 type Member struct {
 	Store *store.Store
-	// CopyDamaged is replication.FollowerOptions.CopyDamaged, with the master to ask.
+	// CopyDamaged is like replication.FollowerOptions.CopyDamaged. It uses call to ask the source's master.
 	CopyDamaged func(ctx context.Context, call Call, offset int64, received []byte) (copied bool, err error)
 	// Relisted is called when Standing.BrokerID has changed. It must not block.
 	Relisted func()
 }
 
-// Follower copies one broker group of the source to one broker. The calls are: New, Attach, Run. The other methods may be called at any time
-// after Attach.
+// Follower copies one broker group of the source to one broker. The broker calls New, Attach and Run, in this order. It
+// may call the other methods at any time after Attach.
 type Follower struct {
 	d       Deps
 	m       Member
 	objects *tier.Copies
-	session atomic.Pointer[session] // nil unless the histories were compared, and the log is copied
-	refresh chan chan error         // see followTables
-	retry   chan struct{}           // ends the pause between two connections
-	last    int64                   // physical offset of the last record, or -1; used by followLog only
+	// session is the connection over which the log is being copied. It is nil until the history of the mirror has been
+	// compared with that of the source.
+	session atomic.Pointer[session]
+	// refresh passes requests for a new copy of the tables to followTables.
+	refresh chan chan error
+	// retry receives a value to end the pause between two attempts to connect.
+	retry chan struct{}
+	// last is the physical offset of the last record in the log, or -1. Only followLog uses it.
+	last int64
 
-	promoted atomic.Bool // saves requests the question to the controller
+	// promoted caches that the group is promoted, so that requests no longer have to ask the controller.
+	promoted atomic.Bool
 
 	mu       vsync.Mutex
 	progress progress
-	fault    error           // why there is no session
-	compared []protocol.Lack // the result of the last comparison with the source
+	// fault is the reason why there is no session.
+	fault error
+	// compared lists what the mirror lacked at its last comparison with the source.
+	compared []protocol.Lack
 }
 
-// New returns a Follower with what an earlier run has saved.
+// New returns a Follower that continues from the progress that an earlier run has saved.
 func New(d Deps) *Follower {
-	f := &Follower{d: d, objects: d.Tier.Copies(), refresh: make(chan chan error), retry: make(chan struct{}, 1), last: -1}
-	if f.fault = errors.New("the source has not answered yet"); d.Remote == nil {
+	f := &Follower{
+		d:       d,
+		objects: d.Tier.Copies(),
+		refresh: make(chan chan error),
+		retry:   make(chan struct{}, 1),
+		last:    -1,
+	}
+	f.fault = errors.New("the source has not answered yet")
+	if d.Remote == nil {
 		f.fault = errNoSource
 	}
 	f.loadProgress()
@@ -80,40 +98,53 @@ func New(d Deps) *Follower {
 	return f
 }
 
-// Attach is called when the store is open.
+// Attach gives the Follower the store of its broker. It is called when the store is open.
 func (f *Follower) Attach(m Member) { f.m = m }
 
 var (
-	errNoSource = errors.New("this server was started without --mirror. Add the flag, or end the mirror with 'goddard mirror promote --force'")
+	errNoSource = errors.New("this server was started without --mirror. Add the flag, " +
+		"or end the mirror with 'goddard mirror promote --force'")
 	errPromoted = errors.New("the mirror was promoted")
 )
 
 const (
-	standingPause = 20 * time.Millisecond  // between two looks at the Standing while clients may wait for the promotion
-	connectPause  = 500 * time.Millisecond // between two attempts to connect
-	stoppedPause  = 10 * time.Second       // likewise for a stopped mirror: the right source may come back
-	finishPause   = 3 * time.Second        // in which the promotion follows Finish, see session.finishing
-	masterPause   = 5 * time.Second        // between two questions whether the source has another master
+	// standingPause is the time between two checks for the promotion while clients may be waiting for it.
+	standingPause = 20 * time.Millisecond
+	// connectPause is the time between two attempts to connect to the source.
+	connectPause = 500 * time.Millisecond
+	// stoppedPause replaces connectPause when the mirror has stopped. The mirror keeps trying, because the right source
+	// may come back.
+	stoppedPause = 10 * time.Second
+	// finishPause is the time within which the promotion is expected after Finish. See session.finishing.
+	finishPause = 3 * time.Second
+	// masterPause is the time between two checks of whether the source has another master.
+	masterPause = 5 * time.Second
 )
 
 // Run copies the source until the group is promoted, or ctx ends. The error may be a *state.QueueTypeError.
 func (f *Follower) Run(ctx context.Context) error {
-	f.m.Store.Confirm(f.m.Store.LogEnd()) // the source has confirmed all of it
+	// The mirror copies only confirmed records, so its whole log is confirmed.
+	f.m.Store.Confirm(f.m.Store.LogEnd())
 	if f.Phase() == protocol.MirrorPromoted {
 		return f.endCopy()
 	}
-	err := background.RunAll(ctx, f.awaitPromotion, f.followLog, f.followTables, f.followObjects, f.keepProgress, f.keepComparing)
+	err := background.RunAll(ctx, f.awaitPromotion, f.followLog, f.followTables, f.followObjects, f.keepProgress,
+		f.keepComparing)
 	if errors.Is(err, errPromoted) {
-		f.d.Logger.Info("the mirror is promoted, and no longer follows its source", "log_end", f.m.Store.LogEnd(), events.Mirror.Attr())
+		f.d.Logger.Info("the mirror is promoted, and no longer follows its source", "log_end", f.m.Store.LogEnd(),
+			events.Mirror.Attr())
 		if err := f.objects.Missing().Err; err != nil {
-			f.d.Logger.Warn("the promoted mirror lacks tiered objects; the master uploads those again whose messages are in its log", "err", err)
+			f.d.Logger.Warn("the promoted mirror lacks tiered objects; the master uploads those again whose messages "+
+				"are in its log", "err", err)
 		}
 		return f.endCopy()
 	}
 	return err
 }
 
-// endCopy is called after the promotion. The first tables are copied without waiting for the log: see tables.isFirstCopy.
+// endCopy is called after the promotion. If the mirror has never finished a copy of the tables, endCopy drops the
+// recorded progress of deliveries. That progress may be ahead of the log, because the first copy of the tables does not
+// wait for the log. See tables.isFirstCopy.
 func (f *Follower) endCopy() error {
 	if f.HasTables() {
 		return nil
@@ -121,10 +152,10 @@ func (f *Follower) endCopy() error {
 	return f.d.State.ForgetDeliveries()
 }
 
-// Standing returns what the controllers have decided.
+// Standing returns what the mirror's controllers have decided about this group.
 func (f *Follower) Standing() Standing { return f.d.Standing() }
 
-// Phase returns protocol.MirrorDecision.Phase.
+// Phase returns the phase of the group: following, forwarding or promoted. See protocol.MirrorDecision.
 func (f *Follower) Phase() string {
 	if f.promoted.Load() {
 		return protocol.MirrorPromoted
@@ -136,12 +167,15 @@ func (f *Follower) Phase() string {
 	return phase
 }
 
-// Remote returns Site.Remote.
+// Remote returns the client for the source cluster. It is nil if the server was started without --mirror.
 func (f *Follower) Remote() *Remote { return f.d.Remote }
 
+// awaitPromotion returns errPromoted when the group is promoted, and nil when ctx ends. Meanwhile it calls
+// Member.Relisted for each new broker id.
 func (f *Follower) awaitPromotion(ctx context.Context) error {
 	for id := int64(-1); ctx.Err() == nil; {
-		now, pause := f.Standing(), 10*standingPause
+		now := f.Standing()
+		pause := 10 * standingPause
 		switch now.Phase {
 		case protocol.MirrorPromoted:
 			return errPromoted
@@ -157,12 +191,13 @@ func (f *Follower) awaitPromotion(ctx context.Context) error {
 	return nil
 }
 
-// stops reports whether an error lasts until an operator acts.
+// stops reports whether an error stops the mirror until an operator acts.
 func stops(err error) bool {
-	return errors.Is(err, ErrOvertaken) || errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrUnsupported) || errors.Is(err, errNoSource)
+	return errors.Is(err, ErrOvertaken) || errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrUnsupported) ||
+		errors.Is(err, errNoSource)
 }
 
-// followLog connects to the source again and again.
+// followLog copies the log of the source until ctx ends. After each failure, it connects again.
 func (f *Follower) followLog(ctx context.Context) error {
 	var failed, stopped faultlog.Fault
 	for ctx.Err() == nil {
@@ -174,9 +209,11 @@ func (f *Follower) followLog(ctx context.Context) error {
 			break
 		}
 		if errors.Is(err, ErrOtherHistory) {
-			err = fmt.Errorf("%w. The mirror keeps what it has: promote it, or start a new mirror with empty data directories", err)
+			err = fmt.Errorf("%w. The mirror keeps what it has: promote it, "+
+				"or start a new mirror with empty data directories", err)
 		} else if errors.Is(err, ErrOvertaken) {
-			err = fmt.Errorf("%w. The mirror keeps what it has. To copy the source again, stop this server and move %s away", err, f.d.Root)
+			err = fmt.Errorf("%w. The mirror keeps what it has. To copy the source again, "+
+				"stop this server and move %s away", err, f.d.Root)
 		}
 		f.locked(func() {
 			if stops(err) || !stops(f.fault) {
@@ -195,7 +232,8 @@ func (f *Follower) followLog(ctx context.Context) error {
 	return nil
 }
 
-// findMaster returns the address of the source's master. A master that was fenced may not be listed any more, and name servers may be down.
+// findMaster returns the address of the source's master. If the name servers list none, it returns the last known
+// address. The name servers may be down, or may no longer list a master that was fenced for a cut-over.
 func (f *Follower) findMaster(ctx context.Context) (string, error) {
 	if f.d.Remote == nil {
 		return "", errNoSource
@@ -207,9 +245,10 @@ func (f *Follower) findMaster(ctx context.Context) (string, error) {
 	return "", cmp.Or(err, fmt.Errorf("the name servers of the source have no master of %s", f.d.Group))
 }
 
-// connected returns the session, or why there is none.
+// connected returns the present session, or an error that says why there is none.
 func (f *Follower) connected() (s *session, err error) {
-	if s = f.session.Load(); s == nil {
+	s = f.session.Load()
+	if s == nil {
 		f.locked(func() { err = cmp.Or(f.fault, errReconnected) })
 	}
 	return s, err
@@ -221,7 +260,8 @@ func (f *Follower) locked(do func()) {
 	do()
 }
 
-// Finish copies what a fenced source still has: log, tables and tiered objects. All of it is on disk when Finish returns nil.
+// Finish copies the rest of the log, the tables and the tiered objects from a source that is fenced, which means that
+// it accepts no more messages. If Finish returns nil, everything is on disk.
 func (f *Follower) Finish(ctx context.Context) error {
 	for {
 		background.Notify(f.retry)
@@ -229,7 +269,8 @@ func (f *Follower) Finish(ctx context.Context) error {
 		if err == nil || stops(err) || errors.Is(err, tier.ErrNoCopies) || errors.Is(err, tier.ErrNotOwner) {
 			return err
 		}
-		if background.Wait(ctx, 100*time.Millisecond, nil); ctx.Err() != nil {
+		background.Wait(ctx, 100*time.Millisecond, nil)
+		if ctx.Err() != nil {
 			return err
 		}
 	}
@@ -241,7 +282,9 @@ func (f *Follower) finishOnce(ctx context.Context) error {
 		return err
 	}
 	s.finishing.Store(new(time.Now().Add(finishPause)))
-	for _, step := range []func(context.Context) error{s.awaitLog, f.refreshTables, s.awaitLog, f.d.State.SaveApplied, f.copyObjects} {
+	steps := []func(context.Context) error{s.awaitLog, f.refreshTables, s.awaitLog, f.d.State.SaveApplied,
+		f.copyObjects}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}

@@ -13,32 +13,41 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// Source is the log of the master of a broker group in another cluster, for as long as one connection to that master lasts. After any error
-// the Follower looks for the master again and opens a new Source. One goroutine calls the methods.
+// Source reads the log of a master in another cluster. It is valid for as long as one connection to that master lasts.
+// After any error, the Follower looks for the master again, and opens a new Source. Only one goroutine calls the
+// methods.
 //
 // All offsets are physical offsets in the log of the mirror.
 type Source interface {
-	// Kind names the kind of the broker for operators, see protocol.MirrorGroup.
+	// Kind returns a name for the kind of the source's broker, which is shown to operators. See protocol.MirrorGroup.
 	Kind() string
 	// Range returns the present range of the log.
 	Range(ctx context.Context) (Range, error)
-	// Check is called before the first Read, with the last record of the mirror, if the source has not removed that part of its log. The error
-	// wraps ErrOtherHistory if the source has another record there.
+	// Check compares the mirror's last record with the source's record at the same offset. The error wraps
+	// ErrOtherHistory if they differ. Check is called before the first Read, unless the source has already removed that
+	// part of its log.
 	Check(ctx context.Context, offset int64, record []byte) error
-	// Read returns the next few MiB of the log, as store.Store.AppendReplicated takes them. offset is below end, the last Range.Confirmed. It is
-	// Range.Begin for an empty mirror, and otherwise where the mirror or the last result ends. The result may end within a record, and is valid
-	// until the next call. It may be empty if nothing can be read yet.
+	// Read returns the next few MiB of the log from offset on, in the form that store.Store.AppendReplicated takes. end
+	// is the last value of Range.Confirmed, and offset is below it. For an empty mirror, offset is Range.Begin.
+	// Otherwise it is the end of the mirror's log, or of the previous result.
+	//
+	// The result may end within a record, and may be empty if nothing can be read yet. It is valid until the next call.
 	Read(ctx context.Context, offset, end int64) ([]byte, error)
 }
 
 // Range describes the log of a Source.
 type Range struct {
-	Begin     int64 // the start of its first file
-	Confirmed int64 // no election removes what is below. Read can reach exactly this offset
-	Written   int64 // tables that were fetched before refer to nothing beyond. 0: Confirmed
+	// Begin is the offset at which the first file of the log starts.
+	Begin int64
+	// Confirmed is the offset below which no election at the source can remove records. Read can reach exactly this
+	// offset.
+	Confirmed int64
+	// Written is an upper limit for the offsets in all tables that were fetched before this Range. 0 means that the
+	// limit is Confirmed.
+	Written int64
 }
 
-// Errors that stop a mirror. A Source wraps them, with the details.
+// These errors stop a mirror. A Source returns them wrapped in an error that has the details.
 var (
 	ErrOvertaken    = errors.New("the source has removed messages that the mirror does not have")
 	ErrOtherHistory = errors.New("the source has another history than the mirror")
@@ -47,16 +56,22 @@ var (
 
 // Link is a connection to the master of a source.
 type Link struct {
-	Logger   *slog.Logger
-	Group    string            // brokerName
-	Addr     string            // of the master
-	Settings map[string]string // of the master, from GET_BROKER_CONFIG
-	Store    *store.Store      // of the mirror, for reading only
-	FileSize int64             // of the log files, the same on both sides
-	// Call sends a signed request, and returns the response whatever its code is. It may be called concurrently. It fails for good once the
-	// connection was lost, because the master may have restarted. For the timeout see remoting.Client.Download.
+	Logger *slog.Logger
+	// Group is the brokerName of the mirrored group.
+	Group string
+	// Addr is the address of the master.
+	Addr string
+	// Settings holds the master's settings, as returned by GET_BROKER_CONFIG.
+	Settings map[string]string
+	// Store is the store of the mirror. A Source may only read from it.
+	Store *store.Store
+	// FileSize is the size of each file of the log, in bytes. It is the same at the source and at the mirror.
+	FileSize int64
+	// Call sends a signed request to the master, and returns the response, whatever its code is. It may be called
+	// concurrently. Once the connection is lost, every call fails, because the master may have restarted.
+	// remoting.Client.Download describes the timeout.
 	Call func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
 }
 
-// Opener returns the Source behind a Link.
+// Opener is a function that returns a Source for reading the log through a Link.
 type Opener func(ctx context.Context, l Link) (Source, error)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package registration registers a broker and its topics with name servers, so that clients find them.
+// Package registration registers a broker and its topics with the name servers, so that clients can find them.
 //
-// A registration is full (all topics) or partial (only topics that changed). The broker registers at start, at regular
-// intervals, and as soon as a topic changes. When it stops it unregisters.
+// A full registration lists all topics, and a partial registration lists only the topics that have changed. The broker
+// registers at its start, at regular intervals, and as soon as a topic changes. It unregisters when it stops.
 //
-// It sends REGISTER_BROKER (103), UNREGISTER_BROKER (104) and QUERY_DATA_VERSION (322).
+// The package sends the requests REGISTER_BROKER (103), UNREGISTER_BROKER (104) and QUERY_DATA_VERSION (322).
 //
-// RocketMQ: BrokerOuterAPI. Not supported: compressedRegister, enableSingleTopicRegister, name servers from an address
-// server or a DNS list, BROKER_HEARTBEAT (904) for acting masters.
+// It corresponds to RocketMQ's BrokerOuterAPI. It does not support compressedRegister, enableSingleTopicRegister, a
+// list of name servers from an address server or from DNS, or BROKER_HEARTBEAT (904) for acting masters.
 package registration

@@ -3,30 +3,36 @@
 
 // Package replication copies the message log of a master to the other brokers of its replica group.
 //
-//	master      the broker that accepts messages
-//	follower    a broker that copies the log of the master (RocketMQ: slave)
-//	report      the end of a follower's log, which the follower sends to the master
-//	replica     the master or a follower
+// # Terms
 //
-// A follower connects to the master's replication port (haListenPort) and reports the end of its log. The master sends the log from
-// there on, and everything that is written later. The follower reports each time that its log has grown. See frame.go for the
-// format, which is that of RocketMQ brokers without a controller.
+//   - The master is the broker that accepts messages.
+//   - A follower is a broker that copies the log of the master. RocketMQ calls it a slave.
+//   - A replica is the master or a follower.
+//   - A report is the offset at which the log of a follower ends. The follower sends it to the master.
+//   - The in-sync set lists the in-sync replicas: the brokers that have every acknowledged message.
 //
-// The protocol has no handshake, no authentication and no checksums. A Follower therefore checks before it copies that both logs
-// are the same up to the end of its own, and the log checks the records. A Master closes connections whose reports cannot be true.
+// A follower connects to the master's replication port (haListenPort), and reports the end of its log. The master sends
+// its log from that offset on, and then everything that is written later. The follower sends a new report each time its
+// log has grown. frame.go describes the format, which is the format of RocketMQ brokers without a controller.
 //
-// RocketMQ: DefaultHAService, DefaultHAConnection, DefaultHAClient, GroupTransferService.
+// That format has no handshake, no authentication and no checksums. Before a Follower copies anything, it therefore
+// checks that its log ends with the same bytes that the master has there. The log itself checks each record. A Master
+// closes a connection whose reports cannot be true.
+//
+// The package corresponds to RocketMQ's DefaultHAService, DefaultHAConnection, DefaultHAClient and
+// GroupTransferService.
 //
 // # Decisions
 //
-//   - The master waits for the in-sync set that it knows, for the one that it has requested, and for brokers that are about to join
-//     (Replica.Needed). Reason: the controller may have accepted the request already.
-//   - A broker joins when it has everything that did not wait for it (Replica.Tick). Reason: the confirm offset moves constantly, so it
-//     could not be reached under load.
-//   - Epochs have no record of their own; of two epochs that begin at the same offset, the file has the newer one (EpochFile.Begin).
-//     Reason: the older one has no records.
-//   - The rate of a move limits how fast the gap to the master shrinks (pace.go). Reason: a limit on bytes would never catch up with a
-//     group that receives more.
-//   - A master counts as isolated when nobody answers its request to remove a follower (Replica.Isolated). Reason: heartbeats are also
-//     answered by controllers without a leader.
+//   - The master waits for the in-sync set that it knows, for the set that it has requested, and for brokers that are
+//     about to join (Replica.Needed). Reason: the controller may already have accepted the request.
+//   - A broker joins the in-sync set as soon as it has all messages that were acknowledged without waiting for it
+//     (Replica.Tick). Reason: under load, the offset of the acknowledged messages moves all the time, so a broker could
+//     never reach it.
+//   - The start of an epoch has no record in the log. If two epochs begin at the same offset, the epoch file keeps only
+//     the newer epoch (EpochFile.Begin). Reason: the older epoch has no records.
+//   - When a replica moves to another server, the rate limit applies to how fast its lag shrinks (pace.go). Reason:
+//     with a limit on all bytes, the replica would never catch up with a group that receives more than the limit.
+//   - A master counts as isolated when no controller answers its request to remove a follower (Replica.Isolated).
+//     Reason: heartbeats cannot show isolation, because controllers without a leader answer them, too.
 package replication

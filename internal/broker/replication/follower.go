@@ -23,78 +23,94 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Copy is the log to which a follower copies that of its master. Its start and end are equal if it is empty.
+// Copy is the follower's own log, to which it appends the log of its master. The start and the end of an empty log are
+// equal.
 type Copy interface {
 	Source
-	// AppendReplicated appends the complete records at the start of data, which begins at the end of the log. It returns their
-	// size when they are stored as configured.
+	// AppendReplicated appends the complete records at the start of data. offset is the position of data, and must be
+	// the end of the log. The method blocks until the records are stored as durably as the settings require, and
+	// returns their size.
 	AppendReplicated(offset int64, data []byte) (size int, err error)
 }
 
 // FollowerOptions configures a Follower.
 type FollowerOptions struct {
-	Logger   *slog.Logger
-	Log      Copy
-	FileSize int64 // of the files of the log, bytes
+	Logger *slog.Logger
+	Log    Copy
+	// FileSize is the size of each file of the log, in bytes.
+	FileSize int64
 	Timing   func() Timing
-	// Find returns the master to copy from. It returns an error while there is none, or if its log is not a continuation of Log.
+	// Find returns the master to copy from. It returns an error while there is no master, or if the master's log does
+	// not continue Log.
 	Find func(ctx context.Context) (Origin, error)
-	Key  *clusterkey.Key // of the cluster; nil: none
-	// Copying is called when the log of a master begins to be copied. It must not block.
+	// Key is the cluster key, which secures the connection to the master. It may be nil.
+	Key *clusterkey.Key
+	// Copying is called when the follower begins to copy the log of a master. It must not block.
 	Copying func()
-	// CopyDamaged is called after Log has refused what the master has sent from an offset on. If the log of the master is damaged there, and
-	// has the same bytes, it appends the damaged part. Otherwise copied is false.
+	// CopyDamaged is called after Log has refused the bytes that the master has sent from offset on. If the master's
+	// own log is damaged there and has the same bytes, CopyDamaged appends the damaged part and returns true. Otherwise
+	// it returns false.
 	CopyDamaged func(ctx context.Context, offset int64, received []byte) (copied bool, err error)
-	// Group is nil in groups without a controller.
+	// Group describes the follower's place in its group. It is nil if the group has no controller.
 	Group *Membership
-	// Differs is called after Log had another byte at an offset than the master, although both have it from the same master. In groups with a
-	// controller only.
+	// Differs is called when Log and the master's log have different bytes at offset, although both got them from the
+	// same master. One of the logs is then damaged. Differs is set only if the group has a controller.
 	Differs func(ctx context.Context, offset int64) error
-	// Formats has the format of the directory; nil: the follower reports no data format.
+	// Formats holds the data format of the follower's directory. If it is nil, the follower reports no data format.
 	Formats *dataformat.Gate
 }
 
 // Membership describes a follower in a group with a controller.
 type Membership struct {
-	// ID returns the id of the replica, and the number of this start of its process.
+	// ID returns the broker id of the replica, and the registration number of its present process.
 	ID func() (id, registration int64)
-	// Learner reports whether the follower does not want to join the in-sync set.
+	// Learner reports whether the follower only copies the log, and does not want to join the in-sync set.
 	Learner func() bool
 	Epochs  *EpochFile
-	// Lost are parts of the log that are damaged everywhere. The bytes there may differ from those of the master.
+	// Lost lists the parts of the log that are damaged on all brokers. In these parts, the follower's bytes may differ
+	// from the master's.
 	Lost *LostParts
-	// Truncate ends the log at an offset, because the master does not have what follows.
+	// Truncate cuts the log at the given offset, because the master does not have the records after it.
 	Truncate func(offset int64) error
-	// Replace removes the whole log and returns an error. If old is true, the master had the same messages and has removed them.
-	// Otherwise they may exist nowhere else.
+	// Replace discards the whole log, and always returns an error. old is true if the master once had the same messages
+	// and has removed them. If old is false, the messages may exist nowhere else.
 	Replace func(old bool) error
 	// Confirm is called with the offset below which messages are acknowledged.
 	Confirm func(offset int64)
-	// Rate, if set, returns by how many bytes per second the follower may catch up; 0: any number.
+	// Rate returns by how many bytes per second the follower may reduce its lag. 0 means no limit. Rate may be nil.
 	Rate func() int64
-	// Room, if set, returns an error if the follower must not copy the bytes that it lacks, because its disk is too small.
+	// Room returns an error if the follower's disk is too small for the given number of bytes, which the follower still
+	// lacks. Room may be nil.
 	Room func(bytes int64) error
 }
 
 // Origin is the master that a follower copies from.
 type Origin struct {
-	Addr  string // host:port of its replication port
-	Begin int64  // the start of its log
-	End   int64  // the end of its log
-	Epoch int32  // its epoch, in a group with a controller
+	// Addr is the HOST:PORT of the master's replication port.
+	Addr string
+	// Begin is the offset at which the master's log starts.
+	Begin int64
+	// End is the offset at which the master's log ends.
+	End int64
+	// Epoch is the master's epoch. It is set only if the group has a controller.
+	Epoch int32
 	protocol.Formats
 }
 
 // Follower copies the log of the master.
 type Follower struct {
-	o       FollowerOptions
-	failed  faultlog.Fault
-	copying atomic.Pointer[connection] // nil until the logs were compared
-	refused refusedPart                // used by Run only
-	differs int64                      // offset where the logs differ, or -1; likewise
+	o      FollowerOptions
+	failed faultlog.Fault
+	// copying is the present connection to the master. It is nil until the two logs have been compared.
+	copying atomic.Pointer[connection]
+	// refused holds the bytes that the log has last refused. Only the goroutine of Run uses it.
+	refused refusedPart
+	// differs is the offset at which the two logs differ, or -1. Only the goroutine of Run uses it.
+	differs int64
 }
 
-// refusedPart is what the log has refused last. data is nil if it has accepted everything.
+// refusedPart holds bytes from the master that the log has refused, and their offset. data is nil if the log has
+// accepted everything.
 type refusedPart struct {
 	offset int64
 	data   []byte
@@ -102,38 +118,51 @@ type refusedPart struct {
 
 // connection is the state of the connection to the master.
 type connection struct {
-	addr     string
-	received atomic.Int64 // time of the last frame, ms since 1970
-	reported atomic.Int64 // time of the last report, ms since 1970
+	addr string
+	// received is the time of the last frame from the master, in Unix milliseconds.
+	received atomic.Int64
+	// reported is the time of the last report to the master, in Unix milliseconds.
+	reported atomic.Int64
 	rate     rate
 }
 
-// NewFollower returns a Follower that does nothing before Run.
+// NewFollower returns a Follower. It does nothing until Run is called.
 func NewFollower(o FollowerOptions) *Follower { return &Follower{o: o, differs: -1} }
 
 // OriginState describes the connection of a follower to its master.
 type OriginState struct {
-	Addr               string // of the master's replication port
-	Received, Reported int64  // times of the last frame and of the last report, ms since 1970
-	Rate               int64  // bytes received per second
+	// Addr is the address of the master's replication port.
+	Addr string
+	// Received is the time of the last frame, and Reported the time of the last report, in Unix milliseconds.
+	Received, Reported int64
+	// Rate is the number of bytes that the follower receives per second.
+	Rate int64
 }
 
-// Origin returns the state of the connection. ok is false while the log is not copied.
+// Origin returns the state of the connection to the master. ok is false while the follower is not copying the log.
 func (f *Follower) Origin() (state OriginState, ok bool) {
 	c := f.copying.Load()
 	if c == nil {
 		return state, false
 	}
-	return OriginState{Addr: c.addr, Received: c.received.Load(), Reported: c.reported.Load(), Rate: c.rate.last.Load()}, true
+	return OriginState{
+		Addr:     c.addr,
+		Received: c.received.Load(),
+		Reported: c.reported.Load(),
+		Rate:     c.rate.last.Load(),
+	}, true
 }
 
 const (
 	dialTimeout = 5 * time.Second
-	// firstRetry is the time until the next attempt to connect. It doubles with each attempt that fails quickly, up to Timing.Retry.
+	// firstRetry is the first pause between two attempts to connect. The pause doubles with each attempt that fails
+	// quickly, up to Timing.Retry.
 	firstRetry = 10 * time.Millisecond
-	// refusedRetry is the time until the next attempt after the log has refused records and no damaged part was copied.
+	// refusedRetry is the pause before the next attempt if the log has refused records, and CopyDamaged has not copied
+	// them.
 	refusedRetry = time.Second
-	fullRetry    = 5 * time.Second // likewise, if the disk is full
+	// fullRetry is the pause before the next attempt if the disk is full.
+	fullRetry = 5 * time.Second
 )
 
 // Run copies the log until ctx ends. It connects again after a failure.
@@ -166,7 +195,8 @@ func (f *Follower) Run(ctx context.Context) error {
 			retry = max(retry, refusedRetry)
 		}
 		if at := f.differs; at >= 0 && ctx.Err() == nil {
-			f.differs, retry = -1, max(retry, refusedRetry)
+			f.differs = -1
+			retry = max(retry, refusedRetry)
 			if err := f.o.Differs(ctx, at); err != nil && ctx.Err() == nil {
 				f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 			}
@@ -176,7 +206,8 @@ func (f *Follower) Run(ctx context.Context) error {
 	return nil
 }
 
-// copyLog copies the log from the master until the connection fails. The error is nil if this was logged.
+// copyLog copies the log from the master until the connection fails. It returns nil if it has already logged the
+// failure.
 func (f *Follower) copyLog(ctx context.Context) (err error) {
 	origin, err := f.o.Find(ctx)
 	if err != nil {
@@ -223,19 +254,22 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 	}
 	defer func() {
 		if f.copying.Swap(nil) != nil && ctx.Err() == nil && !lacksSpace(err) {
-			f.o.Logger.Warn("disconnected from the master, connecting again", "master", origin.Addr, "offset", r.end, "reason", err)
+			f.o.Logger.Warn("disconnected from the master, connecting again", "master", origin.Addr, "offset", r.end,
+				"reason", err)
 			err = nil
 		}
 	}()
 	for {
 		if len(r.known) == 0 && f.copying.Load() == nil {
-			if f.o.Formats != nil { // the tables of the master are copied now, too
+			// The format has to rise first, because the copy of the master's tables begins now, too.
+			if f.o.Formats != nil {
 				if err := f.o.Formats.Raise(origin.StoredFormat); err != nil {
 					return err
 				}
 			}
 			f.copying.Store(c)
-			f.o.Logger.Info("copying the log of the master", "master", origin.Addr, "offset", r.end, "master_end", origin.End)
+			f.o.Logger.Info("copying the log of the master", "master", origin.Addr, "offset", r.end, "master_end",
+				origin.End)
 			f.o.Copying()
 		}
 		err := r.receive()
@@ -252,8 +286,11 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 }
 
 const (
-	receiveBytes = 1 << 20 // buffer of the connection; the frames in it are written and synced together
-	appendBytes  = 4 << 20 // received records are appended at the latest when they have this size
+	// receiveBytes is the size of the connection's read buffer. All frames in the buffer are written and synced
+	// together.
+	receiveBytes = 1 << 20
+	// appendBytes is the size at which the received records are appended, even if more frames are waiting.
+	appendBytes = 4 << 20
 )
 
 // receiver receives the log from one connection.
@@ -266,32 +303,47 @@ type receiver struct {
 	// announce is set if the data format has to be sent before the next report.
 	announce bool
 
-	next        int64  // offset of the next byte from the master
-	known       []byte // the follower's log from next on; nothing is appended before it was compared with the master's
-	unused      int    // bytes at the end of known that are not compared: the unused end of a file, which may differ
-	records     []byte // received bytes from the end of the follower's log on
-	end         int64  // of the follower's log
-	reported    int64
-	reportedAt  time.Time
-	gatherUntil time.Time // see frameWaits
+	// next is the offset of the next byte that the master will send.
+	next int64
+	// known holds the follower's own log from next on. Nothing is appended until these bytes have been compared with
+	// the master's bytes.
+	known []byte
+	// unused is the number of bytes at the end of known that are not compared. They are the unused end of a log file,
+	// which may differ between brokers.
+	unused int
+	// records holds the received bytes that are not appended yet. They begin at end.
+	records []byte
+	// end is the offset at which the follower's log ends.
+	end        int64
+	reported   int64
+	reportedAt time.Time
+	// gatherUntil is the time until which frameWaits waits for more frames after a slow append.
+	gatherUntil time.Time
 
-	master    int32 // epoch of the master
-	hello     hello // as sent last
-	epoch     Epoch // of the last frame
-	confirmed int64 // messages below are acknowledged
+	// master is the epoch of the master.
+	master int32
+	// hello is the handshake that the follower has last sent.
+	hello hello
+	// epoch is the epoch of the last frame with records.
+	epoch Epoch
+	// confirmed is the offset below which the master has acknowledged all messages.
+	confirmed int64
 	pace      pace
 }
 
 const (
-	// compareBytes is how much of the end of its log a follower compares with the master's.
+	// compareBytes is the number of bytes at the end of its log that a follower compares with the master's log.
 	compareBytes = 64 << 10
-	// compareFileEnd is used instead if the log ends with a file, whose unused end is shorter than the largest message.
+	// compareFileEnd replaces compareBytes if the log ends exactly at the end of a file. It is large enough to reach
+	// past the unused end of that file, which is shorter than the largest message.
 	compareFileEnd = 8 << 20
-	// maxRecord limits the size of a record, because an incomplete one is kept in memory. No request that sends a message is larger.
+	// maxRecord is the size of the largest record that a follower accepts. A limit is needed because an incomplete
+	// record is kept in memory. No request that sends a message is larger.
 	maxRecord = 64 << 20
 )
 
-// handshake exchanges the epochs of the logs with the master, and removes what the master does not have.
+// handshake introduces the follower to the master, and receives the epochs of the master's log. It then removes the
+// records that the master does not have.
 func (r *receiver) handshake(g *Membership, origin *Origin) error {
 	if err := r.conn.SetDeadline(time.Now().Add(r.f.o.Timing().Idle)); err != nil {
 		return err
@@ -320,11 +372,12 @@ func (r *receiver) handshake(g *Membership, origin *Origin) error {
 	if n := len(w.epochs); n == 0 || w.epochs[n-1].Number != origin.Epoch {
 		return fmt.Errorf("%s is not the master of epoch %d", origin.Addr, origin.Epoch)
 	}
-	origin.End, r.master = w.end, origin.Epoch
+	origin.End = w.end
+	r.master = origin.Epoch
 	return r.truncate(g, origin, w.epochs)
 }
 
-// truncate ends the log of the follower where it differs from that of the master.
+// truncate cuts the follower's log at the offset from which it differs from the master's log.
 func (r *receiver) truncate(g *Membership, origin *Origin, master Epochs) error {
 	begin, end := r.f.o.Log.LogRange()
 	if begin == end {
@@ -332,36 +385,43 @@ func (r *receiver) truncate(g *Membership, origin *Origin, master Epochs) error 
 	}
 	at, ok := TruncateAt(g.Epochs.All(), end, master, origin.End)
 	if !ok || at <= begin {
-		r.f.o.Logger.Warn("the log has nothing in common with that of the master, and is copied again", "master", origin.Addr, "begin", begin, "end", end, "common_end", at)
+		r.f.o.Logger.Warn("the log has nothing in common with that of the master, and is copied again", "master",
+			origin.Addr, "begin", begin, "end", end, "common_end", at)
 		return g.Replace(false)
 	}
 	if at < end {
-		r.f.o.Logger.Info("removing the end of the log, which the master does not have; this is usual after a change of the master", "master", origin.Addr, "end", end, "new_end", at)
+		r.f.o.Logger.Info("removing the end of the log, which the master does not have; "+
+			"this is usual after a change of the master", "master", origin.Addr, "end", end, "new_end", at)
 		if err := g.Truncate(at); err != nil {
 			return err
 		}
 	}
 	if at < origin.Begin {
-		r.f.o.Logger.Warn("the master has removed messages that follow the end of the log, which is copied again", "master", origin.Addr, "end", at, "master_begin", origin.Begin)
+		r.f.o.Logger.Warn("the master has removed messages that follow the end of the log, which is copied again",
+			"master", origin.Addr, "end", at, "master_begin", origin.Begin)
 		return g.Replace(true)
 	}
 	return g.Epochs.Truncate(at)
 }
 
-// begin sends the first report, which is where the master starts to send. This is somewhat below the end of the follower's log, but
-// in the same file, so that the logs can be compared.
+// begin sends the first report, which tells the master where to start sending. The reported offset is a little before
+// the end of the follower's log, but in the same file, so that the two logs can be compared.
 //
-// A master takes 0 as a request for its last file. To get the whole log, the follower reports 1 instead and adds the first byte
-// itself. That is always 0, because it is the highest byte of the size of a record.
+// A master understands the offset 0 as a request for its last file. To get the whole log, the follower reports 1
+// instead, and adds the first byte itself. That byte is always 0, because it is the highest byte of a record's size.
 func (r *receiver) begin(origin Origin) error {
 	begin, end := r.f.o.Log.LogRange()
-	file, compared := end-end%r.f.o.FileSize, int64(compareBytes)
+	file := end - end%r.f.o.FileSize
+	compared := int64(compareBytes)
 	if file == end {
-		file, compared = end-r.f.o.FileSize, compareFileEnd
+		file = end - r.f.o.FileSize
+		compared = compareFileEnd
 	}
-	r.next, r.end = max(begin, origin.Begin, end-compared, file), end
+	r.next = max(begin, origin.Begin, end-compared, file)
+	r.end = end
 	if begin == end {
-		r.next, r.end = origin.Begin, origin.Begin
+		r.next = origin.Begin
+		r.end = origin.Begin
 	}
 	var err error
 	for at := r.next; at < r.end; at = r.next + int64(len(r.known)) {
@@ -383,14 +443,17 @@ func (r *receiver) begin(origin Origin) error {
 	return r.report(r.next)
 }
 
+// report sends the master the offset up to which the follower has the log.
 func (r *receiver) report(end int64) error {
-	r.reported, r.reportedAt = end, time.Now()
+	r.reported = end
+	r.reportedAt = time.Now()
 	if err := r.conn.SetWriteDeadline(r.reportedAt.Add(r.f.o.Timing().Idle)); err != nil {
 		return err
 	}
 	var frame []byte
 	if r.announce {
-		r.announce, frame = false, encodeDataFormat(r.hello.dataFormat)
+		r.announce = false
+		frame = encodeDataFormat(r.hello.dataFormat)
 	}
 	if g := r.f.o.Group; g != nil && r.hello.learner && !g.Learner() {
 		r.hello.learner = false
@@ -403,9 +466,11 @@ func (r *receiver) report(end int64) error {
 	return nil
 }
 
-// receive receives frames, as long as they are in the buffer of the connection, and appends their complete records to the log.
+// receive reads one frame, and then all further frames that have already arrived. It appends their complete records to
+// the log, and reports the new end of the log.
 func (r *receiver) receive() error {
-	heartbeat, atEnd := false, false // atEnd: the master has sent its whole log
+	heartbeat := false
+	atEnd := false // It is true if the master has sent its whole log.
 	for {
 		size, err := r.frame()
 		if err != nil {
@@ -413,7 +478,7 @@ func (r *receiver) receive() error {
 		}
 		atEnd = size == 0
 		heartbeat = heartbeat || atEnd
-		if len(r.records) >= appendBytes || !r.frameBuffered() && !r.frameWaits() {
+		if len(r.records) >= appendBytes || (!r.frameBuffered() && !r.frameWaits()) {
 			break
 		}
 	}
@@ -445,14 +510,15 @@ func (r *receiver) receive() error {
 	return r.report(max(r.end, r.reported))
 }
 
-// refuse keeps the records behind the first size bytes for Run, and returns err.
+// refuse saves the received bytes that the log has not accepted, so that Run can pass them to CopyDamaged. size is the
+// number of accepted bytes. refuse returns err.
 func (r *receiver) refuse(size int, err error) error {
 	r.f.refused = refusedPart{r.end + int64(size), r.records[size:]}
 	return err
 }
 
-// frame receives a frame, compares its body with the known part of the log, and adds the rest to the records. It returns the size
-// of the body.
+// frame reads one frame, and returns the size of its body. It compares the body with the bytes that the follower
+// already has (known), and adds the rest of the body to records.
 func (r *receiver) frame() (int, error) {
 	if err := r.conn.SetReadDeadline(time.Now().Add(r.f.o.Timing().Idle)); err != nil {
 		return 0, err
@@ -467,10 +533,13 @@ func (r *receiver) frame() (int, error) {
 		return 0, err
 	}
 	if g := r.f.o.Group; g != nil {
-		if h.epoch.Number > r.master || h.epoch.Start > h.offset { // the broker could never join its group again
-			return 0, fmt.Errorf("the master of epoch %d sends epoch %d, which starts at %d, for offset %d", r.master, h.epoch.Number, h.epoch.Start, h.offset)
+		// If the follower stored such an impossible epoch, it could never join its group again.
+		if h.epoch.Number > r.master || h.epoch.Start > h.offset {
+			return 0, fmt.Errorf("the master of epoch %d sends epoch %d, which starts at %d, for offset %d", r.master,
+				h.epoch.Number, h.epoch.Start, h.offset)
 		}
-		if h.size > 0 && h.epoch != r.epoch { // before its first record is written
+		// A new epoch is stored before its first record is written.
+		if h.size > 0 && h.epoch != r.epoch {
 			if err := g.Epochs.Begin(h.epoch); err != nil {
 				return 0, err
 			}
@@ -490,9 +559,11 @@ func (r *receiver) frame() (int, error) {
 		if at := r.difference(r.records[:min(same, max(len(r.known)-r.unused, 0))]); at >= 0 {
 			if r.f.o.Differs != nil {
 				r.f.differs = at
-				return 0, fmt.Errorf("the logs differ at offset %d, so one of them is damaged; the message is compared with other copies", at)
+				return 0, fmt.Errorf("the logs differ at offset %d, so one of them is damaged; "+
+					"the message is compared with other copies", at)
 			}
-			return 0, fmt.Errorf("%w: they differ between the offsets %d and %d", ErrOtherLog, r.next, r.next+int64(same))
+			return 0, fmt.Errorf("%w: they differ between the offsets %d and %d", ErrOtherLog, r.next,
+				r.next+int64(same))
 		}
 		r.known = r.known[same:]
 		r.records = append(r.records[:0], r.records[same:]...)
@@ -504,8 +575,9 @@ func (r *receiver) frame() (int, error) {
 	return h.size, nil
 }
 
-// readBody receives the body of a frame. On a slow network this takes longer than Timing.Idle. So the timeout begins again with each part, and
-// the last report is repeated meanwhile: otherwise the master would close the connection.
+// readBody reads the body of a frame into b. On a slow network, this can take longer than Timing.Idle. So the timeout
+// begins again with each part that arrives. readBody also repeats the last report meanwhile, because the master would
+// otherwise close the connection.
 func (r *receiver) readBody(b []byte) error {
 	idle := r.f.o.Timing().Idle
 	for len(b) > 0 {
@@ -521,14 +593,16 @@ func (r *receiver) readBody(b []byte) error {
 			}
 		}
 		n, err := r.in.Read(b)
-		if b = b[n:]; err != nil && len(b) > 0 {
+		b = b[n:]
+		if err != nil && len(b) > 0 {
 			return receiveError(err)
 		}
 	}
 	return nil
 }
 
-// difference returns the first offset where the received bytes differ from the known part of the log, or -1.
+// difference returns the first offset at which the received bytes differ from the follower's own log, or -1. It skips
+// the parts that are damaged on all brokers.
 func (r *receiver) difference(received []byte) int64 {
 	for i := 0; i < len(received); i++ {
 		if received[i] == r.known[i] {
@@ -548,7 +622,8 @@ func (r *receiver) difference(received []byte) int64 {
 }
 
 // ErrOtherLog is returned if the log of a follower is not the beginning of the master's log.
-var ErrOtherLog = errors.New("this broker has messages that its master does not have; to copy the master again, stop this broker and remove its data directory")
+var ErrOtherLog = errors.New("this broker has messages that its master does not have; to copy the master again, " +
+	"stop this broker and remove its data directory")
 
 func receiveError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -567,16 +642,19 @@ func (r *receiver) frameBuffered() bool {
 	return err == nil && int64(r.in.Buffered()) >= int64(header)+r.format.bodySize(b)
 }
 
-// slowAppend is the duration of an append after which a millisecond of waiting for more frames is cheap.
+// slowAppend is the duration from which an append counts as slow. After a slow append, it is worth waiting a
+// millisecond for more frames.
 const slowAppend = 20 * time.Millisecond
 
-// frameWaits reports whether another frame has arrived during a slow append. With TLS, each read returns a single record, so that the
-// buffer has only one of these frames. A slow disk would then sync as often as the master does, and fall further and further behind.
+// frameWaits reports whether another frame has arrived during a slow append. It is needed with TLS, where each read
+// returns a single TLS record, so that the buffer holds only one of the waiting frames. A follower with a slow disk
+// would then sync as often as the master does, and its lag would keep growing.
 func (r *receiver) frameWaits() bool {
 	now := time.Now()
 	if !now.Before(r.gatherUntil) || r.conn.SetReadDeadline(now.Add(time.Millisecond)) != nil {
 		return false
 	}
-	_, err := r.in.Peek(r.format.header) // any error but the timeout is returned again by the next read
+	// The error can be ignored here. Unless it is the timeout, the next read returns it again.
+	_, err := r.in.Peek(r.format.header)
 	return err == nil
 }

@@ -27,69 +27,94 @@ import (
 
 // Source is the log that a master sends.
 type Source interface {
-	// LogRange returns the start of the log and the end of its written part, physical offsets.
+	// LogRange returns the physical offsets at which the log starts, and at which its written part ends.
 	LogRange() (begin, end int64)
-	// ReadLog appends up to limit written bytes of the log from a physical offset on to dst. They come from one file.
+	// ReadLog appends up to limit bytes of the log to dst, starting at the given physical offset. It returns only bytes
+	// that are written, and only from one file.
 	ReadLog(dst []byte, offset int64, limit int) ([]byte, error)
 }
 
 // MasterOptions configures a Master.
 type MasterOptions struct {
-	Logger   *slog.Logger
-	FileSize int64 // of the files of the log, bytes
-	// Timing returns the current settings.
+	Logger *slog.Logger
+	// FileSize is the size of each file of the log, in bytes.
+	FileSize int64
+	// Timing returns the current intervals and timeouts.
 	Timing func() Timing
-	Key    *clusterkey.Key // of the cluster; nil: none
+	// Key is the cluster key, with which followers are authenticated. It may be nil.
+	Key *clusterkey.Key
 	// Changed is called after a follower has connected, disconnected or reported the end of its log.
 	Changed func()
-	// Group is nil in groups without a controller.
+	// Group receives the reports of the followers. It is nil if the group has no controller.
 	Group Group
-	// Formats refuses followers that do not understand the log; nil: all are accepted.
+	// Formats refuses followers that do not understand the data format of the log. If it is nil, all followers are
+	// accepted.
 	Formats *dataformat.Gate
-	// Memory counts the frames that wait for followers; it may be nil. Replication never waits for memory.
+	// Memory is the budget that counts the frames waiting to be sent to followers. It may be nil. Replication never
+	// waits for memory.
 	Memory *budget.Budget
 }
 
-// Group is a group with a controller, as its master sees it. Reported and Disconnected are called with a lock held, before Changed.
+// Group is the master's view of a replica group that has a controller. The Master calls Reported and Disconnected while
+// it holds its lock, and calls MasterOptions.Changed afterwards.
 type Group interface {
-	Epochs() Epochs  // of the master's log
-	Readable() int64 // messages below this offset are acknowledged
+	// Epochs returns the epochs of the master's log.
+	Epochs() Epochs
+	// Readable returns the offset below which all messages are acknowledged.
+	Readable() int64
+	// Reported is called when a follower has reported the end of its log. registration is 0 if the follower cannot join
+	// the in-sync set.
 	Reported(id, registration, offset int64)
+	// Disconnected is called when the connection of a follower was closed.
 	Disconnected(id int64)
 }
 
-// Timing holds the times of connections.
+// Timing holds the intervals and timeouts of replication connections.
 type Timing struct {
-	Retry     time.Duration // longest pause of a follower between two attempts to connect
-	Heartbeat time.Duration // without data, the sender sends a heartbeat
-	Idle      time.Duration // without receiving anything, the connection is closed
+	// Retry is the longest pause of a follower between two attempts to connect.
+	Retry time.Duration
+	// Heartbeat is the time without data after which the master sends a heartbeat.
+	Heartbeat time.Duration
+	// Idle is the time without any received bytes after which a connection is closed.
+	Idle time.Duration
 }
 
 // FollowerState describes a connected follower.
 type FollowerState struct {
-	ID       int64 // of the replica, in a group with a controller
-	Addr     string
-	Reported int64 // the end of its log
-	Sent     int64 // it was sent the log up to here
-	Rate     int64 // bytes per second that it was sent recently
+	// ID is the follower's broker id. It is set only if the group has a controller.
+	ID   int64
+	Addr string
+	// Reported is the offset at which the follower's log ends.
+	Reported int64
+	// Sent is the offset up to which the master has sent the log to the follower.
+	Sent int64
+	// Rate is the number of bytes per second that the master has recently sent to the follower.
+	Rate int64
 }
 
 const (
-	maxFollowers = 100     // connections to the replication port
-	sendBytes    = 1 << 20 // largest body of a frame
+	// maxFollowers is the highest number of connections to the replication port.
+	maxFollowers = 100
+	// sendBytes is the size of the largest body of a frame.
+	sendBytes = 1 << 20
 )
 
-// Master sends the log to followers. Use New, then Serve.
+// Master sends the log to followers. Create it with NewMaster, and then call Serve.
 type Master struct {
-	o       MasterOptions
-	format  *format
-	full    faultlog.Fault
-	refused faultlog.Fault // reports that cannot be true
-	log     Source         // set by Serve
+	o      MasterOptions
+	format *format
+	full   faultlog.Fault
+	// refused limits the log lines about connections that were refused, for example for a report that cannot be true.
+	refused faultlog.Fault
+	// log is set by Serve.
+	log Source
 
-	mu        vsync.Mutex                 // held while followers or silent changes
-	silent    []net.Conn                  // connections without a report, the oldest one first
-	followers atomic.Pointer[[]*follower] // the list is replaced, never modified
+	// mu is held while followers or silent is changed.
+	mu vsync.Mutex
+	// silent lists the connections that have not sent a report yet. The oldest is first.
+	silent []net.Conn
+	// followers lists the connected followers. A change replaces the list, so readers need no lock.
+	followers atomic.Pointer[[]*follower]
 }
 
 // NewMaster returns a Master without followers.
@@ -122,14 +147,17 @@ func (m *Master) Followers() []FollowerState {
 	return states
 }
 
-// Serve accepts followers until ctx ends, sends them the log, and closes l. It returns when all connections are closed.
+// Serve accepts followers on l, and sends them the log. When ctx ends, it closes l, and returns as soon as all
+// connections are closed.
 func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 	m.log = log
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	defer l.Close()
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots := make(chan struct{}, min(maxFollowers, max(vfs.OpenFileLimit()/128, 4))) // each broker group of the process has such a port
+	// The port gets only a small share of the file descriptors, because each broker group of the process has such a
+	// port.
+	slots := make(chan struct{}, min(maxFollowers, max(vfs.OpenFileLimit()/128, 4)))
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -140,7 +168,7 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("accept followers: %w", err)
-		case err != nil: // no file descriptor, for example
+		case err != nil: // For example, the process has run out of file descriptors.
 			m.full.Failed(m.o.Logger, slog.LevelError, "cannot accept connections of slaves", "err", err)
 			sleep.For(ctx, acceptPause)
 			continue
@@ -148,7 +176,8 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 		select {
 		case slots <- struct{}{}:
 		default:
-			m.full.Failed(m.o.Logger, slog.LevelWarn, "too many connections to the replication port, closing some", "limit", cap(slots), "addr", conn.RemoteAddr().String())
+			m.full.Failed(m.o.Logger, slog.LevelWarn, "too many connections to the replication port, closing some",
+				"limit", cap(slots), "addr", conn.RemoteAddr().String())
 			m.closeSilent()
 			select {
 			case slots <- struct{}{}:
@@ -167,9 +196,11 @@ func (m *Master) Serve(ctx context.Context, l net.Listener, log Source) error {
 	}
 }
 
+// acceptPause is how long Serve waits after a failed Accept, and how long it waits for a free slot.
 const acceptPause = 100 * time.Millisecond
 
-// closeSilent closes the oldest connection without a report, so that idle clients do not keep followers away.
+// closeSilent closes the oldest connection that has not sent a report, so that idle connections cannot lock out real
+// followers.
 func (m *Master) closeSilent() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -191,18 +222,21 @@ func (m *Master) begin(f *follower, conn net.Conn) (err error) {
 	return f.begin()
 }
 
-// serve serves a connection until it fails or ctx ends. It belongs to a follower from its first report on.
+// serve serves a connection until the connection fails or ctx ends. The peer counts as a follower from its first report
+// on.
 func (m *Master) serve(ctx context.Context, conn net.Conn) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends reads and writes
+	// Closing the connection ends blocked reads and writes.
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	f := &follower{m: m, conn: conn, addr: conn.RemoteAddr().String(), wake: make(chan struct{}, 1)}
 	f.left = func() {}
 	defer func() { f.left() }()
 	if err := m.begin(f, conn); err != nil {
 		if ctx.Err() == nil && !errors.Is(err, io.EOF) {
-			m.refused.Failed(m.o.Logger, slog.LevelWarn, "closed a connection to the replication port", "addr", f.addr, "reason", err)
+			m.refused.Failed(m.o.Logger, slog.LevelWarn, "closed a connection to the replication port", "addr", f.addr,
+				"reason", err)
 		}
 		return
 	}
@@ -220,19 +254,20 @@ func (m *Master) serve(ctx context.Context, conn net.Conn) {
 	stopped := ctx.Err() != nil
 	if tcp, ok := conn.(*net.TCPConn); ok && !stopped {
 		if socket, err := tcp.SyscallConn(); err == nil && budget.Unsent(socket) > budget.SmallBytes {
-			budget.DiscardUnsent(socket) // the follower has failed, and will ask for these bytes again
+			// The follower has failed, and will ask for these bytes again when it reconnects.
+			budget.DiscardUnsent(socket)
 		}
 	}
 	cancel()
 	if sendErr := <-sent; stopped && sendErr != nil {
-		err = sendErr // which made receive fail
+		err = sendErr // The failed send is the cause, and has made receive fail, too.
 	}
 	m.remove(f)
 	m.o.Logger.Info("slave disconnected", "addr", f.addr, "offset", f.reported.Load(), "reason", err)
 }
 
-// add adds a follower to the list. In a group with a controller, it replaces an older connection of the same replica, which may have
-// restarted: old reports that still arrive must not count.
+// add adds a follower to the list. If the group has a controller, the follower replaces any older connection of the
+// same replica. The replica may have restarted, so reports that still arrive on the old connection must not count.
 func (m *Master) add(f *follower) {
 	m.mu.Lock()
 	list := slices.DeleteFunc(slices.Clone(*m.followers.Load()), func(old *follower) bool {
@@ -248,6 +283,7 @@ func (m *Master) add(f *follower) {
 	m.report(f, f.reported.Load())
 }
 
+// remove removes a follower from the list, unless a newer connection has already replaced it.
 func (m *Master) remove(f *follower) {
 	m.mu.Lock()
 	list := slices.Clone(*m.followers.Load())
@@ -262,11 +298,13 @@ func (m *Master) remove(f *follower) {
 	m.o.Changed()
 }
 
-// report records how far the log of a follower is, unless its connection was replaced.
+// report records the offset at which the log of a follower ends. The Group is not told if a newer connection has
+// replaced the follower.
 func (m *Master) report(f *follower, end int64) {
 	f.reported.Store(end)
 	if g := m.o.Group; g != nil {
-		m.mu.Lock() // an old connection must not report after a new one
+		// The lock keeps an old connection from reporting after the connection that has replaced it.
+		m.mu.Lock()
 		if slices.Contains(*m.followers.Load(), f) {
 			registration := f.replica.registration
 			if f.replica.learner {
@@ -279,8 +317,8 @@ func (m *Master) report(f *follower, end int64) {
 	m.o.Changed()
 }
 
-// Confirmed returns the offset up to which at least n followers have the log. It ignores followers that are more than maxGap bytes
-// behind end. ok is false if there are fewer than n others.
+// Confirmed returns the offset up to which at least n followers have the log. It ignores followers that are more than
+// maxGap bytes behind end. ok is false if fewer than n followers remain.
 func (m *Master) Confirmed(n int, end, maxGap int64) (offset int64, ok bool) {
 	var space [8]int64
 	reports := space[:0]

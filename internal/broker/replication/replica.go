@@ -13,110 +13,143 @@ import (
 
 // Decision is what the controller has decided about a group.
 type Decision struct {
-	Epoch    int32   // of the master. Each election creates a higher one
-	Master   int64   // id of the master; 0: there is none
-	SetEpoch int32   // of the in-sync set. Each change of the set creates a higher one
-	InSync   []int64 // ids of the members of the in-sync set
+	// Epoch is the number of the master's term of office. Each election creates a higher epoch.
+	Epoch int32
+	// Master is the id of the master, or 0 if there is none.
+	Master int64
+	// SetEpoch is the version of the in-sync set. Each change of the set creates a higher version.
+	SetEpoch int32
+	// InSync lists the ids of the brokers in the in-sync set.
+	InSync []int64
 }
 
 // NewerThan reports whether d was made after o.
 func (d *Decision) NewerThan(o *Decision) bool {
-	return d.Epoch > o.Epoch || d.Epoch == o.Epoch && d.SetEpoch > o.SetEpoch
+	return d.Epoch > o.Epoch || (d.Epoch == o.Epoch && d.SetEpoch > o.SetEpoch)
 }
 
 // Role is the role of a replica in a group with a controller.
 type Role uint8
 
-// Roles.
+// These are the roles of a replica.
 const (
-	RoleWaiting  Role = iota // it knows no master
-	RoleFollower             // it copies the log of the master
-	RoleMaster
+	RoleWaiting  Role = iota // The replica knows no master.
+	RoleFollower             // The replica copies the log of the master.
+	RoleMaster               // The replica accepts messages.
 )
 
 // String returns the name of the role.
 func (r Role) String() string { return [...]string{"waiting", "follower", "master"}[r] }
 
-// Replica decides which role one replica of a group has and, at the master, which followers a message has to wait for. It has no
-// clock, no connections and no files: the caller passes times, log positions and events. Its methods must not be called
-// concurrently.
+// Replica decides which role one replica of a group has. At the master, it also decides which followers a message has
+// to wait for. It uses no clock, no connections and no files: the caller passes times, log positions and events. Its
+// methods must not be called concurrently.
 //
-// A master acknowledges a message when every replica in Needed has reported it. These are the in-sync set, the set that it has
-// requested from the controller, and replicas that are about to join. So they always include the set from which the controller
-// elects the next master, whether or not the master has learned of the last change.
+// A master acknowledges a message when every replica in Needed has reported it. Needed holds the in-sync set, the set
+// that the master has requested from the controller, and the replicas that are about to join. So Needed always includes
+// the set from which the controller elects the next master, even if the master has not learned of the last change yet.
 //
-// With weaker settings, it also acknowledges messages that fewer brokers have (CopiedTo), while it is Leased. The next master may lack
-// them.
+// With allAckInSyncStateSet=false, a master that has a lease (Leased) also acknowledges messages that fewer brokers
+// have (CopiedTo). The next master may lack these messages.
 //
-// To change roles, the caller
+// To change the role, the caller takes these steps:
 //
-//  1. passes a decision to Learn, and goes on if this returns true,
-//  2. ends the present role: it closes the connections to followers or to the master,
-//  3. stores Decision.Epoch on disk, so that the replica never acts in an older epoch again, also after a restart,
-//  4. calls Begin, and acts as Role returns.
+//  1. It passes a decision to Learn, and continues only if Learn returns true.
+//  2. It ends the present role, by closing the connections to the followers or to the master.
+//  3. It stores Decision.Epoch on disk, so that the replica never acts in an older epoch again, not even after a
+//     restart.
+//  4. It calls Begin, and then acts in the role that Role returns.
 type Replica struct {
-	id        int64
-	epoch     int32 // in which it acts or acted last; on disk
-	role      Role
-	decision  Decision // the newest one
-	avoided   []int64  // see Avoid
+	id int64
+	// epoch is the epoch in which the replica acts, or has last acted. The caller has stored it on disk.
+	epoch int32
+	role  Role
+	// decision is the newest decision of the controller.
+	decision Decision
+	// avoided lists the slow followers that should stay out of the in-sync set. See Avoid.
+	avoided   []int64
 	minCopies int
 
-	// Of a master:
-	followers  map[int64]*copyState // by id
-	requested  *Request             // sent to the controller, outcome unknown; nil: none
-	joinLength int64                // a replica needs the log up to here to join the in-sync set
+	// The remaining fields are used only while the replica is the master.
+
+	// followers maps the id of each follower to the state of its copy.
+	followers map[int64]*copyState
+	// requested is the request that was sent to the controller and has not been answered. It is nil if there is none.
+	requested *Request
+	// joinLength is the offset up to which a replica must have the log, at least, before it can join the in-sync set.
+	joinLength int64
 	lease      lease.Lease
-	resigned   bool          // it gets no lease any more
-	ticked     time.Duration // time of the last Tick
-	asked      time.Duration // when the request was made
+	// resigned is true after Resign. The lease is then no longer extended.
+	resigned bool
+	// ticked is the time of the last call of Tick.
+	ticked time.Duration
+	// asked is the time at which requested was created.
+	asked time.Duration
 }
 
-// copyState is what the master knows about the copy of a follower.
+// copyState is what the master knows about one follower's copy of the log.
 type copyState struct {
-	registration int64 // counts the starts of its process; 0: it did not say
-	reported     int64 // it has the log up to here
-	heard        time.Duration
-	lost         bool          // its connection was closed
-	target       int64         // the end of the log when it last had everything up to the previous target
-	reached      time.Duration // when this was
-	lag          time.Duration // how long it needed for the previous target
-	avoided      bool          // see Replica.Avoid
-	slow         bool          // it has not reached the target for longer than catchUpTimeout
-	joining      bool          // the master waits for it, so that it can join the in-sync set
-	joinAt       int64         // then it needs the log up to here; -1: see Tick
+	// registration counts the starts of the follower's process. It is 0 if the follower has not named a number.
+	registration int64
+	// reported is the offset up to which the follower has the log.
+	reported int64
+	// heard is the time of the follower's last report.
+	heard time.Duration
+	// lost is true if the follower's connection was closed.
+	lost bool
+	// target is the offset that the follower has to reach next. It is where the master's log ended when the follower
+	// reached the previous target.
+	target int64
+	// reached is the time at which the follower reached the previous target.
+	reached time.Duration
+	// lag is the time that the follower needed to reach the previous target.
+	lag time.Duration
+	// avoided is true if the follower should stay out of the in-sync set. See Replica.Avoid.
+	avoided bool
+	// slow is true if the follower has not reached target within catchUpTimeout.
+	slow bool
+	// joining is true if the master waits for the follower, so that the follower can join the in-sync set.
+	joining bool
+	// joinAt is the offset that a joining follower has to reach. It is -1 until the next Tick sets it.
+	joinAt int64
 }
 
 // Request is a change of the in-sync set that a master requests from the controller.
 type Request struct {
-	Epoch    int32 // of the master
-	SetEpoch int32 // of the set to be changed
+	// Epoch is the epoch of the master.
+	Epoch int32
+	// SetEpoch is the version of the in-sync set that is to be replaced.
+	SetEpoch int32
 	InSync   []int64
-	// Registrations has the registration number of each member that is known. The controller must refuse the request if one of
-	// them is outdated: the member may have lost its log since.
+	// Registrations maps the id of each member to its registration number, if the master knows the number. The
+	// controller must refuse the request if a number is outdated, because that member has restarted and may have lost
+	// its log.
 	Registrations map[int64]int64
 }
 
 const (
 	// MemberTimeout is the time without reports after which a master removes a follower from the in-sync set.
 	MemberTimeout = time.Second
-	// avoidedTimeout replaces it for a follower that is known to be slow. That one is a member only if the set needs it.
+	// avoidedTimeout replaces MemberTimeout for a follower that is known to be slow. Such a follower is a member only
+	// if the set would be too small without it.
 	avoidedTimeout = 3 * time.Second
-	// catchUpTimeout is the time after which a master no longer waits for a follower that responds, but does not get what the log had before.
+	// catchUpTimeout is how long a master waits for a follower that sends reports, but does not reach an earlier end of
+	// the log.
 	catchUpTimeout = 5 * time.Second
-	// controllerTimeout is the time after which a request without an answer means that the controller cannot be reached. The
-	// controllers need up to a second to elect a new leader.
+	// controllerTimeout is the time without an answer to a request after which the controllers count as unreachable.
+	// They need up to a second to elect a new leader.
 	controllerTimeout = time.Second
-	// TickInterval is the time between two calls of Tick. If the process was paused for longer than maxPause, the followers
-	// are not to blame for their silence.
+	// TickInterval is the time between two calls of Tick.
 	TickInterval = 50 * time.Millisecond
-	maxPause     = 250 * time.Millisecond
+	// maxPause is the longest normal gap between two calls of Tick. A longer gap means that this process was paused, so
+	// the followers are not to blame for their silence.
+	maxPause = 250 * time.Millisecond
 	// joinGap is how close to the end of the log a follower must be before the master waits for it, in bytes.
 	joinGap = 4 << 20
 )
 
-// NewReplica returns a replica that waits for a master. epoch is the newest epoch on its disk. A replica that is new, or that may have
-// lost a part of its log, has to start with the newest epoch of the controller.
+// NewReplica returns a replica that waits for a master. epoch is the newest epoch on the replica's disk. A replica that
+// is new, or that may have lost a part of its log, has to start with the newest epoch that the controller knows.
 func NewReplica(id int64, epoch int32) *Replica { return &Replica{id: id, epoch: epoch} }
 
 // Role returns the present role.
@@ -125,11 +158,12 @@ func (r *Replica) Role() Role { return r.role }
 // Epoch returns the newest epoch that is stored on disk.
 func (r *Replica) Epoch() int32 { return r.epoch }
 
-// Decision returns the newest decision. Its slice must not be modified.
+// Decision returns the newest decision. The caller must not modify its slice InSync.
 func (r *Replica) Decision() Decision { return r.decision }
 
-// Learn accepts a decision of the controller. It returns true if the replica has to change its role, or to begin it again in another
-// epoch. Until the caller has called Begin, the replica waits: it acknowledges nothing. Old decisions have no effect.
+// Learn accepts a decision of the controller. It returns true if the replica has to change its role, or has to begin
+// the same role again in a new epoch. The replica then acknowledges nothing until the caller has called Begin. An old
+// decision has no effect.
 func (r *Replica) Learn(d Decision) (change bool) {
 	if !d.NewerThan(&r.decision) || d.Epoch < r.epoch {
 		return false
@@ -154,30 +188,37 @@ func (r *Replica) next() Role {
 	case d.Epoch > r.epoch || r.role == RoleMaster:
 		return RoleMaster
 	}
-	// It was the master of this epoch before a restart. It may have lost records that others have, and must not write different
-	// ones with the same epoch and offset. The controller elects again.
+	// The replica was the master of this epoch before it restarted. It may have lost records that other replicas have,
+	// and must not write different records with the same epoch and offset. So it waits for the controller to hold a new
+	// election.
 	return RoleWaiting
 }
 
-// Begin begins the role that the newest decision requires. Its epoch is on disk, unless the role is RoleWaiting. logEnd is the end of
-// the log.
+// Begin gives the replica the role that the newest decision requires. The caller must have stored the epoch of that
+// decision on disk, unless the role is RoleWaiting. logEnd is the offset at which the log ends.
 func (r *Replica) Begin(now time.Duration, logEnd int64) {
 	r.role = r.next()
-	r.followers, r.requested, r.lease, r.resigned = nil, nil, lease.Lease{}, false
+	r.followers = nil
+	r.requested = nil
+	r.lease = lease.Lease{}
+	r.resigned = false
 	if r.role == RoleWaiting {
 		return
 	}
 	r.epoch = r.decision.Epoch
 	if r.role == RoleMaster {
-		r.followers, r.joinLength, r.ticked = map[int64]*copyState{}, logEnd, now
+		r.followers = map[int64]*copyState{}
+		r.joinLength = logEnd
+		r.ticked = now
 		for _, id := range r.decision.InSync {
 			r.followers[id] = &copyState{heard: now, reached: now}
 		}
 	}
 }
 
-// Report records that a follower has the log up to offset, as durable as its settings require. The report must come from a connection
-// that was opened in the present epoch. registration is 0 if the follower cannot join the in-sync set.
+// Report records that a follower has the log up to offset, and has stored it as durably as its settings require. The
+// report must come from a connection that was opened in the present epoch. registration is 0 if the follower cannot
+// join the in-sync set.
 func (r *Replica) Report(id, registration, offset int64, now time.Duration) {
 	if r.role != RoleMaster || id == r.id {
 		return
@@ -188,9 +229,12 @@ func (r *Replica) Report(id, registration, offset int64, now time.Duration) {
 		r.followers[id] = f
 	}
 	if f.registration != registration {
-		f.joining = false // the process has restarted
+		f.joining = false // The follower's process has restarted.
 	}
-	f.registration, f.reported, f.heard, f.lost = registration, offset, now, false
+	f.registration = registration
+	f.reported = offset
+	f.heard = now
+	f.lost = false
 }
 
 // Disconnected records that the connection of a follower was closed.
@@ -200,7 +244,7 @@ func (r *Replica) Disconnected(id int64) {
 	}
 }
 
-// failed reports whether a follower does not respond.
+// failed reports whether a follower has disconnected, or has sent no report for too long.
 func (f *copyState) failed(now time.Duration) bool {
 	if f.avoided {
 		return f.lost || now-f.heard > avoidedTimeout
@@ -211,26 +255,30 @@ func (f *copyState) failed(now time.Duration) bool {
 // keepsUp reports whether a follower can stay in the in-sync set. f may be nil.
 func (f *copyState) keepsUp(now time.Duration) bool { return f != nil && !f.failed(now) && !f.slow }
 
-// Avoid sets the followers that would slow the in-sync set. They continue to copy, but are members only while the set would otherwise
-// have fewer than two, or fewer than minCopies.
-func (r *Replica) Avoid(ids []int64, minCopies int) { r.avoided, r.minCopies = ids, max(minCopies, 2) }
+// Avoid sets the followers that would slow down the in-sync set. These followers continue to copy the log. They are
+// members of the set only while it would otherwise have fewer than two members, or fewer than minCopies.
+func (r *Replica) Avoid(ids []int64, minCopies int) {
+	r.avoided = ids
+	r.minCopies = max(minCopies, 2)
+}
 
-// spares reports whether a follower is avoided, and the in-sync set has enough members without such followers.
+// spares reports whether the in-sync set can do without a follower. That is so if the follower is avoided, and enough
+// members remain that are not avoided.
 func (r *Replica) spares(id int64, now time.Duration) bool {
 	if !slices.Contains(r.avoided, id) {
 		return false
 	}
 	copies := 0
 	for _, member := range r.decision.InSync {
-		if member == r.id || r.followers[member].keepsUp(now) && !slices.Contains(r.avoided, member) {
+		if member == r.id || (r.followers[member].keepsUp(now) && !slices.Contains(r.avoided, member)) {
 			copies++
 		}
 	}
 	return copies >= r.minCopies
 }
 
-// Lags returns by id how long the followers of a master need to report a message, as of the last Tick. It leaves out those that are still
-// catching up, unless they are avoided.
+// Lags returns, by follower id, how long each follower needs to report a new message. The values are those of the last
+// Tick. Lags leaves out followers that are still catching up, unless they are avoided.
 func (r *Replica) Lags() map[int64]time.Duration {
 	if r.role != RoleMaster {
 		return nil
@@ -245,18 +293,23 @@ func (r *Replica) Lags() map[int64]time.Duration {
 	return lags
 }
 
-// Tick checks which followers have failed, and which ones can join the in-sync set. A master calls it every TickInterval, and may call
-// it more often. logEnd is the end of the log, read after the log has begun to wait for all replicas in Needed: a follower can join
-// when it has everything that did not wait for it.
+// Tick checks which followers have failed, and which followers can join the in-sync set. A master must call it every
+// TickInterval, and may call it more often.
+//
+// logEnd is the offset at which the log ends. The caller must read it after the log has begun to wait for all replicas
+// in Needed. A follower can then join as soon as it has every message that did not wait for it.
 func (r *Replica) Tick(now time.Duration, logEnd int64) {
 	if r.role != RoleMaster {
 		return
 	}
 	if now-r.ticked > maxPause {
-		isolated := r.Isolated(r.ticked) // only a response ends that, not a pause
+		// This process was paused, so the timeouts begin again. An isolated master stays isolated, though: only a
+		// response of the controller ends that.
+		isolated := r.Isolated(r.ticked)
 		for _, f := range r.followers {
 			if !isolated || !f.failed(r.ticked) {
-				f.heard, f.reached = now, now
+				f.heard = now
+				f.reached = now
 			}
 		}
 		if !isolated {
@@ -265,21 +318,27 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 	}
 	r.ticked = now
 	for id, f := range r.followers {
-		if f.lost && !f.joining && !slices.Contains(r.decision.InSync, id) && (r.requested == nil || !slices.Contains(r.requested.InSync, id)) {
-			delete(r.followers, id) // it may never return
+		requested := r.requested != nil && slices.Contains(r.requested.InSync, id)
+		if f.lost && !f.joining && !slices.Contains(r.decision.InSync, id) && !requested {
+			delete(r.followers, id) // The follower may never return.
 			continue
 		}
 		if f.reported >= f.target {
-			f.target, f.reached, f.lag = logEnd, now, now-f.reached
+			f.lag = now - f.reached
+			f.target = logEnd
+			f.reached = now
 		}
-		f.slow, f.avoided = now-f.reached > catchUpTimeout, slices.Contains(r.avoided, id)
+		f.slow = now-f.reached > catchUpTimeout
+		f.avoided = slices.Contains(r.avoided, id)
 		switch {
-		case f.failed(now) || f.slow || f.registration == 0 || slices.Contains(r.decision.InSync, id) || r.spares(id, now):
+		case f.failed(now) || f.slow || f.registration == 0 || slices.Contains(r.decision.InSync, id) ||
+			r.spares(id, now):
 			f.joining = false
 		case f.joining && f.joinAt < 0:
 			f.joinAt = max(logEnd, r.joinLength)
 		case !f.joining && f.reported >= r.joinLength && logEnd-f.reported <= joinGap:
-			f.joining, f.joinAt = true, -1
+			f.joining = true
+			f.joinAt = -1
 		}
 	}
 }
@@ -299,10 +358,12 @@ func (r *Replica) Needed() []int64 {
 	return slices.DeleteFunc(slices.Compact(needed), func(id int64) bool { return id == r.id })
 }
 
-// Few reports whether the in-sync set has fewer members than n. Then there may be fewer copies of a message that is acknowledged now.
+// Few reports whether the in-sync set has fewer than n members. A message that is acknowledged now may then have fewer
+// than n copies.
 func (r *Replica) Few(n int) bool { return len(r.decision.InSync) < n }
 
-// Confirmed returns the offset below which all needed followers have the log. It is math.MaxInt64 if the master has to wait for none.
+// Confirmed returns the offset below which all needed followers have the log. It returns math.MaxInt64 if the master
+// has to wait for no follower.
 func (r *Replica) Confirmed() int64 {
 	if r.role != RoleMaster {
 		return 0
@@ -318,8 +379,8 @@ func (r *Replica) Confirmed() int64 {
 	return at
 }
 
-// CopiedTo returns the offset below which n members of the in-sync set have the log, the master included. It is math.MaxInt64 if n is 1,
-// and 0 if there are fewer members.
+// CopiedTo returns the offset below which n members of the in-sync set have the log, counting the master. It returns
+// math.MaxInt64 if n is 1, and 0 if the set has fewer than n members.
 func (r *Replica) CopiedTo(n int) int64 {
 	switch {
 	case r.role != RoleMaster || r.Few(n):
@@ -340,22 +401,28 @@ func (r *Replica) CopiedTo(n int) int64 {
 	return reported[len(reported)-(n-1)]
 }
 
-// Renew extends the lease of the master of an epoch, because the controller leader has answered the heartbeat that was sent at a time.
+// Renew extends the lease of the master of the given epoch. It is called when the controllers' leader has answered a
+// heartbeat. sent is the time at which that heartbeat was sent.
 func (r *Replica) Renew(epoch int32, sent time.Duration) {
 	if r.role == RoleMaster && r.epoch == epoch && !r.resigned {
 		r.lease.Extend(sent, lease.Held)
 	}
 }
 
-// Leased reports whether the master may acknowledge messages that are below CopiedTo, but not below Confirmed.
+// Leased reports whether the master has a valid lease. It may then acknowledge all messages below CopiedTo, even if
+// they are not below Confirmed.
 func (r *Replica) Leased(now time.Duration) bool { return r.role == RoleMaster && r.lease.Valid(now) }
 
-// Resign is called before the controllers are asked for another master. It ends the lease for the rest of the epoch: if there is no
-// response, another master can be elected at any time.
-func (r *Replica) Resign() { r.lease, r.resigned = lease.Lease{}, true }
+// Resign ends the lease for the rest of the epoch. It must be called before the controllers are asked for another
+// master. Even if their response never arrives, they may then elect another master at any time.
+func (r *Replica) Resign() {
+	r.lease = lease.Lease{}
+	r.resigned = true
+}
 
-// Request returns the change of the in-sync set to request from the controller, or nil. It returns the same request until Answered is
-// called: the caller repeats it unchanged, because an earlier copy may have had an effect.
+// Request returns the change of the in-sync set that the master should request from the controller, or nil. It returns
+// the same request until Answered is called. The caller must repeat the request unchanged, because an earlier copy of
+// it may already have taken effect.
 func (r *Replica) Request(now time.Duration) *Request {
 	if r.role != RoleMaster || r.requested != nil {
 		return r.requested
@@ -363,7 +430,7 @@ func (r *Replica) Request(now time.Duration) *Request {
 	d := &r.decision
 	var members []int64
 	for _, id := range d.InSync {
-		if f := r.followers[id]; id == r.id || f.keepsUp(now) && !r.spares(id, now) {
+		if id == r.id || (r.followers[id].keepsUp(now) && !r.spares(id, now)) {
 			members = append(members, id)
 		}
 	}
@@ -386,8 +453,9 @@ func (r *Replica) Request(now time.Duration) *Request {
 	return r.requested
 }
 
-// Answered ends the request after the controller has accepted or refused it, and Learn was called with the set that is in force. A
-// refused request must never be accepted later.
+// Answered ends the pending request. The caller calls it after the controller has accepted or refused the request, and
+// after it has passed the resulting in-sync set to Learn. This is safe only because the controller never accepts a
+// request that it has once refused.
 func (r *Replica) Answered() {
 	if r.requested == nil {
 		return
@@ -400,10 +468,15 @@ func (r *Replica) Answered() {
 	r.requested = nil
 }
 
-// Isolated reports whether messages cannot be acknowledged: a needed follower does not respond, and the controller does not answer the
-// request to remove it from the in-sync set. Another replica may have become the master.
+// Isolated reports whether the master is cut off, and cannot acknowledge messages. That is so if a needed follower does
+// not respond, and the controller does not answer the request to remove that follower from the in-sync set. Another
+// replica may have become the master meanwhile.
 func (r *Replica) Isolated(now time.Duration) bool {
-	return r.role == RoleMaster && !r.lease.Valid(now) && r.requested != nil && now-r.asked > controllerTimeout && slices.ContainsFunc(r.Needed(), func(id int64) bool {
+	unanswered := r.requested != nil && now-r.asked > controllerTimeout
+	if r.role != RoleMaster || r.lease.Valid(now) || !unanswered {
+		return false
+	}
+	return slices.ContainsFunc(r.Needed(), func(id int64) bool {
 		f := r.followers[id]
 		return f == nil || f.failed(now)
 	})

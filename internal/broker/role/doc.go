@@ -1,50 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package role owns the role of a broker in its replica group: whether it is the master, whom it copies, and what it does with requests that
-// only a master can serve.
+// Package role owns the role of a broker in its replica group. The role says whether the broker is the master, which
+// broker it copies, and what it does with requests that only a master can serve.
 //
-//	status  what the broker is now, see status.go. Everything else asks Role for it
-//	mode    who decides that: the settings (static.go) or the controllers (failover.go)
+// # Terms
 //
-// In both modes, and at the start, a broker becomes the master by member.promote. A master never becomes a slave in place: Run returns a
-// *ReopenError, and the broker is closed and opened again.
+//   - The status is what the broker is at present: following, promoting, leading or resigned (status.go). All other
+//     parts of the broker ask Role for the status.
+//   - The mode is the authority that decides the status: either the settings (static.go) or the controllers
+//     (failover.go).
+//   - A suspect broker may have lost messages that it had confirmed. The controllers do not normally elect it.
 //
-// RocketMQ: ReplicasManager, and the parts of BrokerController that depend on brokerRole.
+// In both modes, and also at the start, a broker becomes the master through member.promote. A running master never
+// turns into a slave. Instead, Run returns a *ReopenError, and the broker is closed and opened again.
+//
+// The package corresponds to RocketMQ's ReplicasManager, and to the parts of BrokerController that depend on
+// brokerRole.
 //
 // # Tables at a change of the role
 //
-// After connecting, State.runCopies copies the complete tables once; for a Java master it repeats this. So does a slave that cannot apply a
-// record, and failover.watchTables keeps it from being elected until then. State.CatchUp applies the records that are not released yet at a
-// new master. State.Lead finds out which delayed and timed messages were delivered (redelivery.FindDelivered). Saved progress must never
-// cover a part of the log that may be removed: a master waits for confirmations first (State.Tasks, redelivery.Deliverer). With
-// asynchronous replication that is not enough for transactions, so transaction.Manager.Rewind runs before a truncation.
+// The tables hold the state beside the log, such as topics and consumer offsets (package state). After a slave has
+// connected, State.runCopies copies the complete tables once. It repeats the copy if the master is a Java broker, or if
+// the slave cannot apply a state record. In the second case, failover.watchTables keeps the slave from being elected
+// until the copy is done.
+//
+// At a new master, State.CatchUp applies the state records that are in the log but not released to consumers yet.
+// State.Lead then finds out which delayed and timed messages were already delivered (redelivery.FindDelivered).
+//
+// Saved progress must never cover a part of the log that an election may remove. So a master waits for the
+// confirmations of its followers before it saves progress (State.Tasks, redelivery.Deliverer). With asynchronous
+// replication, that is not enough for transactions, so transaction.Manager.Rewind runs before the log is truncated.
 //
 // # Forwarding
 //
-// forwarder in broker/role/forward.go sends requests from a replica to the master. A master that was replaced, and is still in the in-sync
-// set, forwards only oneway requests until it has been opened again: the new master waits for it.
+// The type forwarder in broker/role/forward.go passes requests from a replica on to the master. A replaced master that
+// is still in the in-sync set forwards only oneway requests until it has been opened again. The reason is that the new
+// master waits for this broker before it answers.
 //
 // # Decisions
 //
-//   - A new master begins in place, a replaced one closes its store and opens it again (broker/reopen.go). Reason: the log of a new master
-//     only grows; a replaced one may have to undo changes in all its tables, which a restart does already.
-//   - Damaged records are replaced by those of another broker when they are read; only damage behind the last checkpoint makes a broker cut
-//     its log and copy it again (failover.repair, failover.unusable). Reason: everything else stays readable, and the other broker may have
-//     damage elsewhere; behind the checkpoint, queues and tables lack messages, too.
-//   - A record is copied only from a log that has it in the same epoch (Role.LogPart). Reason: other brokers may have another
-//     record there.
-//   - A damaged part is copied unchanged, after the master has confirmed that it is damaged there (damaged_log.go). Reason: logs stay the
-//     same, and damage on the way is never copied.
-//   - A message is skipped, and a damaged part is returned to others, only if all other brokers of the group have answered that they do not
-//     have it (failover.copyRecords). Reason: messages are given up only if they are lost everywhere.
-//   - A broker remembers the parts that are lost everywhere (replication.LostParts). Reason: when another broker is down, its consumers
-//     would wait for it.
-//   - A broker that has nothing in common with the master renames the files of its messages (setAside). Reason: they may be the only copy.
-//   - Requests go to all controllers, and the first response counts (failover.callControllers). Reason: one that is frozen delays nothing,
-//     and copies of a request have no effect.
-//   - A replica that cannot apply a state record registers again as suspect (failover.watchTables). Reason: released controllers know that
-//     state, do not elect such a broker, and let an operator override it.
-//   - A slave follows the pending transactions, but has no index of timed messages (transaction/follow.go, timer/progress.go). Reason: a
-//     new master accepts messages at once; it builds the index while it delivers.
+//   - A follower becomes the master without closing its store, but a replaced master closes its store and opens it
+//     again (broker/reopen.go). Reason: the log of a new master only grows. A replaced master may have to undo changes
+//     in all its tables, and the recovery at a restart already does that.
+//   - When a damaged record is read, it is replaced by the record of another broker. Only damage after the last
+//     checkpoint makes a broker cut its log and copy it again (failover.repair, failover.unusable). Reason: all other
+//     records stay readable, and the other broker may have damage elsewhere. After the checkpoint, the queues and
+//     tables lack the damaged messages, too.
+//   - A record is copied only from a log that has the record in the same epoch (Role.LogPart). Reason: the logs of
+//     other brokers may have a different record at that offset.
+//   - A follower copies a damaged part of the log unchanged, after the master has confirmed that its own log is damaged
+//     there (damaged_log.go). Reason: the logs stay identical, and bytes that were damaged in the network are never
+//     stored.
+//   - A damaged message is skipped, and a damaged part is sent to other brokers, only after all other brokers of the
+//     group have answered that they have no intact copy (failover.copyRecords). Reason: a message is given up only if
+//     it is lost everywhere.
+//   - A broker remembers the parts of the log that are lost everywhere (replication.LostParts). Reason: otherwise its
+//     consumers would have to wait whenever another broker of the group is down.
+//   - If the log of a broker has nothing in common with the master's log, the broker renames its files instead of
+//     deleting them (setAside). Reason: they may hold the only copy of their messages.
+//   - A broker sends each request to all controllers, and uses the first response (failover.callControllers). Reason: a
+//     frozen controller then delays nothing, and the extra copies of a request have no effect.
+//   - A replica that cannot apply a state record registers again as suspect (failover.watchTables). Reason: the
+//     controllers of all releases know suspect brokers, do not elect them, and let an operator override that.
+//   - A slave keeps track of the pending transactions, but keeps no index of timed messages (transaction/follow.go,
+//     timer/progress.go). Reason: a new master must accept messages at once, and it can build the index while it
+//     delivers.
 package role

@@ -24,12 +24,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// failover gives a broker the role that the controller of its group has decided.
+// failover is the mode of a broker with controllers. It gives the broker the role that the controllers have decided.
 //
 //	register ──> waiting <──> follower ──> master ──> the broker is opened again (see ReopenError)
 //
-// A follower becomes master in place, because its log only grows. A master that is replaced may have messages that the new one does not
-// have, in its log, its queues and its tables. It closes and recovers like after a restart, and then follows.
+// A follower becomes the master without closing its store, because its log only grows. A master that is replaced may
+// have messages that the new master lacks, in its log, its queues and its tables. So the replaced master closes its
+// store, recovers it as after a restart, and then follows the new master.
 type failover struct {
 	*member
 	identity *replication.Identity
@@ -37,69 +38,109 @@ type failover struct {
 	lostLog  *replication.LostParts
 	damage   logRepair
 	vitals   vitals
-	instance string // random, identifies this start
-	previous string // earlier starts, see replication.Saved
-	suspect  string // why messages may be missing that this broker has confirmed; "" if there is no reason
-	memory   bool   // this broker confirms what is in memory
-	weak     bool   // allAckInSyncStateSet=false: it does not wait for the whole in-sync set while it has a lease
+	// instance is a random text that identifies this start of the broker.
+	instance string
+	// previous lists the instances of earlier starts. See replication.Saved.
+	previous string
+	// suspect is the reason why this broker may lack messages that it has confirmed, or "" if there is none.
+	suspect string
+	// memory is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
+	memory bool
+	// weak is true with allAckInSyncStateSet=false. While the master has a lease, it then does not wait for the whole
+	// in-sync set.
+	weak bool
 
-	savedLog atomic.Pointer[string] // identity.Log, for other goroutines
-	noRoom   atomic.Bool            // the last call of roomFor has failed
+	// savedLog is a copy of identity.Log that other goroutines may read.
+	savedLog atomic.Pointer[string]
+	// noRoom is true if the last call of roomFor has found too little disk space.
+	noRoom atomic.Bool
 
-	unreachable faultlog.Fault // controllers
-	foreign     faultlog.Fault // a controller belongs to another cluster
-	disk        faultlog.Fault // it does not work, although this broker is the master
-	kept        faultlog.Fault // the controllers do not let this master continue alone
-	unelected   faultlog.Fault // there is no other master, although this one has resigned
+	// Each of the following fields limits the log lines about one kind of fault.
+	unreachable faultlog.Fault // The controllers cannot be reached.
+	foreign     faultlog.Fault // A controller belongs to another cluster.
+	disk        faultlog.Fault // The disk does not work, although this broker is the master.
+	kept        faultlog.Fault // The controllers do not let this master continue without followers.
+	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
-	ready        chan struct{} // closed when the controller has admitted the broker
-	wake         chan struct{} // has an element if run has something to do
-	ask          chan struct{} // has an element if the controllers have a new decision
-	lost         chan struct{} // has an element if a follower has disconnected
-	handOver     chan struct{} // has an element if the controllers want another master
-	fullSince    time.Time     // when its disk had no space as master; used by mayRemoveEarly only
-	registration int64         // number that the controller has given this start. Set before ready is closed
+	// ready is closed when the controllers have admitted the broker to its group.
+	ready chan struct{}
+	// wake receives a value when followDecisions has something to do.
+	wake chan struct{}
+	// ask receives a value when the controllers have made a new decision.
+	ask chan struct{}
+	// lost receives a value when a follower has disconnected.
+	lost chan struct{}
+	// handOver receives a value when the controllers want this master to hand over to another broker.
+	handOver chan struct{}
+	// fullSince is the time at which the disk of this master ran out of space. Only mayRemoveEarly uses it.
+	fullSince time.Time
+	// registration is the number that the controllers have given to this start of the broker. It is set before ready is
+	// closed.
+	registration int64
 
-	mu      vsync.Mutex
-	replica *replication.Replica // nil before ready
-	refusal string               // why the controllers have not admitted the broker; "" if they have not refused it
-	master  string               // address of the master of the newest decision
-	changed bool                 // the role has to change
-	led     bool                 // the broker has been master since it was opened
-	leaving bool                 // the broker is about to stop, and keeps its role until then
-	failed  error                // why run has to end
-	settled int64                // of a master: its log ended here when it was elected
-	// numbers has the registration numbers of the brokers of the group, by id, as the controllers have sent them to the master.
+	mu vsync.Mutex
+	// replica is nil until the controllers have admitted the broker.
+	replica *replication.Replica
+	// refusal is the reason why the controllers have refused to admit the broker, or "" if they have not.
+	refusal string
+	// master is the address of the master in the newest decision.
+	master string
+	// changed is true if the broker has to change its role.
+	changed bool
+	// led is true if the broker has been the master at some time since it was opened.
+	led bool
+	// leaving is true if the broker is about to stop. It keeps its role until then.
+	leaving bool
+	// failed is the error with which run has to end, or nil.
+	failed error
+	// settled is the offset at which the log ended when this broker was elected master.
+	settled int64
+	// numbers maps the id of each broker of the group to its registration number. The controllers send these numbers to
+	// the master.
 	numbers map[int64]int64
 
-	// Heartbeats do not wait for mu, so they have their own copy of leaving.
-	stops     atomic.Bool
-	stopsSent atomic.Int32 // finished heartbeats that have announced the stop
+	// stops is a copy of leaving for the heartbeats, which must not wait for mu.
+	stops atomic.Bool
+	// stopsSent counts the finished heartbeats that have announced the stop.
+	stopsSent atomic.Int32
 }
 
-// epochFileName is the file with the epochs of the log, in the directory of the store.
+// epochFileName is the name of the file that lists the epochs of the log. The file is in the directory of the store.
 const epochFileName = "epochFileCheckpoint"
 
 func newFailover(m *member) *failover {
 	return &failover{
-		member: m, instance: rand.Text(), memory: m.d.Files.Flush == store.AsyncFlush, weak: !m.d.Config().AllAck,
-		numbers: map[int64]int64{}, ready: make(chan struct{}), wake: make(chan struct{}, 1), ask: make(chan struct{}, 1), lost: make(chan struct{}, 1), handOver: make(chan struct{}, 1),
+		member:   m,
+		instance: rand.Text(),
+		memory:   m.d.Files.Flush == store.AsyncFlush,
+		weak:     !m.d.Config().AllAck,
+		numbers:  map[int64]int64{},
+		ready:    make(chan struct{}),
+		wake:     make(chan struct{}, 1),
+		ask:      make(chan struct{}, 1),
+		lost:     make(chan struct{}, 1),
+		handOver: make(chan struct{}, 1),
 	}
 }
 
-// open reads the files of a replica.
-func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follower *replication.FollowerOptions) (err error) {
-	d, self := &f.d, f.d.Broker()
+// open implements mode. It reads the broker's identity, the epochs of its log, and the list of lost parts.
+func (f *failover) open(
+	st *store.Deps, master *replication.MasterOptions, follower *replication.FollowerOptions,
+) (err error) {
+	d := &f.d
+	self := d.Broker()
 	f.status.Store(&status{following, ErrFollower})
 	if f.identity, err = replication.OpenIdentity(d.FS, d.Files.Root, self.Cluster, self.Name); err != nil {
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") { // stored first: after a crash, the next start continues with this
+	// What the reopening requires is saved first, so that after a crash the next start continues with it.
+	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
 		}
-		e.truncate, e.suspect = false, ""
+		e.truncate = false
+		e.suspect = ""
 	}
 	if f.identity.End < 0 {
 		if err := f.setAside(); err != nil {
@@ -112,40 +153,53 @@ func (f *failover) open(st *store.Deps, master *replication.MasterOptions, follo
 	if f.lostLog, err = replication.OpenLostParts(d.FS, LostPartsPath(d.Files.Root)); err != nil {
 		f.log.Warn("messages that no broker of the group had undamaged are looked for again", "err", err)
 	}
-	if f.suspect = f.identity.Suspect; f.identity.Memory && f.identity.Boot != d.Boot.ID() {
+	f.suspect = f.identity.Suspect
+	if f.identity.Memory && f.identity.Boot != d.Boot.ID() {
 		f.suspect = protocol.SuspectMemory
 	}
 	if f.weak {
-		f.log.Warn("allAckInSyncStateSet=false: the last acknowledged messages are lost if inSyncReplicas brokers fail at the same time",
+		f.log.Warn("allAckInSyncStateSet=false: the last acknowledged messages are lost if inSyncReplicas brokers "+
+			"fail at the same time",
 			"inSyncReplicas", d.Config().Replicas)
 	}
-	st.Replicated, st.End, st.Group = true, max(f.identity.End, 0), storeGroup{f}
-	f.replicas.release = store.Release{Wait: true, Keep: true} // see store.Deps.Replicated
-	master.Group, master.Timing = f, groupTiming
-	follower.Group, follower.Timing, follower.Find, follower.Differs = f.membership(), groupTiming, f.origin, f.compareWithMaster
+	st.Replicated = true
+	st.End = max(f.identity.End, 0)
+	st.Group = storeGroup{f}
+	// Messages wait in the log until they are confirmed. See store.Deps.Replicated.
+	f.replicas.release = store.Release{Wait: true, Keep: true}
+	master.Group = f
+	master.Timing = groupTiming
+	follower.Group = f.membership()
+	follower.Timing = groupTiming
+	follower.Find = f.origin
+	follower.Differs = f.compareWithMaster
 	f.slave.lost = f.lostLog
 	return nil
 }
 
-// saveReopening stores what the broker has to do when it is opened again.
+// saveReopening saves in the identity file where the log has to be cut, and why the broker is suspect.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
-		if s.Suspect = cmp.Or(e.suspect, s.Suspect); e.truncate {
-			s.End, s.Old = e.end, e.old
+		s.Suspect = cmp.Or(e.suspect, s.Suspect)
+		if e.truncate {
+			s.End = e.end
+			s.Old = e.old
 		}
 	}
 	err := f.identity.Save(change)
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is full of messages that the master has removed, and only their removal makes room for the file.
+	// The disk is full of messages that the master has already removed. Only removing them here makes room for the
+	// identity file.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
 	return f.identity.Save(change)
 }
 
-// groupTiming returns the times of the connections between master and followers. A follower tries to connect often, because messages wait for it.
+// groupTiming returns the intervals and timeouts of the connections between master and followers. A follower retries at
+// short intervals, because messages wait until it has connected.
 func groupTiming() replication.Timing {
 	return replication.Timing{Retry: 50 * time.Millisecond, Heartbeat: heartbeatInterval, Idle: 5 * time.Second}
 }
@@ -156,7 +210,8 @@ func (f *failover) damaged(offset int64) error {
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
 }
 
-// DamagedAt returns why a broker is suspect whose log is damaged at a physical offset.
+// DamagedAt returns the reason for being suspect that a broker reports if its log is damaged at the given physical
+// offset.
 func DamagedAt(offset int64) string {
 	return fmt.Sprintf("%s at offset %d", protocol.SuspectDamage, offset)
 }
@@ -167,11 +222,17 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest { // a Java broker has used the store
+	// If the log has a newer epoch than the identity file, a Java broker has used the store.
+	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
 	}
-	return f.identity.Save(func(s *replication.Saved) { s.Epoch, s.Suspect, s.End, s.Old = newest, f.suspect, 0, false })
+	return f.identity.Save(func(s *replication.Saved) {
+		s.Epoch = newest
+		s.Suspect = f.suspect
+		s.End = 0
+		s.Old = false
+	})
 }
 
 func (f *failover) start() error {
@@ -183,7 +244,8 @@ func (f *failover) start() error {
 	return nil
 }
 
-func (f *failover) closed() error { // everything that was reported is on disk
+// closed implements mode. It records that everything that the broker has confirmed is now on disk.
+func (f *failover) closed() error {
 	return f.identity.Save(func(s *replication.Saved) { s.Memory = false })
 }
 
@@ -200,7 +262,7 @@ func (f *failover) describe(b *registration.Broker) {
 	}
 }
 
-// now returns the time for replication.Replica.
+// now returns the monotonic time that is passed to replication.Replica.
 func (f *failover) now() time.Duration { return f.d.Boot.Elapsed() }
 
 func (f *failover) epoch() int32 {
@@ -209,7 +271,8 @@ func (f *failover) epoch() int32 {
 	return f.replica.Epoch()
 }
 
-// join begins to follow decisions, after the controller has admitted the broker.
+// join is called when the controllers have admitted the broker. From then on, the broker follows their decisions. d is
+// the first decision.
 func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	f.replica = replication.NewReplica(f.identity.ID, f.identity.Epoch)
@@ -217,7 +280,7 @@ func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.learn(d, masterAddr)
 }
 
-// learn accepts a decision of the controller. It may be called with old ones.
+// learn accepts a decision of the controllers. A decision that is older than the known one has no effect.
 func (f *failover) learn(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	if f.replica == nil {
@@ -250,8 +313,9 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether this broker has been replaced as master, but is still in the in-sync set. The new master then acknowledges no
-// message until this broker has been opened again and follows. So the response to a forwarded send would come after its client was disconnected.
+// delaysMaster reports whether this broker has been replaced as the master, but is still in the in-sync set. The new
+// master then acknowledges no message until this broker has been opened again and follows it. A send that this broker
+// forwarded would therefore be answered only after its client had been disconnected.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -261,7 +325,7 @@ func (f *failover) delaysMaster() bool {
 // addr returns the address of the broker's main port.
 func (f *failover) addr() string { return f.d.Broker().Addr }
 
-// fail ends run with an error.
+// fail makes run return the given error.
 func (f *failover) fail(err error) {
 	f.mu.Lock()
 	f.failed = cmp.Or(f.failed, err)
@@ -269,8 +333,8 @@ func (f *failover) fail(err error) {
 	background.Notify(f.wake)
 }
 
-// run registers the broker with the controllers and gives it the roles that they decide, until ctx ends. The error is a *ReopenError if
-// the broker has to be opened again.
+// run registers the broker with the controllers, and gives it the roles that they decide, until ctx ends. The error is
+// a *ReopenError if the broker has to be opened again.
 func (f *failover) run(ctx context.Context) error {
 	if err := f.runMirror(ctx); err != nil || ctx.Err() != nil {
 		return err
@@ -288,7 +352,8 @@ func (f *failover) run(ctx context.Context) error {
 	return background.RunAll(ctx, f.measure, f.heartbeats, f.followDecisions)
 }
 
-// followDecisions changes the role of the broker when the controller has decided so.
+// followDecisions changes the role of the broker whenever the controllers have decided a change. It runs until ctx
+// ends, or until the broker has to be opened again.
 func (f *failover) followDecisions(ctx context.Context) error {
 	stop := func() error { return nil }
 	for {
@@ -298,10 +363,13 @@ func (f *failover) followDecisions(ctx context.Context) error {
 		case <-f.wake:
 		}
 		f.mu.Lock()
-		changed, led, failed := f.changed && !f.leaving, f.led, f.failed
+		changed := f.changed && !f.leaving
+		led := f.led
+		failed := f.failed
 		f.mu.Unlock()
 		if failed == nil && changed && led {
-			if failed = f.unusable(); failed == nil {
+			failed = f.unusable()
+			if failed == nil {
 				failed = &ReopenError{Reason: "it is no longer the master of its group"}
 			}
 		}
@@ -323,7 +391,7 @@ func (f *failover) followDecisions(ctx context.Context) error {
 	}
 }
 
-// runTasks starts the tasks of a role. The returned function stops them.
+// runTasks starts the background tasks of a role. The returned function stops the tasks, and waits for them.
 func (f *failover) runTasks(ctx context.Context, tasks []background.Task) (stop func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
@@ -340,7 +408,7 @@ func (f *failover) runTasks(ctx context.Context, tasks []background.Task) (stop 
 	}
 }
 
-// begin begins the role of the newest decision and returns its tasks.
+// begin gives the broker the role that the newest decision names, and returns the background tasks of that role.
 func (f *failover) begin() ([]background.Task, error) {
 	for {
 		f.mu.Lock()
@@ -359,9 +427,12 @@ func (f *failover) begin() ([]background.Task, error) {
 		}
 		f.replica.Begin(f.now(), end)
 		role := f.replica.Role()
-		f.changed, f.led, f.settled = false, role == replication.RoleMaster, end
+		f.changed = false
+		f.led = role == replication.RoleMaster
+		f.settled = end
 		f.mu.Unlock()
-		f.log.Info("role in the group", "role", role, "epoch", d.Epoch, "master", masterAddr, "in_sync", d.InSync, "log_end", end)
+		f.log.Info("role in the group", "role", role, "epoch", d.Epoch, "master", masterAddr, "in_sync", d.InSync,
+			"log_end", end)
 		switch role {
 		case replication.RoleMaster:
 			return f.lead(d.Epoch, begin, end)
@@ -375,12 +446,14 @@ func (f *failover) begin() ([]background.Task, error) {
 	}
 }
 
-// lead makes the broker the master of an epoch and returns the tasks of a master.
+// lead makes the broker the master of an epoch, and returns the background tasks of a master. begin and end are the
+// range of the log.
 func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error) {
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// A suspect broker is elected only by an operator, or if there is no other one. Then it continues without the change.
+	// A broker that could not apply a change of its tables must not lead. The exception is a broker that was already
+	// suspect: an operator has elected it, or there is no other broker. Such a broker continues without the change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -389,7 +462,7 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	}
 	promoted := f.endsInMirror()
 	if len(f.epochs.All()) == 0 {
-		end = begin // the whole log is of this epoch
+		end = begin // The log has no earlier epoch, so all of it belongs to this epoch.
 	}
 	if err := f.epochs.Begin(replication.Epoch{Number: epoch, Start: end}); err != nil {
 		return nil, err
@@ -406,10 +479,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	return append(f.masterTasks(f.settling), f.watch), nil
 }
 
-// unready returns why the broker is not a full member of its group, or "".
+// unready returns the reason why the broker is not a full member of its group, or "" if it is one.
 func (f *failover) unready() string {
 	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
-		return "" // also without its source: the operator has to reach a mirror then
+		// A mirror counts as ready even if its source is down, because that is when an operator needs to reach the
+		// mirror.
+		return ""
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -433,10 +508,12 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup returns why a message that is sent to this broker is not accepted now, neither by it nor by the master to which it forwards.
+// refusalOfGroup returns the reason why a message that is sent to this broker would be refused now. It returns nil if
+// this broker accepts the message, or can forward it to the master.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		return nil // no fault: nobody should send to a mirror
+		// This is not a fault, because no client should send to a mirror.
+		return nil
 	}
 	select {
 	case <-f.ready:
@@ -444,7 +521,8 @@ func (f *failover) refusalOfGroup() error {
 		return ErrFollower
 	}
 	refusal := f.Refusal()
-	if _, connected := f.slave.follower.Origin(); refusal == nil || connected && !f.IsMaster() {
+	_, connected := f.slave.follower.Origin()
+	if refusal == nil || (connected && !f.IsMaster()) {
 		return nil
 	}
 	return refusal

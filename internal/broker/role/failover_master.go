@@ -3,7 +3,7 @@
 
 package role
 
-// What a broker with controllers does while it is the master.
+// This file has the tasks of a broker with controllers while that broker is the master.
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// refusalOfMaster returns why the master accepts no messages now, or nil.
+// refusalOfMaster returns the reason why the master accepts no messages now, or nil if it accepts them.
 func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -27,22 +27,27 @@ func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	case isolated:
 		return ErrIsolated
 	case f.replica.Few(least):
-		return protocol.Errorf(protocol.SystemError, "only %d brokers of the group are in sync, minInSyncReplicas is %d", len(f.replica.Decision().InSync), least)
+		return protocol.Errorf(protocol.SystemError,
+			"only %d brokers of the group are in sync, minInSyncReplicas is %d", len(f.replica.Decision().InSync),
+			least)
 	}
 	return nil
 }
 
-// resignPause is the time between two attempts of a master that is not healthy to find another master.
+// resignPause is the time between two attempts of an unhealthy master to resign in favour of another broker.
 const resignPause = time.Second
 
-// handOverPause is the time between two attempts to hand over the group. The master accepts no messages during each of them.
+// handOverPause is the time between two attempts at a planned switch of the master. It is long because the master
+// accepts no messages during an attempt.
 const handOverPause = 30 * time.Second
 
-// watch is a task of the master: it removes followers from the in-sync set that have failed, and adds others.
+// watch is a background task of the master. It removes failed followers from the in-sync set, and adds followers that
+// have caught up. It also resigns if the disk fails, or if the controllers ask for a switch.
 func (f *failover) watch(ctx context.Context) error {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	idle := make(chan struct{}, 1) // has an element while no request is on its way
+	// idle holds a value while no request to change the in-sync set is in progress.
+	idle := make(chan struct{}, 1)
 	idle <- struct{}{}
 	var handedOver, resignedAt time.Time
 	tick := time.NewTicker(replication.TickInterval)
@@ -53,7 +58,7 @@ func (f *failover) watch(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-		case <-f.lost: // messages wait for it
+		case <-f.lost: // React at once, because messages wait for the disconnected follower.
 		case <-f.handOver:
 			handOver = true
 		}
@@ -62,7 +67,9 @@ func (f *failover) watch(ctx context.Context) error {
 		f.mu.Lock()
 		f.replica.Avoid(avoided, f.leastCopies())
 		f.replica.Tick(f.now(), end)
-		request, isolated, ahead := f.replica.Request(f.now()), f.replica.Isolated(f.now()), f.replica.HasSuccessor(end, f.now())
+		request := f.replica.Request(f.now())
+		isolated := f.replica.Isolated(f.now())
+		ahead := f.replica.HasSuccessor(end, f.now())
 		f.mu.Unlock()
 		f.update()
 		f.advance(leading, leading, f.refusalOfMaster(isolated))
@@ -70,13 +77,16 @@ func (f *failover) watch(ctx context.Context) error {
 			f.d.Isolated()
 			f.store.FailWaiting(ErrIsolated)
 		}
-		// With weak settings, followers may lack acknowledged messages, so even an urgent switch has to wait for them.
+		// With allAckInSyncStateSet=false (f.weak), followers may lack acknowledged messages. Even an urgent switch
+		// then has to wait until they have caught up.
 		urgent := handOver && advice.Urgent
 		switch fault := f.logFault(ahead && (urgent || !advice.Judged)); {
 		case !f.Leads() || time.Since(resignedAt) <= resignPause:
 		case fault != nil:
 			resignedAt = time.Now()
-			f.disk.Failed(f.log, slog.LevelError, "the disk of this broker does not work, another one has to become the master", "err", fault, events.Health.Attr())
+			f.disk.Failed(f.log, slog.LevelError,
+				"the disk of this broker does not work, another one has to become the master", "err", fault,
+				events.Health.Attr())
 			asking.Go(func() { f.resign(0, false) })
 		case urgent && !f.weak:
 			resignedAt = time.Now()
@@ -101,8 +111,9 @@ func (f *failover) watch(ctx context.Context) error {
 	}
 }
 
-// logFault returns why the master resigns without waiting for its log, or nil. A log that hangs counts only with orHangs: the other disks
-// may be as slow, which the controllers know unless they are of a release without verdicts.
+// logFault returns the reason why the master has to resign without waiting for its log, or nil. A write that hangs is
+// such a reason only if orHangs is true, because the disks of the other brokers may be just as slow. The controllers
+// know whether they are, unless they run a release that does not judge health.
 func (f *failover) logFault(orHangs bool) error {
 	if stuck := f.store.Stuck(); orHangs && stuck > f.d.Timings.Stuck {
 		return fmt.Errorf("a write or sync of the log has taken %s so far", stuck.Round(time.Millisecond))
@@ -110,7 +121,8 @@ func (f *failover) logFault(orHangs bool) error {
 	return f.store.Failed()
 }
 
-// update releases the messages that all needed followers have, or enough of them, and determines what new ones wait for.
+// update releases the messages that all needed followers have, so that they are acknowledged and readable. With
+// allAckInSyncStateSet=false, enough of the followers suffice. update also sets what new messages have to wait for.
 func (f *failover) update() {
 	confirmed := int64(0)
 	f.replicas.setRelease(func() store.Release {
@@ -118,13 +130,16 @@ func (f *failover) update() {
 		defer f.mu.Unlock()
 		if f.replica == nil || f.replica.Role() != replication.RoleMaster {
 			r := store.Release{Wait: true, Keep: true}
-			if f.led { // the broker cannot be opened again while its tasks wait for messages
+			// The waiting messages of a replaced master must fail, because the broker cannot be opened again while its
+			// tasks wait for them.
+			if f.led {
 				r.Failed = ErrDeposed
 			}
 			return r
 		}
 		cfg := f.d.Config()
-		few := f.replica.Few(f.leastCopies()) // the set may have shrunk since the messages were accepted
+		// The in-sync set may have shrunk since the messages were accepted.
+		few := f.replica.Few(f.leastCopies())
 		if len(f.replica.Needed()) == 0 {
 			return store.Release{Few: few}
 		}
@@ -139,7 +154,7 @@ func (f *failover) update() {
 	}
 }
 
-// leastCopies returns how many copies of a message a response with code 0 promises.
+// leastCopies returns the number of brokers that must have a message before the master answers with success.
 func (f *failover) leastCopies() int {
 	cfg := f.d.Config()
 	if f.weak {
@@ -148,7 +163,8 @@ func (f *failover) leastCopies() int {
 	return int(cfg.MinInSync)
 }
 
-// copiedTo returns the offset below which messages may be acknowledged now, although some brokers of the in-sync set may lack them.
+// copiedTo returns the offset below which messages may be acknowledged now, although some brokers of the in-sync set
+// may lack them.
 func (f *failover) copiedTo() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -158,18 +174,19 @@ func (f *failover) copiedTo() int64 {
 	return f.replica.CopiedTo(f.leastCopies())
 }
 
-// renew extends the lease after a controller has answered a heartbeat that was sent at a time.
+// renew extends the lease of the master after the controllers' leader has answered a heartbeat. sent is the time at
+// which the heartbeat was sent.
 func (f *failover) renew(epoch int32, sent time.Duration) {
 	f.mu.Lock()
-	if f.Leads() { // otherwise it resigns
+	if f.Leads() { // A master that is resigning must not extend its lease.
 		f.replica.Renew(epoch, sent)
 	}
 	f.mu.Unlock()
 	f.update()
 }
 
-// settling reports whether this broker has become master and may lack messages in its queues that consumers have received already. They
-// are in its log, and become readable when the other brokers of the group have confirmed them.
+// settling reports whether this broker is a new master whose queues may still lack messages that consumers have already
+// received. These messages are in the log, and become readable when the other brokers of the group have confirmed them.
 func (f *failover) settling() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -186,13 +203,16 @@ func (f *failover) Readable() int64 { return f.store.Readable() }
 func (f *failover) Reported(id, registration, offset int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.numbers) > 0 && f.numbers[id] != registration { // older controllers send none
-		registration = 0 // the controllers would refuse it as a member, so messages must not wait for it
+	// The controllers would refuse a follower with another registration number as a member, so messages must not wait
+	// for that follower. Controllers of older releases send no numbers.
+	if len(f.numbers) > 0 && f.numbers[id] != registration {
+		registration = 0
 	}
 	f.replica.Report(id, registration, offset, f.now())
 }
 
-// learnRegistrations stores the registration numbers that a controller has sent. Another controller may know older ones.
+// learnRegistrations stores the registration numbers that a controller has sent. It keeps the highest number of each
+// broker, because a controller that lags may send older numbers.
 func (f *failover) learnRegistrations(known map[int64]int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

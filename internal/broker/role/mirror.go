@@ -13,17 +13,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A broker of a mirror copies its source before it registers with the controllers:
+// A broker of a mirror first copies its source, which is a broker group of another cluster. It registers with its own
+// controllers only after the promotion:
 //
-//	mirror ──promotion──> register ──> as any other broker, see failover
+//	mirror ──promotion──> register ──> like any other broker, see failover
 //
-// What it has copied counts as the epoch protocol.MirrorEpoch. So the first master and its followers find the common part of their logs as
-// after any election.
+// The copied log counts as the epoch protocol.MirrorEpoch. So the first master and its followers find the common part
+// of their logs in the same way as after any election.
 
-// attachMirror is called when the store is open.
+// attachMirror passes the store to the mirror's follower, if there is one. It is called when the store is open.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
-		m.Attach(mirror.Member{Store: f.store, CopyDamaged: f.slave.copyDamagedFrom, Relisted: f.d.Registrar.RoleChanged})
+		m.Attach(mirror.Member{
+			Store:       f.store,
+			CopyDamaged: f.slave.copyDamagedFrom,
+			Relisted:    f.d.Registrar.RoleChanged,
+		})
 		f.mirroring.Store(f.identity.ID == 0)
 	}
 }
@@ -42,19 +47,23 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether no master of this cluster has written to the log.
+// endsInMirror reports whether the whole log was copied from the source, and no master of this cluster has written to
+// it.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
 
+// describeMirror sets the broker id with which a broker of a mirror registers with the name servers.
 func (f *failover) describeMirror(b *registration.Broker) {
-	if b.ID = f.d.Mirror.Standing().BrokerID; b.ID == protocol.MasterID {
+	b.ID = f.d.Mirror.Standing().BrokerID
+	if b.ID == protocol.MasterID {
 		b.StateVersion = protocol.MirrorEpoch
 	}
 }
 
-// mirrorPhase returns protocol.MirrorDecision.Phase, or "" if the broker is no mirror or has registered since.
+// mirrorPhase returns the phase of the mirror, see protocol.MirrorDecision. It returns "" if the broker is not a
+// mirror, or has already registered with the controllers.
 func (m *member) mirrorPhase() string {
 	if !m.mirroring.Load() {
 		return ""
@@ -62,15 +71,23 @@ func (m *member) mirrorPhase() string {
 	return m.d.Mirror.Phase()
 }
 
-// askSource forwards a request to the source of a mirror once. The error wraps remoting.ErrNotSent if the source has not executed it.
+// askSource forwards a request to the source of a mirror, without retries. The error wraps remoting.ErrNotSent if the
+// source has not executed the request.
 func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remoting.Command, error) {
 	remote, addr := f.d.Mirror.Remote(), f.d.Mirror.SourceAddr()
 	if remote == nil || addr == "" {
 		return nil, remoting.ErrNotSent
 	}
-	req := &remoting.Command{Code: x.Request.Code, Remark: ForwardedMark, Fields: x.Request.Fields, Body: x.Request.Body}
+	req := &remoting.Command{
+		Code:   x.Request.Code,
+		Remark: ForwardedMark,
+		Fields: x.Request.Fields,
+		Body:   x.Request.Body,
+	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		req.Remark = "" // the gRPC endpoint has checked its caller, and the source knows only the credentials of the mirror
+		// The request goes out in the name of the mirror. The gRPC endpoint has already checked its caller, and the
+		// source knows only the mirror's credentials.
+		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)
 	if err == nil && resp.Remark != ErrDeposed.Remark && refusedAsSlave(req.Code, resp) {

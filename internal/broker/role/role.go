@@ -29,60 +29,77 @@ import (
 
 // Deps holds the dependencies of a Role.
 type Deps struct {
-	Logger  *slog.Logger
-	FS      vfs.FS
-	Files   store.Config // as at the start
+	Logger *slog.Logger
+	FS     vfs.FS
+	// Files holds the settings of the store, as they were when the broker started.
+	Files   store.Config
 	Format  *dataformat.Gate
 	Timings Timings
-	Memory  *budget.Budget // may be nil
-	Boot    *environ.Boot  // nil: of the real machine
+	// Memory is the memory budget of the process. It may be nil.
+	Memory *budget.Budget
+	// Boot identifies the present boot of the machine, and measures elapsed time. If it is nil, the real machine is
+	// used.
+	Boot *environ.Boot
 
-	Config func() *Config             // the current settings
-	Broker func() registration.Broker // names and addresses of the broker, by the current settings
-	// Identity returns the role in the current settings, and in those for the next start. Assign changes both.
+	// Config returns the current settings.
+	Config func() *Config
+	// Broker returns the names and addresses of the broker, according to the current settings.
+	Broker func() registration.Broker
+	// Identity returns the role and id with which the broker runs, and those that are configured for its next start.
 	Identity func() (running, configured Identity)
-	Assign   func(Identity) error
+	// Assign sets both results of Identity.
+	Assign func(Identity) error
 
-	// Server is the id of the server, see protocol.RegisterReplicaRequest. Groups is the number of broker groups that each server of the
-	// cluster shall have, at least.
+	// Server is the id of the server. See protocol.RegisterReplicaRequest.
 	Server string
+	// Groups is the lowest number of broker groups that each server of the cluster should have.
 	Groups int
-	// Copying, if set, reports whether the group moves to this server, and returns the value of replication.Membership.Rate.
+	// Copying reports whether the group is being moved to this server, and returns the rate limit for the copy (see
+	// replication.Membership.Rate). It may be nil.
 	Copying func() (moving bool, rate int64)
-	// ClockOffset, if set, returns how far the clock of the machine is ahead of most other servers.
+	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. It may be
+	// nil.
 	ClockOffset func() time.Duration
-	// Tier reports whether the group has messages in a tiered store, and whether this broker has such a store.
+	// Tier reports whether the group has messages in tiered storage, and whether this broker is configured for tiered
+	// storage.
 	Tier func() (needed, configured bool)
-	// Mirror is nil if the group was never mirrored.
+	// Mirror copies the group from another cluster. It is nil if the group was never mirrored.
 	Mirror *mirror.Follower
 
-	Key        *clusterkey.Key
-	Slaves     net.Listener // nil: there can be no slaves
+	Key *clusterkey.Key
+	// Slaves is the replication port. If it is nil, the broker can have no slaves.
+	Slaves     net.Listener
 	Client     *remoting.Client
 	Registrar  *registration.Registrar
 	State      *state.State
 	Background *background.Group
-	Isolated   func()       // is called again and again while Role.Isolation returns an error
-	Reopened   *ReopenError // why the broker is opened again; nil: it is not
-	// Inherit takes over the settings of a master before its log is copied. After an error, the log is not copied.
+	// Isolated is called repeatedly while Role.Isolation returns an error.
+	Isolated func()
+	// Reopened is the reason why the broker is being opened again. It is nil when the process opens the broker for the
+	// first time.
+	Reopened *ReopenError
+	// Inherit adopts the settings of a master, before the master's log is copied. If it fails, the log is not copied.
 	Inherit func(ctx context.Context, master inherit.Call) error
 }
 
-// Role is the role of a broker. The calls are: New, store.Open, LogOpened, state.State.Open, Start, Run.
+// Role is the role of a broker in its replica group. The broker makes these calls in this order: New, store.Open,
+// LogOpened, state.State.Open, Start, Run.
 type Role struct {
 	*member
 	mode mode
 }
 
-// member is a broker as a member of its replica group: what does not depend on the mode.
+// member holds the parts of a Role that are the same in both modes.
 type member struct {
-	d      Deps
-	log    *slog.Logger
-	state  *state.State
-	store  *store.Store // nil before LogOpened
+	d     Deps
+	log   *slog.Logger
+	state *state.State
+	// store is nil until LogOpened is called.
+	store  *store.Store
 	status atomic.Pointer[status]
 
-	mirroring atomic.Bool // the broker is a mirror that has never registered with the controllers
+	// mirroring is true while the broker is a mirror that has never registered with the controllers.
+	mirroring atomic.Bool
 
 	slave    slave
 	replicas replicas
@@ -93,41 +110,48 @@ func (m *member) formats() protocol.Formats {
 	return protocol.Formats{Format: dataformat.Current, StoredFormat: m.d.Format.Stored()}
 }
 
-// mode is who decides about the role.
+// mode is the authority that decides the role of the broker. static follows the settings, and failover follows the
+// controllers.
 type mode interface {
-	// open reads the files of the mode and adds to the options of the store and of replication.
+	// open reads the files of the mode, and completes the options of the store and of replication.
 	open(*store.Deps, *replication.MasterOptions, *replication.FollowerOptions) error
-	// logOpened is called when the log is recovered, start when the tables are complete, and closed after the store was closed properly.
+	// logOpened is called when the log has been recovered.
 	logOpened() error
+	// start is called when the tables are complete.
 	start() error
+	// closed is called after the store was closed without an error.
 	closed() error
-	// run runs the tasks of each role of the broker until ctx ends.
+	// run runs the tasks that belong to the broker's role until ctx ends. When the role changes, so do the tasks.
 	run(ctx context.Context) error
 	// admitted returns a channel that is closed when the broker has an id.
 	admitted() <-chan struct{}
-	// describe adds to what name servers store about the broker.
+	// describe completes the description of the broker that is sent to the name servers.
 	describe(*registration.Broker)
-	// masterFound is called with the addresses of the master that a name server has returned.
+	// masterFound is called when a name server has returned the master's address and the address of its replication
+	// port.
 	masterFound(addr, haAddr string)
-	// update determines which messages of a master are released, and what new ones wait for. It does not block.
+	// update determines, at a master, which messages may be acknowledged and read, and what new messages have to wait
+	// for. It does not block.
 	update()
-	// applyIdentity makes changes of brokerRole and brokerId take effect. It reports whether there are any, and does not block.
+	// applyIdentity puts changes of the settings brokerRole and brokerId into effect. It reports whether there were any
+	// changes. It does not block.
 	applyIdentity() bool
-	// settling reports whether the broker has become the master and may lack messages in its queues that consumers have received already. They
-	// are in its log, and become readable when the other brokers of the group have confirmed them.
+	// settling reports whether the broker is a new master whose queues may still lack messages that consumers have
+	// already received from the old master. These messages are in the log, and become readable when the other brokers
+	// of the group have confirmed them.
 	settling() bool
-	// inSync reports whether a follower is in sync that is a number of bytes behind.
+	// inSync reports whether the follower with the given id counts as in sync. behind is its lag in bytes.
 	inSync(id, behind int64) bool
-	// unready returns why the broker is not a full member of its group, or "".
+	// unready returns the reason why the broker is not a full member of its group, or "" if it is one.
 	unready() string
-	// leave hands over to another broker before this one stops.
+	// leave makes another broker the master before this broker stops.
 	leave()
 
 	forwarding
 }
 
-// New returns the role of a broker whose store is not open yet, and adds to the dependencies of the store. With controllers, the broker
-// must have the identity of a slave with UnknownID.
+// New returns the role of a broker whose store is not open yet. It completes forStore, which the caller then passes to
+// store.Open. If the broker has controllers, its identity must be that of a slave with the id UnknownID.
 func New(d Deps, forStore *store.Deps) (*Role, error) {
 	m := &member{d: d, log: d.Logger, state: d.State}
 	r := &Role{member: m, mode: newStatic(m)}
@@ -135,9 +159,20 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 		r.mode = newFailover(m)
 	}
 	m.slave.member = m
-	master := replication.MasterOptions{Logger: m.log, FileSize: d.Files.LogFileBytes, Changed: r.mode.update, Key: d.Key, Formats: d.Format, Memory: d.Memory}
+	master := replication.MasterOptions{
+		Logger:   m.log,
+		FileSize: d.Files.LogFileBytes,
+		Changed:  r.mode.update,
+		Key:      d.Key,
+		Formats:  d.Format,
+		Memory:   d.Memory,
+	}
 	m.slave.options = replication.FollowerOptions{
-		Logger: m.log, FileSize: d.Files.LogFileBytes, Key: d.Key, Formats: d.Format, CopyDamaged: m.slave.copyDamaged,
+		Logger:      m.log,
+		FileSize:    d.Files.LogFileBytes,
+		Key:         d.Key,
+		Formats:     d.Format,
+		CopyDamaged: m.slave.copyDamaged,
 	}
 	if err := r.mode.open(forStore, &master, &m.slave.options); err != nil {
 		return nil, err
@@ -150,7 +185,9 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 
 // LogOpened is called when the store has recovered the log.
 func (r *Role) LogOpened(st *store.Store) error {
-	r.store, r.replicas.store, r.slave.options.Log = st, st, st
+	r.store = st
+	r.replicas.store = st
+	r.slave.options.Log = st
 	r.slave.follower = replication.NewFollower(r.slave.options)
 	return r.mode.logOpened()
 }
@@ -161,8 +198,8 @@ func (r *Role) Start() error { return r.mode.start() }
 // Closed is called after the store was closed without an error.
 func (r *Role) Closed() error { return r.mode.closed() }
 
-// Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error is a *ReopenError if
-// the broker has to be opened again.
+// Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error
+// is a *ReopenError if the broker has to be opened again.
 func (r *Role) Run(ctx context.Context) error {
 	return background.RunAll(ctx, r.mode.run, func(ctx context.Context) error {
 		if r.mirroring.Load() {
@@ -177,8 +214,12 @@ func (r *Role) Run(ctx context.Context) error {
 	})
 }
 
-// promote makes the broker the master. If it was a slave, its tasks have ended and State.CatchUp was called. Connections stay open, because
-// requests that it forwards wait for this. ready is called when the tables are complete, and returns why no messages are accepted yet, or nil.
+// promote makes the broker the master. If the broker was a slave, the caller must have ended the slave's tasks and
+// called State.CatchUp. The connections of clients stay open, because requests that the slave was forwarding wait for
+// the promotion.
+//
+// promote calls ready when the tables are complete. The first result of ready is the reason why the master accepts no
+// messages yet, or nil.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -196,10 +237,10 @@ func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error
 	return nil
 }
 
-// settlePause is the time after which a new master looks again whether it has settled.
+// settlePause is the time between two checks of whether a new master is still settling. See mode.settling.
 const settlePause = 10 * time.Millisecond
 
-// masterTasks returns the tasks of a master.
+// masterTasks returns the background tasks of a master.
 func (m *member) masterTasks(settling func() bool) []background.Task {
 	return append(m.state.Tasks(func(ctx context.Context) bool {
 		for settling() && ctx.Err() == nil {
@@ -209,7 +250,7 @@ func (m *member) masterTasks(settling func() bool) []background.Task {
 	}), m.serveSlaves)
 }
 
-// slaveTasks returns the tasks of a broker that copies a master.
+// slaveTasks returns the background tasks of a broker that copies a master.
 func (m *member) slaveTasks() []background.Task {
 	return []background.Task{m.slave.follower.Run, func(ctx context.Context) error {
 		return reopenForQueueType(m.state.Follow(ctx, &m.slave))
@@ -224,11 +265,13 @@ func reopenForQueueType(err error) error {
 	return err
 }
 
-// Settling reports whether a new master may lack messages in its queues that consumers have received from the last one.
+// Settling reports whether the broker is a new master whose queues may still lack messages that consumers have received
+// from the old master.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker has not copied the tables of its master since it was opened. Clients with an old route may take a
-// server for the master that has lost its disk.
+// LacksTables reports whether the broker follows a master, but has not copied the master's tables since it was opened.
+// This matters after a master has lost its disk, because clients with an old route still take that server for the
+// master.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -236,36 +279,42 @@ func (r *Role) LacksTables() bool {
 	return r.d.Config().Controller && !r.IsMaster() && !r.state.Copied()
 }
 
-// Registration returns what name servers store about the broker.
+// Registration returns the description of the broker that is sent to the name servers.
 func (r *Role) Registration() registration.Broker {
 	b := r.d.Broker()
 	r.mode.describe(&b)
 	return b
 }
 
-// MasterFound is called with the addresses of the master that a name server has returned. They are empty if it has no master.
+// MasterFound is called when a name server has returned the master's address and the address of its replication port.
+// Both are empty if the name server knows no master.
 func (r *Role) MasterFound(addr, haAddr string) { r.mode.masterFound(addr, haAddr) }
 
-// SettingsChanged is called after a change of Config.
+// SettingsChanged must be called after the result of Deps.Config has changed.
 func (r *Role) SettingsChanged() { r.mode.update() }
 
-// ApplyIdentity makes changes of brokerRole and brokerId take effect, unless the controllers decide. It reports whether there are any. It does
-// not block.
+// ApplyIdentity puts changes of the settings brokerRole and brokerId into effect, unless the controllers decide the
+// role. It reports whether there were any changes. It does not block.
 func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 
-// Unready returns why the broker is not a full member of its group, or "".
+// Unready returns the reason why the broker is not a full member of its group, or "" if it is one.
 func (r *Role) Unready() string { return r.mode.unready() }
 
-// Leave makes another broker of the group the master before this one stops, if there are controllers.
+// Leave makes another broker of the group the master before this broker stops. Without controllers, it does nothing.
 func (r *Role) Leave() { r.mode.leave() }
 
 // ReopenError is returned by Role.Run if the broker must be closed and opened again.
 type ReopenError struct {
-	Reason   string
-	truncate bool   // the log must end at end
-	end      int64  // physical offset; -1: nothing in the log can be used
-	old      bool   // the master had the same messages and has removed them
-	suspect  string // why this broker may lack something that it has confirmed; "" if it does not
+	Reason string
+	// truncate is true if the log has to be cut at end.
+	truncate bool
+	// end is the physical offset at which the log has to end. -1 means that no part of the log can be used.
+	end int64
+	// old is true if the master once had the same messages, and has removed them.
+	old bool
+	// suspect is the reason why this broker may lack something that it has confirmed, or "" if there is none.
+	suspect string
 }
 
+// Error returns the reason why the broker must be opened again.
 func (e *ReopenError) Error() string { return "the broker must be opened again: " + e.Reason }

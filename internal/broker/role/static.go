@@ -16,13 +16,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// static gives a broker without controllers the role in its settings.
+// static is the mode of a broker without controllers. It gives the broker the role that its settings name.
 type static struct {
 	*member
-	newRole chan struct{} // has an element after a request has changed the role
+	// newRole receives a value when a request has changed the role.
+	newRole chan struct{}
 
-	acting atomic.Bool // a slave that is registered as the master: see Role.ActAsMaster
-	acted  atomic.Bool // it was, so clients may still send to it
+	// acting is true while the broker is a slave that is registered as the master. See Role.ActAsMaster.
+	acting atomic.Bool
+	// acted is true if acting has ever been true. Clients may then still send messages to this broker.
+	acted atomic.Bool
 }
 
 func newStatic(m *member) *static { return &static{member: m, newRole: make(chan struct{}, 1)} }
@@ -38,11 +41,13 @@ func (s *static) open(_ *store.Deps, master *replication.MasterOptions, follower
 	} else {
 		s.status.Store(&status{promoting, ErrFollower})
 	}
-	master.Timing, follower.Timing, follower.Find = s.timing, s.timing, s.slave.findMaster
+	master.Timing = s.timing
+	follower.Timing = s.timing
+	follower.Find = s.slave.findMaster
 	return replication.CheckAlone(s.d.FS, s.d.Files.Root)
 }
 
-// timing returns the current times of the connections between master and slaves.
+// timing returns the current intervals and timeouts of the connections between master and slaves.
 func (s *static) timing() replication.Timing {
 	c := s.d.Config()
 	return replication.Timing{Retry: s.d.Timings.Connect, Heartbeat: c.Heartbeat, Idle: c.Idle}
@@ -64,7 +69,7 @@ func (s *static) closed() error { return nil }
 
 func (s *static) run(ctx context.Context) error {
 	if !s.IsMaster() {
-		s.d.Registrar.Wait(ctx) // for the address of the master
+		s.d.Registrar.Wait(ctx) // The name servers answer the registration with the address of the master.
 		err := background.RunAll(ctx, append(s.slaveTasks(), s.awaitRole)...)
 		if err == nil || ctx.Err() != nil {
 			return err
@@ -82,12 +87,13 @@ func (s *static) run(ctx context.Context) error {
 	return background.RunAll(ctx, append(s.masterTasks(s.settling), s.awaitRole)...)
 }
 
-// takeOver changes a slave to the master.
+// takeOver turns a slave into the master.
 func (s *static) takeOver(kind Kind) error {
 	if err := s.state.CatchUp(); err != nil {
 		return err
 	}
-	if s.acting.Load() { // a planned takeover, after which the old master is stopped
+	// This is a planned takeover, and the old master will be stopped afterwards.
+	if s.acting.Load() {
 		old, _ := s.slave.master()
 		s.d.Format.RetireMaster(old)
 	}
@@ -102,10 +108,12 @@ func (s *static) takeOver(kind Kind) error {
 	return nil
 }
 
-// errNewRole means that a request has changed the role of the broker. Unless a slave becomes the master, the broker is opened again.
+// errNewRole means that a request has changed the role of the broker. A slave that becomes the master keeps running.
+// After any other change, the broker is closed and opened again.
 var errNewRole = &ReopenError{Reason: "its brokerRole was changed"}
 
-// awaitRole returns errNewRole when a request has changed the role of the broker.
+// awaitRole blocks until a request changes the role of the broker, and then returns errNewRole. It returns nil when ctx
+// ends.
 func (s *static) awaitRole(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -120,7 +128,8 @@ func (s *static) applyIdentity() bool {
 	if next.Kind == now.Kind && (next.Kind != Slave || next.ID == now.ID) {
 		return false
 	}
-	if now.Kind != Slave && next.Kind != Slave { // a master remains one
+	// The broker stays the master, and only switches between synchronous and asynchronous replication.
+	if now.Kind != Slave && next.Kind != Slave {
 		if err := s.d.Assign(Identity{next.Kind, protocol.MasterID}); err == nil {
 			s.update()
 			return true
@@ -130,7 +139,8 @@ func (s *static) applyIdentity() bool {
 	return true
 }
 
-// update applies the reports of the slaves. It is called after each of them, and after changes of the settings.
+// update releases the messages that enough slaves have reported. It is called after each report of a slave, and after
+// each change of the settings.
 func (s *static) update() {
 	cfg := s.d.Config()
 	if s.kind() != SyncMaster || cfg.Replicas <= 1 {
@@ -151,7 +161,7 @@ func (s *static) update() {
 	}
 }
 
-// always is a closed channel.
+// always is a closed channel. A broker without controllers has its id from the start, so admitted returns this channel.
 var always = func() chan struct{} {
 	c := make(chan struct{})
 	close(c)
@@ -171,7 +181,8 @@ func (s *static) describe(b *registration.Broker) {
 
 func (s *static) masterFound(addr, haAddr string) {
 	if addr == "" || haAddr == "" {
-		return // another name server may have one, or the last one may come back
+		// Keep the known master. Another name server may still list it, or it may come back.
+		return
 	}
 	if fixed := s.d.Config().MasterAddr; fixed != "" {
 		haAddr = fixed
@@ -186,14 +197,17 @@ func (s *static) unready() string {
 	return ""
 }
 
-// ActAsMaster serves ACT_AS_MASTER (900011), before the slave becomes the master: when it does so, clients already send to it.
+// ActAsMaster serves ACT_AS_MASTER (900011). If acting is true, a slave registers with the name servers as the master,
+// before it really becomes the master. So clients already send to this broker at the moment when it takes over.
 func (r *Role) ActAsMaster(acting bool) error {
 	s, ok := r.mode.(*static)
-	if !ok || s.IsMaster() && !s.state.Copied() {
-		return protocol.Errorf(protocol.SystemError, "only a slave of a group without controllers can act as the master")
+	if !ok || (s.IsMaster() && !s.state.Copied()) {
+		return protocol.Errorf(protocol.SystemError,
+			"only a slave of a group without controllers can act as the master")
 	}
 	if acting && !(s.slave.Copying() && s.state.Copied() && s.state.Unapplied() == nil) {
-		return protocol.Errorf(protocol.ServiceNotAvailable, "it does not copy the messages and topics of the master yet")
+		return protocol.Errorf(protocol.ServiceNotAvailable,
+			"it does not copy the messages and topics of the master yet")
 	}
 	s.acting.Store(acting)
 	if acting {

@@ -3,7 +3,8 @@
 
 package role
 
-// What a broker with controllers measures for their verdict of health (package cluster/health), and what it keeps of their advice.
+// The controllers judge the health of each server (package cluster/health). This file measures what a broker reports to
+// them, and keeps the advice that they send back.
 
 import (
 	"context"
@@ -18,20 +19,23 @@ import (
 )
 
 const (
-	// adviceLifetime outlasts an election of the controllers' leader. The next leader may be of a release that gives no advice.
+	// adviceLifetime is how long the advice of the controllers stays valid. It is longer than the election of a new
+	// leader. Advice has to expire, because the next leader may run a release that gives none.
 	adviceLifetime = 5 * time.Second
-	// clockTolerance is the offset from the other servers up to which a clock counts as right.
+	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
 )
 
-// vitals holds the last measurements and the last advice. The zero value is ready to use.
+// vitals holds the broker's last measurements, and the last advice of the controllers. The zero value is ready to use.
 type vitals struct {
-	mu         sync.Mutex
-	report     health.Report
-	roundTrips map[string]time.Duration // by controller
+	mu     sync.Mutex
+	report health.Report
+	// roundTrips maps the address of each controller to the duration of the last heartbeat to it.
+	roundTrips map[string]time.Duration
 
-	advice  protocol.HealthAdvice
-	avoided []int64 // advice.Avoid
+	advice protocol.HealthAdvice
+	// avoided holds the broker ids in advice.Avoid, parsed.
+	avoided []int64
 	advised time.Time
 }
 
@@ -44,10 +48,20 @@ func (f *failover) measure(ctx context.Context) error {
 		lags := f.replica.Lags()
 		f.mu.Unlock()
 		r := meter.Add(time.Now(), health.Sample{
-			Writes: disk.Writes, Syncs: disk.Syncs, WriteTime: disk.WriteTime, SyncTime: disk.SyncTime, AsyncFlush: f.memory, FailedReads: disk.FailedReads,
-			LogEnd: f.store.LogEnd(), Confirmed: f.store.Readable(), RoundTrips: f.vitals.roundTripsTo(f.d.Config().Controllers), Lags: lags,
+			Writes:      disk.Writes,
+			Syncs:       disk.Syncs,
+			WriteTime:   disk.WriteTime,
+			SyncTime:    disk.SyncTime,
+			AsyncFlush:  f.memory,
+			FailedReads: disk.FailedReads,
+			LogEnd:      f.store.LogEnd(),
+			Confirmed:   f.store.Readable(),
+			RoundTrips:  f.vitals.roundTripsTo(f.d.Config().Controllers),
+			Lags:        lags,
 		})
-		r.NoDescriptors, r.DiskPercent, r.DiskLimitPercent = disk.NoDescriptors, int64(disk.UsedPercent), int64(disk.LimitPercent)
+		r.NoDescriptors = disk.NoDescriptors
+		r.DiskPercent = int64(disk.UsedPercent)
+		r.DiskLimitPercent = int64(disk.LimitPercent)
 		r.Incomplete = len(f.state.Lacks()) > 0
 		f.vitals.mu.Lock()
 		f.vitals.report = r
@@ -63,8 +77,11 @@ func (f *failover) healthReport() health.Report {
 	r := f.vitals.report
 	f.vitals.mu.Unlock()
 	stuck := f.store.Stuck()
-	r.Measured, r.Unwritable, r.MinCopies = true, f.store.Writable() != nil, int64(f.leastCopies())
-	if r.SyncMillis = max(r.SyncMillis, stuck.Milliseconds()); stuck > f.d.Timings.Stuck {
+	r.Measured = true
+	r.Unwritable = f.store.Writable() != nil
+	r.MinCopies = int64(f.leastCopies())
+	r.SyncMillis = max(r.SyncMillis, stuck.Milliseconds())
+	if stuck > f.d.Timings.Stuck {
 		r.HungMillis = stuck.Milliseconds()
 	}
 	if f.d.ClockOffset != nil {
@@ -75,7 +92,8 @@ func (f *failover) healthReport() health.Report {
 	return r
 }
 
-// noteRoundTrip stores how long a heartbeat took. A heartbeat that has failed before its timeout says nothing about the network.
+// noteRoundTrip stores how long a heartbeat to a controller took. If the heartbeat failed before its timeout, the
+// duration says nothing about the network, and the controller's entry is removed.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -89,6 +107,7 @@ func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarl
 	v.roundTrips[controller] = took
 }
 
+// roundTripsTo returns the known round-trip times to the given controllers.
 func (v *vitals) roundTripsTo(controllers []string) (times []time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -100,7 +119,7 @@ func (v *vitals) roundTripsTo(controllers []string) (times []time.Duration) {
 	return times
 }
 
-// setAdvice stores the advice in a response, if it has one.
+// setAdvice stores the advice from the response to a heartbeat. It ignores a response without advice.
 func (v *vitals) setAdvice(a protocol.HealthAdvice) {
 	if !a.Judged {
 		return
@@ -113,10 +132,13 @@ func (v *vitals) setAdvice(a protocol.HealthAdvice) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.advice, v.avoided, v.advised = a, avoided, time.Now()
+	v.advice = a
+	v.avoided = avoided
+	v.advised = time.Now()
 }
 
-// currentAdvice returns the advice of the controllers' leader with the ids in Avoid, or zero values if there is none.
+// currentAdvice returns the advice of the controllers' leader, and the ids of the brokers to keep out of the in-sync
+// set. It returns zero values if the advice is missing or has expired.
 func (v *vitals) currentAdvice() (advice protocol.HealthAdvice, avoided []int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package upgrade decides when a broker group gives up the way back to the previous version. Until its upgrade is finished, nothing of a data
-// format above dataformat.LastAutomatic is written.
+// Package upgrade decides when the upgrade of a broker group is finished. After that, the group cannot be rolled back
+// to the previous version. Until then, the group writes nothing in a data format above dataformat.LastAutomatic.
 //
-//	situation                              the upgrade is finished
-//	upgraded group or cluster              by FINISH_UPGRADE, or when all servers have run the new version for Config.Delay
-//	new cluster                            from the beginning, see package controller
-//	new master without controllers         from the beginning. Its directory rises with the first new record, so Java slaves can still join
-//	slave, mirror, restored store          when that of its master, source or backup is
-//	cluster made from one of the above     when that of its first group is
+// The time at which the upgrade is finished depends on where the data comes from:
 //
-// With controllers, they decide for all groups at once, and each master then raises the format of its group.
+//   - An upgraded group or cluster is finished by the request FINISH_UPGRADE, or when all servers have run the new
+//     version for Config.Delay.
+//   - A new cluster is finished from the beginning. See package controller.
+//   - A new master without controllers is finished from the beginning. The format of its directory rises only with the
+//     first record of a new kind, so Java slaves can join until then.
+//   - A slave, a mirror or a restored store is finished when its master, its source or its backup is finished.
+//   - A cluster that is made from an existing group is finished when that first group is finished.
 //
-// The delay counts running time, so a wrong clock cannot shorten it. It begins again when an older server is seen, and when the log has grown
-// since the time was saved: the broker has crashed, or the previous version has run meanwhile.
+// If there are controllers, they decide for all groups at once. Each master then raises the format of its group.
+//
+// The delay counts running time, so a wrong clock cannot shorten it. The delay begins again when a server with an older
+// version is seen. It also begins again if the log has grown since the elapsed time was last saved, because then the
+// broker has crashed, or the previous version has run in between.
 //
 // RocketMQ has no counterpart. See docs/operate/upgrade.md.
 package upgrade

@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package clock is the time of day that a server trusts.
+// Package clock provides the time of day that a server trusts.
 //
-//   - machine time: what the clock of a machine shows. It is a measurement, and may jump or drift.
-//   - agreed time: what all parts of a server use. It advances with the monotonic clock, and moves otherwise only as far as the machine
-//     times of most servers demand. If all servers answer, that is the median.
-//   - settled: the agreed time rests on more than the machine time at the start of the process.
+// # Terms
 //
-// So a minority of wrong clocks has no effect, and a server that is cut off keeps the time that it had. A server that starts takes the agreed
-// time of a settled peer. If there is none and the clocks disagree, it uses the earlier time, which delivers and deletes nothing early.
+//   - The machine time is what the clock of a machine shows. It is only a measurement, and may jump or drift.
+//   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock. It is corrected
+//     only as far as the machine times of most servers demand. If all servers answer, the result is the median of their
+//     machine times.
+//   - The agreed time is settled when it rests on more than the machine time at the start of the process.
 //
-// Peers of a release that reports no time do not count. A server without peers follows its machine, and warns of jumps.
+// As a result, wrong clocks on a minority of the servers have no effect, and a server that is cut off from the others
+// keeps its agreed time. A server that starts takes the agreed time of another server whose time is settled. If there
+// is no such server and the clocks disagree, it uses the earlier time, so that no message is delivered or deleted too
+// early.
 //
-// The rules are a pure function in agree.go. Nothing is stored. RocketMQ has no counterpart.
+// Servers of a release that reports no time are not counted. A server without peers follows its machine time, and logs
+// a warning when that time jumps.
+//
+// The rules are a pure function in agree.go. The package stores nothing on disk. RocketMQ has no counterpart.
 package clock

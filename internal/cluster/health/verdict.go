@@ -10,49 +10,72 @@ import (
 )
 
 const (
-	firstProbation = 10 * time.Second // doubles with each relapse
-	linkProbation  = 30 * time.Second // the shortest for a slow link, which shows no symptom while the server has no masters
-	maxProbation   = 30 * time.Minute
-	forgetAfter    = time.Hour   // without symptoms; the next impairment is no relapse
-	loadMemory     = time.Minute // for which lagging followers of one master excuse those of another
+	// firstProbation is the probation of a server that is impaired for the first time. The probation doubles each time
+	// the server is impaired again.
+	firstProbation = 10 * time.Second
+	// linkProbation is the shortest probation after a slow network link. It is longer because a slow link shows no
+	// symptom while the server has no masters.
+	linkProbation = 30 * time.Second
+	// maxProbation is the longest probation.
+	maxProbation = 30 * time.Minute
+	// forgetAfter is the time without symptoms after which a server's record is dropped, so that its probation starts
+	// from firstProbation again.
+	forgetAfter = time.Hour
+	// loadMemory is how long lagging followers of one master keep another master from being blamed for the same
+	// symptom.
+	loadMemory = time.Minute
 )
 
-// Cluster is what a controller knows at one moment.
+// Cluster is the input of Judge: what a controller knows about the servers at one moment.
 type Cluster struct {
-	Servers []string   // all, each once: also those that are down or have no brokers
-	Groups  [][]Broker // the running brokers of each group
+	// Servers lists each server once, including servers that are down or have no brokers.
+	Servers []string
+	// Groups lists the running brokers of each group.
+	Groups [][]Broker
 }
 
-// Verdict is the health of the servers of a cluster, by server. It must not be modified. In the zero value, all servers are healthy.
+// Verdict maps servers to their health. A server without an entry is healthy. A Verdict must not be modified.
 type Verdict map[string]Record
 
 // Record is the health of one server.
 type Record struct {
+	// Impaired is true while the server is blamed for Symptom, and during the probation that follows.
 	Impaired bool
-	Symptom       // the last one that has lasted
-	Acute    bool // the server has Symptom now
+	// Symptom is the last symptom that has lasted long enough to count.
+	Symptom
+	// Acute is true if the server still has Symptom.
+	Acute bool
 
-	silent    bool      // none of its brokers reports
-	onset     time.Time // since then it has had symptoms without a break; zero: it has none
-	lastBad   time.Time // its probation counts from here
-	lagged    time.Time // when it last had the symptom SlowMaster
+	// silent is true if no broker of the server sends reports.
+	silent bool
+	// onset is the time since which the server has had symptoms without a break. It is zero if the server has no
+	// symptom.
+	onset time.Time
+	// lastBad is the time from which the probation counts.
+	lastBad time.Time
+	// lagged is the last time at which the server had the symptom SlowMaster.
+	lagged    time.Time
 	probation time.Duration
 }
 
-// OnProbation reports whether an impaired server reports no lasting symptom any more.
+// OnProbation reports whether a server is still impaired, although its reports show no lasting symptom any more.
 func (r Record) OnProbation() bool { return r.Impaired && !r.Acute && !r.silent }
 
-// Slows reports whether a server should stay out of in-sync sets that have enough other members.
+// Slows reports whether a server would slow down its masters, and should be left out of any in-sync set that has enough
+// other members.
 func (r Record) Slows() bool { return r.Impaired && r.Cause.slows() }
 
-// Disabled reports whether a server cannot serve as master now. Unlike Impaired, this can be true of any number of servers.
+// Disabled reports whether a server cannot serve as a master now. Any number of servers can be disabled, whereas only a
+// minority can be impaired.
 func (r Record) Disabled() bool { return r.Acute && r.Cause.disables() }
 
-// Judge returns the verdict that follows from the previous one and the present reports. It is a pure function, and should be called
-// about as often as brokers report.
+// Judge returns the verdict that follows from the previous one and the present reports. It is a pure function, and
+// should be called about as often as brokers report.
 func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 	symptoms := worstSymptoms(c.Groups)
-	next, affected, lagging := Verdict{}, map[Cause]int{}, 0
+	next := Verdict{}
+	affected := map[Cause]int{}
+	lagging := 0
 	for _, server := range c.Servers {
 		symptom, reports := symptoms[server]
 		r := previous[server].observe(now, symptom, reports)
@@ -68,11 +91,13 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 	minority := max(len(c.Servers)-1, 0) / 2
 	var blamed []string
 	for server, r := range next {
-		common := affected[r.Cause] > minority || r.Cause == SlowMaster && lagging > 1
-		if r.Cause == SlowMaster && r.Acute && !r.Impaired && previous[server].Acute { // it was excused, and nothing has changed since
+		common := affected[r.Cause] > minority || (r.Cause == SlowMaster && lagging > 1)
+		// A master that was not blamed for this symptom in the last round is not blamed now, because nothing has
+		// changed.
+		if r.Cause == SlowMaster && r.Acute && !r.Impaired && previous[server].Acute {
 			common = true
 		}
-		if r.Acute && !common || !r.Acute && r.Impaired {
+		if (r.Acute && !common) || (!r.Acute && r.Impaired) {
 			blamed = append(blamed, server)
 		}
 	}
@@ -107,24 +132,29 @@ func worstSymptoms(groups [][]Broker) map[string]Symptom {
 	return worst
 }
 
-// observe returns the record after one more observation. reports is false if no broker of the server runs.
+// observe returns the record of a server after one more observation s. reports is false if no broker of the server
+// runs.
 func (r Record) observe(now time.Time, s Symptom, reports bool) Record {
 	r.silent = !reports
 	if s.Cause != "" {
 		if r.onset.IsZero() {
 			r.onset = now
 		}
-		if r.Acute = r.Acute || now.Sub(r.onset) >= s.Cause.patience(); r.Acute {
-			r.Symptom, r.lastBad = s, now
+		r.Acute = r.Acute || now.Sub(r.onset) >= s.Cause.patience()
+		if r.Acute {
+			r.Symptom = s
+			r.lastBad = now
 			if s.Cause == SlowMaster {
 				r.lagged = now
 			}
 		}
 		return r
 	}
-	r.onset, r.Acute = time.Time{}, false
+	r.onset = time.Time{}
+	r.Acute = false
 	switch quiet := now.Sub(r.lastBad); {
-	case r.Impaired && !reports: // the fault may keep its brokers from opening their stores
+	case r.Impaired && !reports:
+		// The probation waits for reports, because the fault may keep the brokers from opening their stores.
 		r.lastBad = now
 	case quiet >= forgetAfter:
 		return Record{}
@@ -134,7 +164,8 @@ func (r Record) observe(now time.Time, s Symptom, reports bool) Record {
 	return r
 }
 
-// weight decides who is impaired if too many servers could be: first those with the worst present symptom, then those that are already.
+// weight ranks the servers if more than a minority could be impaired. The servers with the most severe present symptom
+// come first. Among equal symptoms, a server that is already impaired comes first.
 func (r Record) weight() (w int) {
 	if r.Acute {
 		w = 2 * r.Cause.severity()

@@ -13,14 +13,15 @@ import (
 	"slices"
 )
 
-// maxDeletions is the number of recorded deletions at which a table forgets the older half of them.
+// maxDeletions is the number of recorded deletions above which a table forgets the older half of them.
 const maxDeletions = 30_000
 
-// Table holds entries. Apply is a pure function, so that all controllers get the same result. The zero value is empty. A Table is not safe
-// for concurrent use.
+// Table holds the entries of the metadata. The outcome of Apply depends only on the table and the change, so all
+// controllers get the same result. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
-	revision  int64
-	forgotten int64 // deletions up to this revision may be missing
+	revision int64
+	// forgotten is the revision up to which recorded deletions may have been dropped.
+	forgotten int64
 	entries   map[name]*Entry
 	size      int
 	deletions int
@@ -30,7 +31,7 @@ type Table struct {
 // Revision returns the revision of the last change.
 func (t *Table) Revision() int64 { return t.revision }
 
-// Apply makes a change completely or not at all. The error wraps ErrConflict or ErrInvalid.
+// Apply makes a change either completely or not at all. The error wraps ErrConflict or ErrInvalid.
 func (t *Table) Apply(c *Change) error {
 	changed, err := t.decide(c)
 	if len(changed) > 0 {
@@ -39,7 +40,8 @@ func (t *Table) Apply(c *Change) error {
 	return err
 }
 
-// decide returns the entries that a change replaces, with the next revision.
+// decide checks a change, and returns the entries that it would store. They have the next revision. decide does not
+// modify the table.
 func (t *Table) decide(c *Change) ([]Entry, error) {
 	var changed []Entry
 	seen := make(map[name]bool, len(c.Ops)+len(c.Imports))
@@ -51,9 +53,11 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 		if seen[e.name()] {
 			return fmt.Errorf("%w: %s %.100q occurs twice", ErrInvalid, e.Kind, e.Key)
 		}
-		if seen[e.name()] = true; takesEffect {
+		seen[e.name()] = true
+		if takesEffect {
 			e.Revision = t.revision + 1
-			changed, growth = append(changed, e), growth+e.size()
+			changed = append(changed, e)
+			growth += e.size()
 			if old := t.entries[e.name()]; old != nil {
 				growth -= old.size()
 			}
@@ -82,23 +86,33 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 		}
 	}
 	if growth > 0 && t.size+growth > MaxTable {
-		return nil, fmt.Errorf("%w: it would have more than %d MiB: delete topics and groups that are not used", ErrInvalid, MaxTable>>20)
+		return nil, fmt.Errorf("%w: it would have more than %d MiB: delete topics and groups that are not used",
+			ErrInvalid, MaxTable>>20)
 	}
 	return changed, nil
 }
 
-// accepts reports whether the import of an entry takes effect: the table lacks the entry, or has it from an older copy of the same table.
+// accepts reports whether the import of an entry takes effect. That is so if the table lacks the entry, or has imported
+// it earlier from an older copy of the same source.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
-	return old == nil || old.Origin.Source != "" && old.Origin.Source == e.Origin.Source && old.Origin.Revision < e.Origin.Revision
+	if old == nil {
+		return true
+	}
+	sameSource := old.Origin.Source != "" && old.Origin.Source == e.Origin.Source
+	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin marks the entries as imported from the table with a source, which this table continues. Then imports of newer copies of that table
-// replace them. With keep, entries that have an origin keep it. If the table has no room for all origins, topics and groups get theirs last.
+// SetOrigin marks all entries as imported from source, which is the id of the table that this table continues. Later
+// imports from newer copies of that table then replace the entries. If keep is true, an entry that already has an
+// origin keeps it.
+//
+// Origins take up room in the table. Topics and groups are marked last, and stay unmarked if the table is full.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
-			if definitions != (e.Kind == Topics || e.Kind == Groups) || keep && e.Origin.Source != "" || definitions && t.size > MaxTable {
+			isDefinition := e.Kind == Topics || e.Kind == Groups
+			if definitions != isDefinition || (keep && e.Origin.Source != "") || (definitions && t.size > MaxTable) {
 				continue
 			}
 			t.size -= e.size()
@@ -108,7 +122,8 @@ func (t *Table) SetOrigin(source string, keep bool) {
 	}
 }
 
-// merge stores entries, which are all that have changed up to a revision.
+// merge stores the changed entries, and advances the table to the given revision. changed must hold every entry that
+// has changed up to that revision.
 func (t *Table) merge(revision int64, changed []Entry) {
 	if t.entries == nil {
 		t.entries = make(map[name]*Entry, len(changed))
@@ -129,6 +144,7 @@ func (t *Table) merge(revision int64, changed []Entry) {
 	}
 }
 
+// remove drops an entry from the table, without recording a deletion.
 func (t *Table) remove(n name) {
 	if old := t.entries[n]; old != nil {
 		delete(t.entries, n)
@@ -140,10 +156,12 @@ func (t *Table) remove(n name) {
 	}
 }
 
-// forget removes the older half of the recorded deletions, but none of the last change.
+// forget removes the older half of the recorded deletions. It keeps all deletions of the last change.
 func (t *Table) forget() {
 	deleted := t.collect(func(e *Entry) bool { return e.Deleted && e.Revision < t.revision })
-	slices.SortFunc(deleted, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareEntries(a, b)) })
+	slices.SortFunc(deleted, func(a, b Entry) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareEntries(a, b))
+	})
 	for _, e := range deleted[:min(len(deleted), t.deletions-maxDeletions/2)] {
 		t.remove(e.name())
 		t.forgotten = max(t.forgotten, e.Revision)
@@ -161,16 +179,19 @@ func (t *Table) collect(keep func(*Entry) bool) []Entry {
 	return list
 }
 
-// Update brings a copy of a table up to date.
+// Update holds the entries that bring a copy of a table up to date.
 type Update struct {
-	Source    string  `json:"source,omitempty"`
-	Revision  int64   `json:"revision"`
-	Forgotten int64   `json:"forgotten,omitempty"` // see Table
-	Whole     bool    `json:"whole,omitempty"`     // Entries are all entries, not only the changed ones
-	Entries   []Entry `json:"entries,omitempty"`
+	Source   string `json:"source,omitempty"`
+	Revision int64  `json:"revision"`
+	// Forgotten is the revision up to which the table may have dropped recorded deletions.
+	Forgotten int64 `json:"forgotten,omitempty"`
+	// Whole is true if Entries holds all entries of the table, and not only the changed entries.
+	Whole   bool    `json:"whole,omitempty"`
+	Entries []Entry `json:"entries,omitempty"`
 }
 
-// Since returns the update for a copy that has a revision; with 0 the whole table. It has no Source.
+// Since returns the update for a copy that is at the given revision. With revision 0, the update holds the whole table.
+// The caller has to set Source.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
 	if u.Whole {
@@ -181,7 +202,7 @@ func (t *Table) Since(revision int64) Update {
 	return u
 }
 
-// check returns an error if no table can have produced the update.
+// check returns an error if the update is invalid, so that no table can have produced it.
 func (u *Update) check() error {
 	if u.Revision < 0 || u.Revision > math.MaxInt64/2 {
 		return errors.New("the revision of the metadata is invalid")
@@ -194,7 +215,7 @@ func (u *Update) check() error {
 	return nil
 }
 
-// update applies an update to a copy.
+// update applies an update to t, which is a copy of another table.
 func (t *Table) update(u *Update) {
 	if u.Whole {
 		*t = Table{}
@@ -231,7 +252,8 @@ func (t *Table) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// checkedEntry ends the decoding at the first invalid entry. Millions of empty ones would need far more memory than their text.
+// checkedEntry is an Entry that is checked while it is decoded, so that decoding stops at the first invalid entry.
+// Otherwise millions of empty entries would need far more memory than their JSON text.
 type checkedEntry Entry
 
 // UnmarshalJSON implements json.Unmarshaler.

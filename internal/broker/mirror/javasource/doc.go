@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package javasource reads the commit log of a Java broker for a mirror: RocketMQ 4.9 and 5 with master and slave, DLedger or controllers.
+// Package javasource reads the commit log of a Java broker for a mirror. It supports RocketMQ 4.9 and 5, with master
+// and slave, with DLedger, or with controllers.
 //
-// It uses admin requests at the broker's main port, which change nothing. At the replication port, the master would count the mirror as a slave.
+// The package sends only admin requests that change nothing, to the broker's main port. It does not use the replication
+// port, because there the master would count the mirror as a slave.
 //
-//	range.go    which part of the log is confirmed
-//	window.go   how the bytes of the log are fetched
-//	padding.go  how a DLedger log becomes an ordinary log
-//	resume.go   where to continue, and whether the history is the same
+//	range.go    finds out which part of the log is confirmed
+//	window.go   fetches the bytes of the log
+//	padding.go  turns a DLedger log into an ordinary log
+//	resume.go   finds where to continue, and checks that both logs have the same history
 //
-// The log is read byte after byte, not queue by queue. So no record can be skipped, and neither the number of queues nor their permissions
-// matter. Memory is a few chunks, whatever the lag. Package state copies the tables, as for the slave of a Java master.
+// The log is read byte after byte, and not queue by queue. So no record can be skipped, and neither the number of
+// queues nor their permissions matter. The reader keeps only a few chunks in memory, however large the lag is. Package
+// state copies the tables, in the same way as for the slave of a Java master.
 package javasource
