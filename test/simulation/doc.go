@@ -8,7 +8,8 @@
 // processes and machines fail at any moment. A history is determined by its seed. Package cluster runs whole servers instead, and so tries
 // far fewer histories in the same time.
 //
-//	go test ./test/simulation                        some seconds of histories
-//	make simulation                                  some minutes, with new seeds
-//	go test ./test/simulation -run History -seed 17 -v   prints one history
+//	go test ./test/simulation                                   3,000 histories
+//	go test ./test/simulation -tags testall                     12,000 histories
+//	make simulation                                             some minutes, with new seeds
+//	go test ./test/simulation -run 'TestHistories$' -seed 17 -v prints one history
 package simulation

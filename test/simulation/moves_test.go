@@ -230,7 +230,7 @@ func runMoves(seed uint64, m mistake, trace *strings.Builder) (broken string) {
 
 func TestHistoriesWithMoves(t *testing.T) {
 	t.Parallel()
-	runHistories(t, runMoves, testrun.Cases(2_000, 30_000))
+	runHistories(t, runMoves, 1, testrun.Cases(quickHistoriesWithMoves, quickHistoriesWithMoves))
 }
 
 func TestMistakesOfMovesAreFound(t *testing.T) {

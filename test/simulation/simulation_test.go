@@ -50,16 +50,22 @@ func run(seed uint64, m mistake, trace *strings.Builder) (broken string) {
 	return ""
 }
 
+// The numbers of histories without the build tag testall. The tests with that tag continue with the next seeds.
+const (
+	quickHistories          = 2_500
+	quickHistoriesWithMoves = 500
+)
+
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	runHistories(t, run, testrun.Cases(10_000, 100_000))
+	runHistories(t, run, 1, testrun.Cases(quickHistories, quickHistories))
 }
 
 // history is run or runMoves.
 type history func(seed uint64, m mistake, trace *strings.Builder) (broken string)
 
-// runHistories runs a number of histories, or those that the flags choose.
-func runHistories(t *testing.T, run history, count int) {
+// runHistories runs count histories from the seed first on, or the histories that the flags choose.
+func runHistories(t *testing.T, run history, first uint64, count int) {
 	if *seed != 0 {
 		var trace strings.Builder
 		broken := run(*seed, mistake{}, &trace)
@@ -69,7 +75,7 @@ func runHistories(t *testing.T, run history, count int) {
 		}
 		return
 	}
-	first, most := uint64(1), uint64(count)
+	most := uint64(count)
 	end := time.Now().Add(time.Hour)
 	if *duration > 0 {
 		first, most, end = uint64(time.Now().UnixNano()), 1<<62, time.Now().Add(*duration)
@@ -85,7 +91,7 @@ func runHistories(t *testing.T, run history, count int) {
 					return
 				}
 				if broken := run(first+n, mistake{}, nil); broken != "" {
-					t.Errorf("history %d: %s\nprint it with: go test ./test/simulation -run '%s$' -v -seed %d", first+n, broken, t.Name(), first+n)
+					t.Errorf("history %d: %s\nprint it with: go test -tags testall ./test/simulation -run '%s$' -v -seed %d", first+n, broken, t.Name(), first+n)
 				}
 			}
 		})

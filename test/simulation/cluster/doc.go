@@ -22,7 +22,8 @@
 // A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again. A failed run prints its
 // history, and saves the logs of all servers and clients in a file.
 //
-//	go test ./test/simulation/cluster                                     fixed seeds
+//	go test ./test/simulation/cluster                                     one run, and the tests of the model
+//	go test ./test/simulation/cluster -tags testall                       also the fixed seeds and the scenarios
 //	make simulation                                                       new seeds
 //	go test ./test/simulation/cluster -run Seeds -seed 17 -count 5        one seed, five times
 //	go test ./test/simulation/cluster -run Seeds -seeds 9 -with pop,kill  random seeds with these features

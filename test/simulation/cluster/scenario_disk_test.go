@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
+//go:build testall
+
 package cluster
 
 import (
@@ -11,15 +13,12 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
-	"github.com/goddard-mq/goddard/internal/node"
 )
-
-var _ = register(feature{name: "http", configure: func(s *server, c *node.Config) { c.HTTP = s.Host + ":8080" }})
 
 // expectStatus checks the response to a health check. It needs the feature http.
 func (w *world) expectStatus(s *server, path string, want int) {
 	c := http.Client{Transport: &http.Transport{DialContext: w.operator.DialContext, DisableKeepAlives: true}, Timeout: time.Second}
-	resp, err := c.Get("http://" + s.Host + ":8080" + path)
+	resp, err := c.Get("http://" + s.Host + httpPort + path)
 	w.must(err)
 	if _ = resp.Body.Close(); resp.StatusCode != want {
 		w.must(fmt.Errorf("%s of %s has the status %d, want %d", path, s, resp.StatusCode, want))

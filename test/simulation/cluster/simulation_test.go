@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -27,6 +28,20 @@ var (
 	stall     = flag.Duration("stall", 5*time.Minute, "real time that one virtual second may take")
 	always    = flag.Bool("history", false, "print the history of seeds that pass, too")
 )
+
+// mixedFeatures are the shape and the features of TestMixedRun.
+const mixedFeatures = "one-group,normal,pop,ordered,timed,transactions,recreate,kill,power-loss,cut"
+
+// TestMixedRun is the only simulated run without the build tag testall. Three replicas serve the usual kinds of traffic,
+// while a topic is deleted, processes are killed, machines lose power and the network is cut.
+func TestMixedRun(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // more threads mostly spin
+	p, err := newPlan(1, split(mixedFeatures), nil, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.simulate(t)
+}
 
 // TestSeeds runs the seeds that the flags choose.
 func TestSeeds(t *testing.T) {
