@@ -19,7 +19,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -39,7 +38,7 @@ type Server struct {
 	ctx     context.Context // ends when the server stops
 	stop    context.CancelFunc
 
-	opening  sleep.Mutex // held while the broker is closed and opened again
+	opening  vsync.Mutex // held while the broker is closed and opened again
 	reopened time.Time   // when that was done last
 	unopened faultlog.Fault
 

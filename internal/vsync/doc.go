@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package vsync has the locks of package sync in a form that also works in virtual time.
+// Package vsync provides the locks of package sync in a form that also works in virtual time, the simulated clock of
+// testing/synctest.
 //
-// Under testing/synctest, time stands still while a goroutine waits for a sync.Mutex. If the holder is in a call to a simulated disk
-// that is slow or hangs, it never continues. So the packages that use the disk take their locks from here.
+// Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timer, a
+// simulated disk or a simulated network, the test hangs. Code that holds a lock during such a wait therefore uses a
+// lock from this package.
 //
-// In a server, each lock is that of package sync, plus the test of one flag. After UseVirtualTime, waiters block on a sync.Cond, which
-// lets time pass, and get the lock in the order of their calls. A lock in a package variable must be from package sync, because the
-// bubbles of several tests share it. For a lock that is held while a peer responds, see sleep.Mutex.
+// In a server, each lock is the lock of package sync, plus the test of one flag. After a test has called
+// UseVirtualTime, waiting goroutines block on a sync.Cond instead, which lets virtual time pass. They then get the lock
+// in the order of their calls.
+//
+// A lock in a package variable must come from package sync, because the synctest bubbles of several tests share it.
 package vsync

@@ -34,6 +34,22 @@ func (m *Mutex) Unlock() {
 // TryLock takes the lock if it is free, and reports whether it was.
 func (m *Mutex) TryLock() bool { return m.mu.TryLock() }
 
+// QueuedMutex is a Mutex that lets virtual time pass even if UseVirtualTime was not called. It is for the client
+// library, because the tests of applications cannot call UseVirtualTime. Servers use Mutex, which is faster.
+type QueuedMutex struct {
+	mu      sync.Mutex
+	waiters waiters
+}
+
+// Lock blocks until the caller has the lock.
+func (m *QueuedMutex) Lock() { m.waiters.acquire(m.mu.TryLock) }
+
+// Unlock undoes a call of Lock.
+func (m *QueuedMutex) Unlock() {
+	m.mu.Unlock()
+	m.waiters.wake()
+}
+
 // RWMutex is like sync.RWMutex.
 type RWMutex struct {
 	mu      sync.RWMutex

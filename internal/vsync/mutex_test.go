@@ -47,6 +47,34 @@ func TestTimePassesWhileGoroutinesWaitInOrder(t *testing.T) {
 	})
 }
 
+// The test is not parallel, because it changes the flag. Parallel tests start after it has ended.
+func TestTimePassesWhileQueuedMutexIsAwaitedWithoutUseVirtualTime(t *testing.T) {
+	virtualTime = false
+	defer UseVirtualTime()
+	synctest.Test(t, func(t *testing.T) {
+		var m QueuedMutex
+		began := time.Now()
+		m.Lock()
+		time.AfterFunc(time.Hour, m.Unlock)
+		m.Lock()
+		defer m.Unlock()
+		if waited := time.Since(began); waited != time.Hour {
+			t.Errorf("Lock has waited for %v", waited)
+		}
+	})
+}
+
+func TestTryLockFailsWhileMutexIsHeld(t *testing.T) {
+	t.Parallel()
+	var m Mutex
+	if !m.TryLock() {
+		t.Fatal("TryLock has not taken a free lock")
+	}
+	if m.TryLock() {
+		t.Error("TryLock has taken a held lock")
+	}
+}
+
 func TestWritersExcludeAllOthers(t *testing.T) {
 	t.Parallel()
 	var m RWMutex

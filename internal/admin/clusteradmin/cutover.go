@@ -26,6 +26,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -53,7 +54,7 @@ type Cutover struct {
 	undoID    string // see protocol.LeadMirrorHeader
 	token     int64  // the fencing token that Run sends
 
-	saving   sleep.Mutex // guards redirect while groups are promoted
+	saving   vsync.Mutex // guards redirect while groups are promoted
 	redirect protocol.Redirect
 }
 

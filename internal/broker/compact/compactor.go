@@ -18,9 +18,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -70,7 +70,7 @@ type Compactor struct {
 	fault        atomic.Pointer[error] // of the last round
 	removed      atomic.Int64          // messages, by merges
 
-	working sleep.Mutex // held while segments are written or removed
+	working vsync.Mutex // held while segments are written or removed
 	written int64       // bytes of segments since garbage was removed
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -53,7 +52,7 @@ type Master struct {
 	ready   atomic.Bool // its last round has succeeded
 	fresh   freshness
 
-	rounds sleep.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
+	rounds vsync.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
 
 	mu      vsync.Mutex
 	pending map[item]struct{} // to be compared

@@ -19,7 +19,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -56,7 +55,7 @@ type Table struct {
 	leads    atomic.Bool                           // no promotion is pending
 	informed informed
 
-	fencing sleep.Mutex // held until a change of the fence is committed
+	fencing vsync.Mutex // held until a change of the fence is committed
 
 	saving vsync.Mutex
 	saved  *protocol.CutoverState

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -21,7 +21,7 @@ type level struct {
 	n         int // 1 is the lowest
 	scheduler *Scheduler
 	follower  *redelivery.Follower
-	busy      sleep.Mutex // held while messages are delivered or moved
+	busy      vsync.Mutex // held while messages are delivered or moved
 
 	// A message is due at the time in its queue entry. An entry due later than one delay from now was written under another
 	// clock or another table of levels. It and all entries that were in the queue by then are due one delay after it was seen.

@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -44,7 +43,7 @@ type progress struct {
 	dirty   bool
 	batches map[int]batch // that are being delivered, by level
 
-	writing sleep.Mutex // one write of the file at a time
+	writing vsync.Mutex // one write of the file at a time
 }
 
 // openProgress reads the file at path. from is the file that was read: path, its backup, or "" if there is neither.

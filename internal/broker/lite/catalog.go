@@ -4,7 +4,6 @@
 package lite
 
 import (
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -13,7 +12,7 @@ import (
 // catalog lists the lite topics of a master. It is read from the store at its first use, and follows the changes from then on. Each lite topic
 // has a slot in a block of 64, so that a group needs only a few bits for it, and sums are computed again only for the blocks that have changed.
 type catalog struct {
-	reading sleep.Mutex // held while the catalog is filled, slots are freed, or sums are computed
+	reading vsync.Mutex // held while the catalog is filled, slots are freed, or sums are computed
 
 	mu      vsync.Mutex
 	parents map[string]*family // nil until the first use

@@ -13,7 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -79,7 +78,7 @@ type Table struct {
 	pending                        atomic.Int64 // number of pending resets
 	dirty                          atomic.Bool  // the file lacks a change
 
-	writing   sleep.Mutex // held while the file is written, which may wait for the slaves; guards the fields below
+	writing   vsync.Mutex // held while the file is written, which may wait for the slaves; guards the fields below
 	file      *statefile.Table
 	saving    atomic.Pointer[[]*entry] // taken from unsaved, and not on disk yet
 	savingAt  int64                    // logOffset of the write in progress

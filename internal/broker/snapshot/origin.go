@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -23,7 +23,7 @@ func (s *Source) origin() protocol.BackupOrigin {
 
 // storeID is the random id of a store, which is created at its first use.
 type storeID struct {
-	mu    sleep.Mutex
+	mu    vsync.Mutex
 	value string
 	saved bool
 }

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
-	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Copies keeps the archive of a mirror like that of its source. The catalog comes with the log; the objects keep their names.
 type Copies struct {
 	t *Tier
 
-	mu   sleep.Mutex // held while the archive is used
+	mu   vsync.Mutex // held while the archive is used
 	done *catalog    // the archive has exactly its objects
 
 	known   sync.Mutex

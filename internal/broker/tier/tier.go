@@ -17,7 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -68,14 +67,14 @@ type Tier struct {
 	presence presence
 	keeping  atomic.Bool // the last call of Keeps has returned an error
 
-	saving  sleep.Mutex
+	saving  vsync.Mutex
 	file    *statefile.Table // the records of its journal are changes
 	hasFile bool             // guarded by saving
 	noted   bool             // likewise: see noteUseLocked
 
 	// committing is held from the record of a change until the catalog has it. A page or a file of the catalog must contain all changes whose
 	// records were written before.
-	committing sleep.Mutex
+	committing vsync.Mutex
 
 	mu        vsync.Mutex // held while the catalog is replaced
 	uploading string      // the topic whose messages are being uploaded; "" after it was deleted

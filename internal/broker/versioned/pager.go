@@ -6,13 +6,13 @@ package versioned
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Pager divides the names of an unsorted table into pages. It lists and sorts them for the first page of a copy, and keeps the list until a
 // last page. So a copy has all names that existed at its beginning and still exist. Copies may overlap. The zero value is ready for use.
 type Pager struct {
-	mu    sleep.Mutex
+	mu    vsync.Mutex
 	names []string
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -53,7 +52,7 @@ type Gate struct {
 	// directory and finished change under mu. See Directory and Finished.
 	directory, finished atomic.Int64
 
-	asking  sleep.Mutex // held by Require, before mu
+	asking  vsync.Mutex // held by Require, before mu
 	refusal refusal
 
 	mu    vsync.Mutex    // held while the format rises, so that no older peer connects meanwhile

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -41,7 +40,7 @@ type Store struct {
 	changes   atomic.Int64 // see Revision
 	restoring bool         // see Options
 
-	writing sleep.Mutex // held from the decision on an update until it is applied; before mu
+	writing vsync.Mutex // held from the decision on an update until it is applied; before mu
 	file    file
 
 	mu       vsync.RWMutex

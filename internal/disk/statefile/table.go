@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -41,7 +40,7 @@ type TableOptions struct {
 type Table struct {
 	o TableOptions
 
-	saving       sleep.Mutex // held during I/O; before mu
+	saving       vsync.Mutex // held during I/O; before mu
 	snapshot     fingerprint // of the state file
 	appendable   bool        // the files are known to have all changes up to the last Flush
 	staleJournal bool        // Load has ignored the journal

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -62,8 +63,8 @@ type world struct {
 	session  atomic.Pointer[admin.Conn]
 
 	// Order of the locks: moving, faulting, mu.
-	moving   sleep.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy
-	faulting sleep.Mutex // held during a fault, and by whoever else starts or stops a server
+	moving   vsync.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy
+	faulting vsync.Mutex // held during a fault, and by whoever else starts or stops a server
 
 	mu       sync.Mutex
 	members  []*server
