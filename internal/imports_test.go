@@ -37,7 +37,7 @@ const roles = "console/...,proxy/...,listener/...,broker/...,controller/...,name
 var layers = []string{
 	"cmd/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
 	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...",
-	"budget/metered,budget/usage", "budget/...", "observe/...", "sleep,vsync",
+	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
 }
 
 // rules forbid imports that the order of the layers allows.

@@ -9,7 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/goddard-mq/goddard/internal/parallel"
 )
 
 // PartialError lists which servers executed a request and which failed. Unwrap returns the errors of the latter.
@@ -52,16 +53,7 @@ const maxParallel = 16
 func Each[S fmt.Stringer, R any](op string, servers []S, f func(S) (R, error)) ([]R, error) {
 	results := make([]R, len(servers))
 	errs := make([]error, len(servers))
-	slots := make(chan struct{}, maxParallel)
-	var wait sync.WaitGroup
-	for i, s := range servers {
-		slots <- struct{}{}
-		wait.Go(func() {
-			defer func() { <-slots }()
-			results[i], errs[i] = f(s)
-		})
-	}
-	wait.Wait()
+	parallel.Each(maxParallel, servers, func(i int, s S) { results[i], errs[i] = f(s) })
 	failure := &PartialError{Op: op}
 	for i, s := range servers {
 		if errs[i] == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -98,7 +99,7 @@ func listGroups(ctx context.Context, c *call, in *groupsQuery) (*groupList, erro
 	list := &groupList{Query: *in}
 	names, list.pageInfo = pageOf(names, in.Page)
 	list.Groups = make([]groupRow, len(names))
-	parallel(len(names), func(i int) {
+	parallel.For(maxParallel, len(names), func(i int) {
 		row := c.groupRow(names[i])
 		if members, err := groupadmin.ReadMembers(ctx, c.admin, c.target, row.Name); someResponded(err) {
 			row.Members = len(members.Clients)

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -266,7 +267,7 @@ func (j *jobs) follow(ctx context.Context, group string) {
 		}
 	}
 	j.mu.Unlock()
-	parallel(len(open), func(i int) {
+	parallel.For(maxParallel, len(open), func(i int) {
 		q := &open[i]
 		result, err := q.followed.Outcome(ctx)
 		if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
@@ -268,7 +269,7 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *messageadmin.St
 	}
 	tracks = slices.DeleteFunc(tracks, func(t messageadmin.Track) bool { return isSystemGroup(t.Group) })
 	p.Groups = make([]trackRow, len(tracks))
-	parallel(len(tracks), func(i int) {
+	parallel.For(maxParallel, len(tracks), func(i int) {
 		p.Groups[i] = trackRow{Group: tracks[i].Group, State: tracks[i].Status}
 		if tracks[i].Status != protocol.StatusDeadLetter {
 			return

@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -170,7 +171,7 @@ func (c *call) searchTopics(ctx context.Context, query messageadmin.KeyQuery, li
 	defer cancel()
 	topics := c.snap.searchOrder()
 	results, searched := make([][]*messageadmin.Stored, len(topics)), atomic.Int64{}
-	parallel(len(topics), func(i int) {
+	parallel.For(maxParallel, len(topics), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}
@@ -186,7 +187,7 @@ func (c *call) searchTopics(ctx context.Context, query messageadmin.KeyQuery, li
 
 // setDelivery sets what messages wait for that are stored to be delivered later.
 func (c *call) setDelivery(ctx context.Context, rows []messageRow) {
-	parallel(len(rows), func(i int) {
+	parallel.For(maxParallel, len(rows), func(i int) {
 		if rows[i].For != "" {
 			rows[i].Delivery = c.waitOf(ctx, &rows[i]).For
 		}
@@ -320,7 +321,7 @@ func newest[T any](ctx context.Context, a *admin.Conn, spans []topicadmin.QueueS
 			// Stop between two milliseconds, so that the next page neither repeats nor misses messages.
 			return found, read, time.UnixMilli(unread + 1), nil
 		}
-		parallelUpTo(searchQueues, len(empty), func(i int) { fill(empty[i]) })
+		parallel.For(searchQueues, len(empty), func(i int) { fill(empty[i]) })
 		size = min(2*size, 4096)
 		for _, i := range empty {
 			if queues[i].err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -83,7 +84,7 @@ func (p *resetPage) setTimes(ctx context.Context, c *call, changes []groupadmin.
 		}
 	}
 	times := make([]time.Time, len(ends))
-	parallel(len(ends), func(i int) {
+	parallel.For(maxParallel, len(ends), func(i int) {
 		for m, err := range messageadmin.Messages(ctx, c.admin, ends[i]) {
 			if err == nil {
 				times[i] = m.StoredAt()

@@ -22,6 +22,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// maxParallel is the number of requests to the cluster that one operation sends at the same time.
+const maxParallel = 16
+
 // operation is a request of the API.
 type operation struct {
 	method, path string // the path below /api/v1; {name} is a parameter

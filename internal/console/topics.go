@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -69,7 +70,7 @@ func listTopics(ctx context.Context, c *call, in *topicsQuery) (*topicList, erro
 	list := &topicList{Query: *in}
 	names, list.pageInfo = pageOf(names, in.Page)
 	list.Topics = make([]topicRow, len(names))
-	parallel(len(names), func(i int) {
+	parallel.For(maxParallel, len(names), func(i int) {
 		row := topicRow{Name: names[i], Kind: in.Kind, Groups: s.TopicGroups[names[i]]}
 		row.Rate, row.Rated = s.TopicRate[names[i]]
 		queues, err := topicadmin.TopicStats(ctx, c.admin, c.target, names[i])
@@ -194,7 +195,7 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 	}
 	groups = slices.DeleteFunc(groups, isSystemGroup)
 	p.Consumers = make([]topicGroup, len(groups))
-	parallel(len(groups), func(i int) {
+	parallel.For(maxParallel, len(groups), func(i int) {
 		p.Consumers[i].Name = groups[i]
 		stats, _ := groupadmin.ConsumeStats(ctx, c.admin, c.target, groups[i], in.Topic)
 		if stats != nil {
@@ -251,7 +252,7 @@ func (c *call) storedSince(ctx context.Context, queues map[protocol.MessageQueue
 	}
 	var n atomic.Int64
 	errs := make([]error, len(spans))
-	parallel(len(spans), func(i int) {
+	parallel.For(maxParallel, len(spans), func(i int) {
 		var part []topicadmin.QueueSpan
 		if part, errs[i] = messageadmin.Narrow(ctx, c.admin, &groupadmin.DeadLetters{Spans: spans[i : i+1]}, &messageadmin.Selection{Since: since}); errs[i] == nil {
 			n.Add(part[0].Count())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -68,7 +69,7 @@ func listTransactions(ctx context.Context, c *call, in *transactionsQuery) (*tra
 	}
 	ctx, cancel := context.WithTimeout(ctx, keysTime)
 	defer cancel()
-	parallel(len(list.Transactions), func(i int) {
+	parallel.For(maxParallel, len(list.Transactions), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}

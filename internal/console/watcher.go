@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -478,7 +479,7 @@ func (w *clusterWatch) otherTopics(ctx context.Context, a *admin.Conn, s *snapsh
 	}
 	began, asked := time.Now(), atomic.Int64{}
 	results := make([]map[protocol.MessageQueue]protocol.TopicOffset, len(others))
-	parallel(len(others), func(i int) {
+	parallel.For(maxParallel, len(others), func(i int) {
 		if time.Since(began) > othersTime {
 			return
 		}
@@ -500,7 +501,7 @@ const lateGroups = 20
 
 func (w *clusterWatch) delays(ctx context.Context, a *admin.Conn, s *snapshot) {
 	late := s.behind(lateGroups)
-	parallel(len(late), func(i int) {
+	parallel.For(maxParallel, len(late), func(i int) {
 		s.Groups[late[i]].Behind = delayOf(ctx, a, admin.Target{Cluster: s.Cluster}, late[i], s.Groups[late[i]].Topics)
 	})
 }
@@ -558,7 +559,7 @@ func (w *clusterWatch) deadLetters(ctx context.Context, a *admin.Conn, s *snapsh
 		addrs[b.Name] = b.Addr
 	}
 	spans := make([][]topicadmin.QueueSpan, len(groups))
-	parallel(len(groups), func(i int) {
+	parallel.For(maxParallel, len(groups), func(i int) {
 		queues, _ := topicadmin.TopicStats(ctx, a, admin.Target{Cluster: s.Cluster}, protocol.DeadLetterTopic(groups[i]))
 		for q, o := range queues {
 			spans[i] = append(spans[i], topicadmin.QueueSpan{Broker: admin.Broker{Name: q.BrokerName, Addr: addrs[q.BrokerName]}, Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})

@@ -10,9 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
-	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -55,17 +54,13 @@ const parallelQuestions = 8
 func AskEach(ctx context.Context, topics []string, ask func(ctx context.Context, topic string) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var taken atomic.Int64
-	var workers sync.WaitGroup
-	for range parallelQuestions {
-		workers.Go(func() {
-			for n := taken.Add(1); n <= int64(len(topics)) && ctx.Err() == nil; n = taken.Add(1) {
-				if err := ask(ctx, topics[n-1]); err != nil {
-					cancel(err)
-				}
-			}
-		})
-	}
-	workers.Wait()
+	parallel.Each(parallelQuestions, topics, func(_ int, topic string) {
+		if ctx.Err() != nil {
+			return
+		}
+		if err := ask(ctx, topic); err != nil {
+			cancel(err)
+		}
+	})
 	return context.Cause(ctx)
 }
