@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 )
 
 const noMemory = "the server's memory for messages is in use: try again later, or give the server more with --memory"
@@ -30,6 +31,8 @@ type Peer struct {
 	Progress func() (moved uint64, awaited bool)
 	// Close closes the connection of a stalled peer. It is called at most once, and must not block. It is required with Progress.
 	Close func(reason error)
+	// Overdraft is used by Reservation.GrowOrOverdraw. If it is nil, that method only waits for free memory.
+	Overdraft Overdraft
 }
 
 // owner is a user, or an account without a user.
@@ -44,7 +47,9 @@ type owner struct {
 
 // Account holds the memory of one connection. It is safe for concurrent use.
 type Account struct {
-	budget *Budget
+	budget    *Budget
+	overdrawn atomic.Bool // a reservation of this account has taken peer.Overdraft
+	closing   atomic.Bool // BeginClose was called
 
 	// Guarded by budget.mu.
 	peer     Peer
@@ -98,11 +103,13 @@ func (a *Account) setOwnerLocked(user string) {
 	users := a.budget.users
 	a.owner.held -= a.held
 	if a.owner != &a.self {
-		if a.owner.accounts--; a.owner.accounts == 0 {
+		a.owner.accounts--
+		if a.owner.accounts == 0 {
 			delete(users, a.owner.user)
 		}
 	}
-	if a.owner = &a.self; user != "" {
+	a.owner = &a.self
+	if user != "" {
 		if users[user] == nil {
 			users[user] = &owner{user: user}
 		}
@@ -182,7 +189,8 @@ func (a *Account) Charge(n int) {
 	if a.closed {
 		return
 	}
-	if a.addLocked(int64(n)); b.used > b.capacity {
+	a.addLocked(int64(n))
+	if b.used > b.capacity {
 		b.noteShortageLocked(nil)
 	}
 }
@@ -213,6 +221,7 @@ func (a *Account) Close() {
 	if a == nil {
 		return
 	}
+	a.BeginClose()
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -232,19 +241,23 @@ func (a *Account) addLocked(n int64) {
 	}
 	b := a.budget
 	if a.held == 0 {
-		a.index, b.holders = len(b.holders), append(b.holders, a)
+		a.index = len(b.holders)
+		b.holders = append(b.holders, a)
 	}
 	if a.held <= SmallBytes {
 		b.small -= a.held
 	}
-	if a.held += n; a.held <= SmallBytes {
+	a.held += n
+	if a.held <= SmallBytes {
 		b.small += a.held
 	}
 	a.owner.held += n
 	b.used += n
 	if a.held == 0 {
 		last := len(b.holders) - 1
-		b.holders[a.index], b.holders[last].index = b.holders[last], a.index
-		b.holders[last], b.holders = nil, b.holders[:last]
+		b.holders[last].index = a.index
+		b.holders[a.index] = b.holders[last]
+		b.holders[last] = nil
+		b.holders = b.holders[:last]
 	}
 }

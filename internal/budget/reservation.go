@@ -3,20 +3,24 @@
 
 package budget
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
-// Reservation is the memory of one request or response, which grows with each message and is released at once. Only one goroutine at a time
-// may use it. The zero value has no limit.
+// Reservation is the memory of one request or response. It grows step by step, for example with each message, and is
+// released as a whole. Only one goroutine at a time may use it. The zero value has no limit.
 type Reservation struct {
-	account *Account
-	held    int // of the account
-	used    int // of held
-	missing int
-	most    int // limit of used; 0: none
-	waiter  *waiter
+	account   *Account
+	held      int     // bytes that the account holds for this reservation
+	used      int     // the part of held that callers have asked for; the rest is reserved ahead
+	missing   int     // the argument of the last Grow if that call failed, otherwise 0
+	most      int     // the upper limit of used, or 0 for no limit
+	waiter    *waiter // the wait that Notify has started, or nil
+	overdrawn bool    // this reservation has taken the Overdraft of its account
 }
 
-// Reservation returns an empty reservation.
+// Reservation returns an empty reservation, which the caller must release.
 func (a *Account) Reservation() Reservation { return Reservation{account: a} }
 
 // Account returns the account of the reservation, which may be nil.
@@ -27,7 +31,8 @@ func (r *Reservation) Account() *Account {
 	return r.account
 }
 
-// Grow adds n bytes if that needs no wait, and reports whether it did.
+// Grow adds n bytes if that needs no wait, and reports whether it did. It may reserve up to SmallBytes ahead, so that
+// a read of many small messages rarely locks the budget.
 func (r *Reservation) Grow(n int) bool {
 	if r == nil {
 		return true
@@ -41,36 +46,73 @@ func (r *Reservation) Grow(n int) bool {
 	}
 	r.endWait()
 	if lack := r.used + n - r.held; lack > 0 {
-		// Reserving ahead saves a read of many small messages most of the locking.
-		got := r.account.tryBetween(lack, max(lack, min(4*r.used, SmallBytes)))
+		ahead := min(4*r.used, SmallBytes)
+		got := r.account.tryBetween(lack, max(lack, ahead))
 		if got == 0 {
 			r.missing = n
 			return false
 		}
 		r.held += got
 	}
-	r.used, r.missing = r.used+n, 0
+	r.used += n
+	r.missing = 0
 	return true
 }
 
-// GrowControl is Grow with the rules of Account.TryControl.
-func (r *Reservation) GrowControl(n int) bool {
-	if r == nil {
-		return true
-	}
-	if !r.account.TryControl(n) {
+// GrowExact reserves exactly n more bytes if that needs no wait, and reports whether it did.
+func (r *Reservation) GrowExact(n int) bool {
+	if !r.Account().TryReserve(n) {
 		return false
 	}
-	r.held, r.used, r.missing = r.held+n, r.used+n, 0
+	r.add(n)
 	return true
 }
 
-// GrowUrgent is Grow, and then GrowControl if the peer has taken what it was sent before. So a peer that stops reading cannot fill the reserve.
-func (r *Reservation) GrowUrgent(n int) bool {
-	return r.Grow(n) || r.account.Held() <= SmallBytes && r.GrowControl(n)
+// GrowControl is like GrowExact, but follows the rules of Account.TryControl: it may use the reserve of the budget.
+func (r *Reservation) GrowControl(n int) bool {
+	if !r.Account().TryControl(n) {
+		return false
+	}
+	r.add(n)
+	return true
 }
 
-// GrowOrWait adds n bytes. If it has to Wait, it waits for the bytes that were added before, too. After an error the reservation is empty.
+// add records n bytes that the account has just granted.
+func (r *Reservation) add(n int) {
+	if r == nil {
+		return
+	}
+	r.held += n
+	r.used += n
+	r.missing = 0
+}
+
+// GrowUrgent tries Grow first. If that fails, it tries GrowControl, but only if the account holds at most SmallBytes.
+// A peer that has stopped reading its responses therefore cannot fill the reserve.
+func (r *Reservation) GrowUrgent(n int) bool {
+	if r.Grow(n) {
+		return true
+	}
+	return r.account.Held() <= SmallBytes && r.GrowControl(n)
+}
+
+// GrowBefore reserves exactly n more bytes, and waits for them until the deadline or the end of ctx. The reservation
+// keeps its bytes during the wait, so it should be empty. The error wraps ErrNoMemory.
+func (r *Reservation) GrowBefore(ctx context.Context, n int, deadline time.Time) error {
+	if r.GrowExact(n) {
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	if err := r.account.Reserve(ctx, n); err != nil {
+		return err
+	}
+	r.add(n)
+	return nil
+}
+
+// GrowOrWait adds n bytes. If they are not free, it releases the reservation, and waits for the old and the new bytes
+// together. After an error the reservation is empty.
 func (r *Reservation) GrowOrWait(ctx context.Context, n int) error {
 	if r.Grow(n) {
 		return nil
@@ -83,10 +125,19 @@ func (r *Reservation) GrowOrWait(ctx context.Context, n int) error {
 	return err
 }
 
+// Set changes the size of the reservation to n bytes that are in memory already. It never waits, and may exceed all
+// limits. r must not be nil.
+func (r *Reservation) Set(n int) {
+	r.account.Charge(max(n-r.held, 0))
+	r.account.Release(max(r.held-n, 0))
+	r.held = n
+	r.used = n
+}
+
 // SetMost makes Grow fail above a total number of bytes; 0 means no such limit. r must not be nil.
 func (r *Reservation) SetMost(bytes int) { r.most = bytes }
 
-// Used returns the bytes that Grow has added.
+// Used returns the size of the reservation, without the bytes that are reserved ahead.
 func (r *Reservation) Used() int {
 	if r == nil {
 		return 0
@@ -101,7 +152,7 @@ func (r *Reservation) Shrink(n int) {
 	}
 }
 
-// Missing returns the argument of the last Grow if that has failed, otherwise 0.
+// Missing returns the argument of the last Grow if that call failed, otherwise 0.
 func (r *Reservation) Missing() int {
 	if r == nil {
 		return 0
@@ -122,24 +173,28 @@ func (r *Reservation) Wait(ctx context.Context, n int) error {
 	return err
 }
 
-// Notify is Wait for the Missing bytes without blocking: ready is called on a new goroutine when they are reserved or the account is closed,
-// perhaps before Notify returns or after Release. If the reservation is Waiting, it keeps its place and its first function.
+// Notify starts a wait for the Missing bytes, and returns at once. ready is called on a new goroutine when the bytes
+// are reserved or the account is closed. That can happen before Notify returns, or after Release. If the reservation is
+// already Waiting, it keeps its place in the queue and its first function.
 func (r *Reservation) Notify(ready func()) {
-	if n := r.Missing(); n > 0 && r.account != nil && !r.Waiting() {
-		if r.endWait(); r.held >= n { // granted after Grow had failed
-			r.used = 0
-			go ready()
-			return
-		}
-		r.Release()
-		r.missing = n
-		stored := make(chan struct{}) // ready may use r
-		r.waiter = r.account.enqueue(n, func() {
-			<-stored
-			ready()
-		})
-		close(stored)
+	n := r.Missing()
+	if n <= 0 || r.account == nil || r.Waiting() {
+		return
 	}
+	r.endWait()
+	if r.held >= n { // an earlier wait got the bytes after Grow had failed
+		r.used = 0
+		go ready()
+		return
+	}
+	r.Release()
+	r.missing = n
+	stored := make(chan struct{}) // delays ready, which may use r, until r.waiter is set
+	r.waiter = r.account.enqueue(n, func() {
+		<-stored
+		ready()
+	})
+	close(stored)
 }
 
 // Waiting reports whether the wait of Notify continues.
@@ -155,24 +210,35 @@ func (r *Reservation) endWait() {
 
 // Take moves the bytes of another reservation of the same account to r.
 func (r *Reservation) Take(from *Reservation) {
-	if r.Account() != nil {
-		r.held, r.used = r.held+from.held, r.used+from.used
-		from.held, from.used = 0, 0
+	if r.Account() == nil {
+		return
 	}
+	r.held += from.held
+	r.used += from.used
+	from.held = 0
+	from.used = 0
 }
 
-// Release returns all bytes and ends a wait. The reservation can be used again.
+// Release returns all bytes to the budget, and ends a wait or an overdraft. The reservation can be used again.
 func (r *Reservation) Release() {
-	if r != nil {
-		r.endWait()
-		r.account.Release(r.held)
-		r.held, r.used, r.missing = 0, 0, 0
+	if r == nil {
+		return
+	}
+	r.endWait()
+	r.account.Release(r.held)
+	r.held = 0
+	r.used = 0
+	r.missing = 0
+	if r.overdrawn {
+		r.overdrawn = false
+		r.account.endOverdraft()
 	}
 }
 
 type contextKey struct{}
 
-// NewContext returns a context for a call in this process that returns messages. The callee adds their bytes to r, and the caller releases r.
+// NewContext returns a context that carries r, for a call within this process that returns messages. The callee adds
+// the bytes of the messages to r, and the caller releases r.
 func NewContext(ctx context.Context, r *Reservation) context.Context {
 	return context.WithValue(ctx, contextKey{}, r)
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 )
 
@@ -32,7 +33,7 @@ func (o *operation) reads() *operation {
 type meteredWriter struct {
 	http.ResponseWriter
 	conn   *metered.Conn
-	memory metered.Hold
+	memory budget.Reservation
 	kept   int // bytes that stay reserved during writes, because the operation goes on reading messages
 }
 
@@ -40,7 +41,7 @@ type meteredWriter struct {
 func withinBudget(serve func(*meteredWriter, *http.Request)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := metered.FromContext(r.Context())
-		m := &meteredWriter{ResponseWriter: w, conn: conn, memory: conn.Hold()}
+		m := &meteredWriter{ResponseWriter: w, conn: conn, memory: conn.Reservation()}
 		defer m.memory.Release()
 		serve(m, r)
 	})
@@ -57,7 +58,7 @@ func (w *meteredWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // reserve waits for memory.
 func (c *call) reserve(ctx context.Context, bytes int) error {
-	if c.memory.Wait(ctx, bytes, time.Now().Add(memoryWait)) != nil {
+	if c.memory.GrowBefore(ctx, bytes, time.Now().Add(memoryWait)) != nil {
 		return refused(http.StatusTooManyRequests, "the server's memory for messages is in use: try again later, or give the server more with --memory")
 	}
 	return nil
@@ -74,7 +75,7 @@ func (c *call) decodeWithinBudget(w *meteredWriter, r *http.Request, o *operatio
 		body = o.maxBody
 	}
 	need := o.memory + bodyCopies*int(body)
-	if control := o.memory == 0 && o.maxBody == maxPlainBody; !control || !c.memory.TryControl(need) {
+	if control := o.memory == 0 && o.maxBody == maxPlainBody; !control || !c.memory.GrowControl(need) {
 		if err := c.reserve(r.Context(), need); err != nil {
 			return nil, err
 		}

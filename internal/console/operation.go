@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
-	"github.com/goddard-mq/goddard/internal/budget/metered"
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -113,14 +113,14 @@ type written interface {
 type call struct {
 	*Console
 	user     user
-	session  string         // secret of the session; "" if the request has a password
-	addr     netip.Addr     // of the client
-	remote   netip.AddrPort // addr without the shortening of IPv6
-	snap     *snapshot      // state of the selected cluster
-	target   admin.Target   // the selected cluster
-	clusters []string       // all clusters
-	fault    error          // why the name servers have not listed the clusters
-	memory   *metered.Hold  // of the request
+	session  string              // secret of the session; "" if the request has a password
+	addr     netip.Addr          // of the client
+	remote   netip.AddrPort      // addr without the shortening of IPv6
+	snap     *snapshot           // state of the selected cluster
+	target   admin.Target        // the selected cluster
+	clusters []string            // all clusters
+	fault    error               // why the name servers have not listed the clusters
+	memory   *budget.Reservation // of the request
 	zone     *time.Location
 	lang     string
 	forPage  bool     // the result is shown as a page, and is no response of the API

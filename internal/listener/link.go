@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -30,7 +31,7 @@ type link struct {
 
 type waitingRequest struct {
 	*remoting.Exchange
-	bytes int // in the account of the connection
+	memory budget.Reservation // for the copy of the request
 }
 
 const (
@@ -45,11 +46,11 @@ const (
 func (l *link) serve(x *remoting.Exchange) {
 	p := l.peer.Load()
 	if !p.usable() {
-		w := waitingRequest{diverted(x, x.Divert), x.Request.Size() + exchangeSize}
-		account := x.Conn.Account()
+		w := waitingRequest{diverted(x, x.Divert), x.Conn.Account().Reservation()}
+		size := x.Request.Size() + exchangeSize
 		if x.Large { // the copy replaces the read buffer
-			account.Charge(w.bytes)
-		} else if !account.TryReserve(w.bytes) {
+			w.memory.Set(size)
+		} else if !w.memory.GrowExact(size) {
 			x.ReplyTo().Queue(router.RefusalOf(router.ErrNoMemory))
 			return
 		}
@@ -57,7 +58,7 @@ func (l *link) serve(x *remoting.Exchange) {
 		if p = l.connectFor(w); p == nil {
 			return
 		}
-		account.Release(w.bytes)
+		w.memory.Release()
 	}
 	p.serve(x)
 }
@@ -91,7 +92,8 @@ func (l *link) connect(withPresence bool) {
 	}
 	for waiting := l.takeWaiting(p); len(waiting) > 0; waiting = l.takeWaiting(p) {
 		for _, w := range waiting {
-			switch s.conn.Account().Release(w.bytes); {
+			w.memory.Release()
+			switch {
 			case err != nil:
 				w.ReplyTo().Queue(router.RefusalOf(s.server.unavailable("listener %s cannot reach %s: %v", s.listener.cfg.Name, cmp.Or(l.name, "a name server"), err)))
 			case !w.Request.IsOneway() && (s.conn.Closed() || time.Since(w.Arrived) > dialTimeout):

@@ -66,11 +66,11 @@ func (p *peer) forward(x *remoting.Exchange) {
 			return
 		}
 	}
-	bytes, ok := s.reserveCopy(x)
+	memory, ok := s.reserveCopy(x)
 	if !ok {
 		return
 	}
-	defer s.conn.Account().Release(bytes) // the connection counts the request from now on
+	defer memory.Release() // the connection counts the request from now on
 	if !p.identified.Swap(true) {
 		s.identify(req)
 	}

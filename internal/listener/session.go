@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -132,15 +133,16 @@ func (s *session) close() {
 const maxUnanswered = 100_000
 
 // reserveCopy reserves the memory for a copy of a request in the account of the connection, or refuses the request.
-func (s *session) reserveCopy(x *remoting.Exchange) (bytes int, ok bool) {
+func (s *session) reserveCopy(x *remoting.Exchange) (memory budget.Reservation, ok bool) {
 	if s.conn.Unanswered() > maxUnanswered {
 		x.ReplyTo().Queue(router.RefusalOf(s.server.unavailable("more than %d requests of this connection wait for a response: send fewer at a time", maxUnanswered)))
-		return 0, false
+		return memory, false
 	}
-	if bytes, ok = x.ReserveCopy(); !ok {
+	memory, ok = x.ReserveCopy()
+	if !ok {
 		x.ReplyTo().Queue(router.RefusalOf(router.ErrNoMemory))
 	}
-	return bytes, ok
+	return memory, ok
 }
 
 // unavailable returns the error for a request that no broker has executed. Producers repeat such a send at another group.

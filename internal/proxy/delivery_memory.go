@@ -12,7 +12,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/goddard-mq/goddard/internal/budget/metered"
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -30,11 +30,11 @@ func endResponse(ctx context.Context, out *outlet.Response, messages int) {
 }
 
 // incomingWithin is newIncoming, but first reserves the memory of a decompressed body. That memory is nil for other bodies.
-func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) (*incoming, *metered.Hold, error) {
+func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) (*incoming, *budget.Reservation, error) {
 	if r.SysFlag&message.FlagCompressed == 0 {
 		return newIncoming(topic, r), nil, nil
 	}
-	memory := new(connectionOf(ctx).Hold())
+	memory := new(connectionOf(ctx).Reservation())
 	var plain []byte
 	var damage error
 	err := memory.Expand(ctx, len(r.Body), message.DefaultMaxDecompressed, func(limit int) (int, bool) {

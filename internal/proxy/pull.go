@@ -15,6 +15,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -109,7 +110,7 @@ func (s *service) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest)
 // PullMessage answers with a status, the messages, and the offset for the next pull if the broker has named one.
 func (s *service) PullMessage(req *pb.PullMessageRequest, stream grpc.ServerStreamingServer[pb.PullMessageResponse]) error {
 	ctx := stream.Context()
-	memory := new(connectionOf(ctx).Hold())
+	memory := new(connectionOf(ctx).Reservation())
 	records, next, err := s.pull(ctx, req, memory)
 	out := outlet.Begin(stream, connectionOf(ctx).Conn, memory)
 	defer endResponse(ctx, out, len(records))
@@ -130,9 +131,9 @@ func (s *service) PullMessage(req *pb.PullMessageRequest, stream grpc.ServerStre
 
 // pullWithin makes a pull whose messages are in memory afterwards. A broker returns the first message whatever its size, so the first request
 // reserves for the largest. The second request waits, and reserves nothing: a pull leases nothing, so messages without room are dropped.
-func pullWithin(ctx context.Context, b *remote, h protocol.PullRequest, memory *metered.Hold) (*remoting.Command, error) {
+func pullWithin(ctx context.Context, b *remote, h protocol.PullRequest, memory *budget.Reservation) (*remoting.Command, error) {
 	until := time.Now().Add(millis(h.SuspendTimeout))
-	if err := memory.Wait(ctx, int(h.MaxBytes), until); err != nil {
+	if err := memory.GrowBefore(ctx, int(h.MaxBytes), until); err != nil {
 		return nil, noMemory(err)
 	}
 	first := h
@@ -148,14 +149,14 @@ func pullWithin(ctx context.Context, b *remote, h protocol.PullRequest, memory *
 	}
 	h.MaxBytes = metered.IdleAllowance
 	resp, err = b.callWithin(ctx, millis(h.SuspendTimeout)+brokerTimeout, &remoting.Command{Code: protocol.PullMessage, Header: &h})
-	if err == nil && !memory.Try(len(resp.Body)) {
+	if err == nil && !memory.GrowExact(len(resp.Body)) {
 		return nil, errNoMessage
 	}
 	return resp, err
 }
 
 // pull returns messages and the next offset, which is -1 if it is not known.
-func (s *service) pull(call context.Context, req *pb.PullMessageRequest, memory *metered.Hold) (records []message.Record, next int64, err error) {
+func (s *service) pull(call context.Context, req *pb.PullMessageRequest, memory *budget.Reservation) (records []message.Record, next int64, err error) {
 	h, tags, err := s.checkPull(call, req)
 	if err != nil {
 		return nil, -1, err

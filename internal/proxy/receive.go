@@ -51,7 +51,7 @@ func (s *service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream grpc.Serv
 	if err != nil && req.AutoRenew && !errors.Is(err, errNoMessage) { // the Go client repeats a failed receive after 20 ms
 		sleep.For(ctx, s.cfg.Timings.ErrorPause-time.Since(began))
 	}
-	out := outlet.Begin(stream, connectionOf(ctx).Conn, &memory.Hold)
+	out := outlet.Begin(stream, connectionOf(ctx).Conn, &memory.Reservation)
 	defer endResponse(ctx, out, len(taken))
 
 	status := statusOf(err)

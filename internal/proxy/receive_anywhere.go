@@ -63,7 +63,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 			}
 			if need = 0; awaited == nil {
 				memory.Release()
-			} else if memory.Bytes() == 0 && !memory.TryReserve(0) {
+			} else if memory.Used() == 0 && !memory.TryReserve(0) {
 				w.popped(awaited, true, nil)
 				v.retry(awaited)
 				awaited, need = nil, metered.IdleAllowance

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -38,19 +39,19 @@ type Lane struct {
 
 // job is a waiting request.
 type job struct {
-	router   *Router
-	route    *route
-	x        *remoting.Exchange
-	conn     uint64 // id of the connection
-	since    time.Time
-	bytes    int
-	reserved int // bytes in the account of the connection
+	router *Router
+	route  *route
+	x      *remoting.Exchange
+	conn   uint64 // id of the connection
+	since  time.Time
+	bytes  int
+	memory budget.Reservation // for the copy of the request
 
 	older, newer *job // in jobQueue
 }
 
 // release returns the memory of a job that was handled, refused or dropped.
-func (j *job) release() { j.x.Conn.Account().Release(j.reserved) }
+func (j *job) release() { j.memory.Release() }
 
 // NewLane returns a lane. It does not have to be closed.
 func NewLane(c LaneConfig) *Lane {
@@ -93,7 +94,7 @@ func (l *Lane) Name() string {
 // submit runs the route's handler with a copy of x, now or later. If the lane is full, the newest request of the connection
 // that has the most waiting is refused. submit returns an error if that is x.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
-	reserved, ok := x.ReserveCopy()
+	memory, ok := x.ReserveCopy()
 	if !ok {
 		return ErrNoMemory
 	}
@@ -109,7 +110,7 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 		}
 	}
 	if !full {
-		l.startLocked(&job{router: r, route: route, x: x.Clone(), conn: x.Conn.ID(), since: time.Now(), bytes: size, reserved: reserved})
+		l.startLocked(&job{router: r, route: route, x: x.Clone(), conn: x.Conn.ID(), since: time.Now(), bytes: size, memory: memory})
 	}
 	l.mu.Unlock()
 	if refused == nil && !full {
@@ -122,7 +123,7 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 		j.x.ReplyTo().Send(answerOf(err))
 	}
 	if full {
-		x.Conn.Account().Release(reserved)
+		memory.Release()
 		return err
 	}
 	return nil

@@ -70,7 +70,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 		if !f.begin(size) {
 			return nil, ErrFollower
 		}
-		reserved, ok := x.ReserveCopy()
+		memory, ok := x.ReserveCopy()
 		if !ok {
 			f.end(size)
 			return nil, router.ErrNoMemory
@@ -78,7 +78,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 		kept := x.Clone()
 		go func() {
 			defer f.end(size)
-			defer kept.Conn.Account().Release(reserved)
+			defer memory.Release()
 			if resp := f.ask(kept, by, onLane); resp != nil {
 				kept.ReplyTo().Send(resp)
 			}

@@ -28,12 +28,12 @@ type Endpoint struct {
 	kind      string
 	log       *slog.Logger
 	evicted   faultlog.Fault
-	overdraft chan struct{} // holds one element while a Hold exceeds the budget, see Hold.Grow
+	overdraft budget.Overdraft // shared by all connections of the endpoint
 }
 
 // NewEndpoint returns an endpoint. memory may be nil. For kind, see budget.Peer.
 func NewEndpoint(memory *budget.Budget, kind string, log *slog.Logger) *Endpoint {
-	return &Endpoint{memory: memory, kind: kind, log: log, overdraft: make(chan struct{}, 1)}
+	return &Endpoint{memory: memory, kind: kind, log: log, overdraft: budget.NewOverdraft()}
 }
 
 // Conn is an accepted connection with an account.
@@ -45,7 +45,6 @@ type Conn struct {
 	read      atomic.Uint64   // bytes
 	awaited   atomic.Int32    // see Await
 	closed    atomic.Bool
-	overdrawn atomic.Bool  // a hold of this connection has filled Endpoint.overdraft
 	allowance atomic.Int64 // bytes, for the next Fetch
 
 	mu         sync.Mutex // guards the rest
@@ -66,12 +65,22 @@ func (e *Endpoint) Accept(conn net.Conn) *Conn {
 		c.socket, _ = tcp.SyscallConn() // fails only for an invalid connection
 	}
 	c.allowance.Store(firstAllowance)
-	c.account = e.memory.Open(budget.Peer{Kind: e.kind, Addr: conn.RemoteAddr().String(), Progress: c.progress, Close: func(reason error) {
-		e.evicted.Failed(e.log, slog.LevelWarn, "connection closed to free memory", "protocol", e.kind, "addr", conn.RemoteAddr().String(), "err", reason)
-		c.Abort()
-	}})
+	c.account = e.memory.Open(budget.Peer{
+		Kind:     e.kind,
+		Addr:     conn.RemoteAddr().String(),
+		Progress: c.progress,
+		Close: func(reason error) {
+			e.evicted.Failed(e.log, slog.LevelWarn, "connection closed to free memory",
+				"protocol", e.kind, "addr", conn.RemoteAddr().String(), "err", reason)
+			c.Abort()
+		},
+		Overdraft: e.overdraft,
+	})
 	return c
 }
+
+// Reservation returns an empty reservation in the account of the connection. The caller must release it.
+func (c *Conn) Reservation() budget.Reservation { return c.account.Reservation() }
 
 // underlying returns the first connection of a type among conn and those that it wraps, or the zero value.
 func underlying[T any](conn net.Conn) T {
@@ -207,7 +216,8 @@ func (c *Conn) Close() error {
 	if c.closed.Swap(true) {
 		return nil
 	}
-	if c.endOverdraft(); c.linger() {
+	c.account.BeginClose()
+	if c.linger() {
 		return c.SetDeadline(time.Unix(1, 0)) // ends reads and writes
 	}
 	c.account.Close()
@@ -231,7 +241,7 @@ func (c *Conn) linger() bool {
 // Abort closes the connection at once, and discards what the peer has not taken.
 func (c *Conn) Abort() {
 	c.closed.Store(true)
-	c.endOverdraft()
+	c.account.BeginClose()
 	if c.socket != nil && budget.Unsent(c.socket) > 0 {
 		budget.DiscardUnsent(c.socket)
 	}
@@ -241,3 +251,6 @@ func (c *Conn) Abort() {
 
 // Closed reports whether Close or Abort was called.
 func (c *Conn) Closed() bool { return c.closed.Load() }
+
+// Hold is the former name of Reservation.
+func (c *Conn) Hold() budget.Reservation { return c.Reservation() }

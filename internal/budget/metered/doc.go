@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package metered puts connections under the memory budget whose protocol a library speaks: gRPC and HTTP.
+// Package metered applies the memory budget to gRPC and HTTP connections, which a library reads and writes.
 //
-// A Conn has the account of a connection. It counts what waits in the socket, and tells the budget whether the peer makes progress. A Hold is
-// the memory of one request or response. A Fetch reserves the memory for messages before a broker leases them.
+// A [Conn] wraps a connection and holds its budget.Account. It counts the unsent bytes in the socket, and reports to
+// the budget whether the peer makes progress. A [Fetch] chooses how much memory to reserve before a request asks a
+// broker for messages.
 package metered

@@ -14,7 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/budget/metered"
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -58,7 +58,7 @@ type batch struct {
 	messages     []Message
 	limit, bytes int
 
-	memory *metered.Hold
+	memory *budget.Reservation
 	until  time.Time // end of the wait
 	need   int       // see protocol.PopResponse.NeedBytes
 	short  bool      // there is no memory for more messages
@@ -69,7 +69,7 @@ func (b *batch) full() bool    { return len(b.messages) >= b.limit || b.bytes >=
 
 // Receive waits for the first message, and then returns up to limit of those that are there. While brokers fail, it tries again until
 // the wait is over. The messages are added to memory, which the caller releases.
-func (s *Service) Receive(ctx context.Context, sub Subscription, limit int, wait time.Duration, memory *metered.Hold) ([]Message, error) {
+func (s *Service) Receive(ctx context.Context, sub Subscription, limit int, wait time.Duration, memory *budget.Reservation) ([]Message, error) {
 	until := time.Now().Add(wait)
 	brokers, err := s.admin.MastersOfTopic(ctx, admin.Target{}, sub.Topic)
 	if err != nil {

@@ -38,7 +38,7 @@ func (b *batch) reserve(ctx context.Context) *metered.Fetch {
 
 // keep moves the memory of a pop to the receive.
 func (b *batch) keep(f *metered.Fetch) {
-	if b.memory.Set(b.memory.Bytes() + f.Bytes()); len(b.messages) == 0 {
+	if b.memory.Set(b.memory.Used() + f.Used()); len(b.messages) == 0 {
 		b.memory.Release()
 	}
 	f.Release()

@@ -102,8 +102,8 @@ func (p *puller) take(ctx context.Context, b *batch, wait time.Duration) {
 		p.pending[h.receipt] = h
 		p.mu.Unlock()
 		m := h.message
-		if b.short = !b.memory.Try(len(m.Body)); b.short { // the body is in memory already
-			b.memory.Set(b.memory.Bytes() + len(m.Body))
+		if b.short = !b.memory.GrowExact(len(m.Body)); b.short { // the body is in memory already
+			b.memory.Set(b.memory.Used() + len(m.Body))
 		}
 		b.add(Message{
 			Receipt: h.receipt, ID: m.ID, Topic: m.Topic, Tag: m.Tag, Queue: m.Queue, Offset: m.Offset, Keys: m.Keys(), Properties: m.Properties(),

@@ -80,7 +80,7 @@ func (l *Limits) endWait(conn *metered.Conn) {
 
 // Reserve adds memory to the current request, and may wait for it. The error is ErrBusy, or wraps budget.ErrNoMemory.
 func (r *Reader) Reserve(ctx context.Context, size int) error {
-	if err := r.hold(ctx, r.budgeted(r.held+size)-r.memory.Bytes()); err != nil {
+	if err := r.hold(ctx, r.budgeted(r.held+size)-r.memory.Used()); err != nil {
 		return err
 	}
 	more := int64(max(r.held+size, freeBytes) - max(r.held, freeBytes))
@@ -102,23 +102,23 @@ func (r *Reader) budgeted(size int) int {
 
 // hold reserves bytes of the budget.
 func (r *Reader) hold(ctx context.Context, n int) error {
-	if n <= 0 || r.kind == Control && r.memory.TryControl(n) || r.memory.Try(n) {
+	if n <= 0 || r.kind == Control && r.memory.GrowControl(n) || r.memory.GrowExact(n) {
 		return nil
 	}
 	wait := maxWait
 	if deadline, ok := ctx.Deadline(); ok { // a refusal tells the client more than a timeout
 		wait = min(wait, time.Until(deadline)/4*3)
 	}
-	if r.memory.Bytes() > 0 {
+	if r.memory.Used() > 0 {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
-		return r.memory.Grow(ctx, n)
+		return r.memory.GrowOrOverdraw(ctx, n)
 	}
 	if !r.limits.beginWait(r.conn) {
 		return fmt.Errorf("too many requests wait: %w", budget.ErrNoMemory)
 	}
 	defer r.limits.endWait(r.conn)
-	return r.memory.Wait(ctx, n, time.Now().Add(wait))
+	return r.memory.GrowBefore(ctx, n, time.Now().Add(wait))
 }
 
 func (r *Reader) free(size int) {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 )
 
@@ -40,7 +41,7 @@ type Reader struct {
 	limits *Limits
 	kind   Kind
 	conn   *metered.Conn
-	memory metered.Hold
+	memory budget.Reservation
 	source source
 	header [5]byte // 1 if the request is compressed, and its size
 	held   int     // bytes
@@ -48,7 +49,7 @@ type Reader struct {
 
 // Reader returns the reader of the call with a context. The caller must call Release.
 func (l *Limits) Reader(call context.Context, conn *metered.Conn, kind Kind) *Reader {
-	return &Reader{limits: l, kind: kind, conn: conn, memory: conn.Hold(), source: grpc.ServerTransportStreamFromContext(call).(source)}
+	return &Reader{limits: l, kind: kind, conn: conn, memory: conn.Reservation(), source: grpc.ServerTransportStreamFromContext(call).(source)}
 }
 
 // Next releases the current request and blocks until the next one begins. It returns io.EOF if the client sends no more.

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 )
 
@@ -16,23 +17,23 @@ import (
 type Response struct {
 	stream   grpc.ServerStream
 	conn     *metered.Conn
-	memory   *metered.Hold // of all messages; nil after SendLast
+	memory   *budget.Reservation // of all messages; nil after SendLast
 	queued   []*release
 	complete bool
 }
 
 // Begin returns a response, which takes over the memory of its messages. memory may be nil. The caller must call End.
-func Begin(stream grpc.ServerStream, conn *metered.Conn, memory *metered.Hold) *Response {
+func Begin(stream grpc.ServerStream, conn *metered.Conn, memory *budget.Reservation) *Response {
 	// Package grpc would compress like the client, into buffers that nobody tracks. Every client accepts this encoding.
 	_ = grpc.SetSendCompressor(stream.Context(), encoding.Identity)
 	return &Response{stream: stream, conn: conn, memory: memory}
 }
 
 // Send queues a part, and blocks while earlier parts wait for the client. It takes over memory that only this part needs, which may be nil.
-func (r *Response) Send(p Part, memory *metered.Hold) error {
+func (r *Response) Send(p Part, memory *budget.Reservation) error {
 	r.conn.Await()
 	defer r.conn.EndAwait()
-	if memory == nil || memory.Bytes() == 0 {
+	if memory == nil || memory.Used() == 0 {
 		return r.stream.SendMsg(tracked{Part: p})
 	}
 	pool := &release{conn: r.conn, memory: memory}
@@ -77,7 +78,7 @@ const (
 // release is the pool of one buffer (mem.BufferPool).
 type release struct {
 	conn   *metered.Conn
-	memory *metered.Hold
+	memory *budget.Reservation
 	state  atomic.Int32
 }
 

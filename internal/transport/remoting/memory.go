@@ -136,17 +136,20 @@ func (c *Conn) progress() (moved uint64, awaited bool) {
 	return m.moved, unread || m.awaitsInput.Load()
 }
 
-// ReserveCopy reserves memory for a Clone of x without waiting, and reports whether there was room. The caller releases the bytes in Conn.Account.
-func (x *Exchange) ReserveCopy() (bytes int, ok bool) {
-	const uncounted = 1 << 10 // the number of requests limits these
-	a, size := x.Conn.Account(), x.Request.Size()
+// ReserveCopy reserves memory for a Clone of x without waiting, and reports whether there was room. The caller must
+// release the reservation.
+func (x *Exchange) ReserveCopy() (memory budget.Reservation, ok bool) {
+	const uncounted = 1 << 10 // the limit on the number of requests bounds the memory of smaller copies
+	memory = x.Conn.Account().Reservation()
+	size := x.Request.Size()
 	switch {
 	case size <= uncounted:
-		return 0, true
+		ok = true
 	case x.Large: // the copy replaces the read buffer
-		a.Charge(size)
-	case !a.TryReserve(size) && !a.TryControl(size):
-		return 0, false
+		memory.Set(size)
+		ok = true
+	default:
+		ok = memory.GrowExact(size) || memory.GrowControl(size)
 	}
-	return size, true
+	return memory, ok
 }
