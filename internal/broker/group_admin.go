@@ -113,15 +113,7 @@ func (h *groupHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	var version protocol.DataVersion
-	var part []*group.Config
-	total, next := h.groups.Len(), (*string)(nil)
-	if req.After != nil {
-		next = new("")
-		version, part, *next = h.groups.After(*req.After, page.size)
-	} else {
-		version, part, total = h.groups.Page(page.first, page.size, page.known)
-	}
+	version, part, total, next := readPage(h.groups.View, page, req.After)
 	forbidden := h.groups.Forbidden()
 	body := protocol.SubscriptionGroupWrapper{
 		DataVersion: version, ForbiddenTable: forbidden, SubscriptionGroupTable: make(map[string]*protocol.SubscriptionGroupConfig, len(part)),

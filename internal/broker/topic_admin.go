@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/versioned"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -196,15 +197,7 @@ func (h *topicHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	var version protocol.DataVersion
-	var part []*topic.Config
-	total, next := h.topics.Len(), (*string)(nil)
-	if req.After != nil {
-		next = new("")
-		version, part, *next = h.topics.After(*req.After, page.size)
-	} else {
-		version, part, total = h.topics.Page(page.first, page.size, page.known)
-	}
+	version, part, total, next := readPage(h.topics.View, page, req.After)
 	body := protocol.TopicConfigWrapper{
 		DataVersion: version, MappingDataVersion: new(protocol.DataVersion),
 		TopicConfigTable:           make(map[string]*protocol.TopicConfig, len(part)),
@@ -251,4 +244,18 @@ func (c *TopicConfig) page(first, limit *int32, version string, after *string) (
 		}
 	}
 	return p, nil
+}
+
+// readPage returns the requested part of a table, and the total number of entries. If after is set, the part begins after
+// that name, and next is the name after which the following part begins, or "" for the last part. Otherwise next is nil.
+func readPage[V any](
+	table versioned.View[V], p page, after *string,
+) (version protocol.DataVersion, part []*V, total int, next *string) {
+	if after == nil {
+		version, part, total = table.Page(p.first, p.size, p.known)
+		return version, part, total, nil
+	}
+	total = table.Len()
+	version, part, last := table.After(*after, p.size)
+	return version, part, total, &last
 }

@@ -6,12 +6,9 @@ package group
 import (
 	"bufio"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -36,78 +33,65 @@ type change struct {
 // MadeVersion implements versioned.Change.
 func (c change) MadeVersion() protocol.DataVersion { return c.Version }
 
-// load reads the file and the journal. found reports whether there was a file, replayed whether the journal had newer changes.
-func (t *Table) load() (j *statefile.Journal, found, replayed bool, err error) {
-	f := versioned.File{FS: t.o.FS, Path: t.o.Path, Logger: t.o.Logger, Content: "consumer groups"}
-	content, err := versioned.Read(f, func(c *file) bool { return c.SubscriptionGroupTable != nil })
-	if err != nil {
-		return nil, false, false, err
-	}
-	var invalid, large nametable.Names
-	if content != nil {
-		t.version = content.DataVersion
-		for _, name := range slices.Sorted(maps.Keys(content.SubscriptionGroupTable)) {
-			if c := content.SubscriptionGroupTable[name]; c != nil {
-				c.GroupName = name // the key counts, as in RocketMQ
+// at returns the change with the version that the table has after the change.
+func (c change) at(version protocol.DataVersion) versioned.Change {
+	c.Version = version
+	return c
+}
+
+// load reads the file and the journal, and adds missing predefined groups.
+func (t *Table) load() error {
+	var large nametable.Names
+	err := versioned.Load(t.stored, versioned.Loader[file, change]{
+		Complete: func(content *file) bool { return content.SubscriptionGroupTable != nil },
+		FromFile: func(content *file) protocol.DataVersion {
+			for name, c := range versioned.Present(content.SubscriptionGroupTable) {
+				c.GroupName = name // as in RocketMQ, the key overrides the name in the value
 				if c.RetryQueueNums > protocol.MaxQueues {
 					large.Add(name)
 					c.RetryQueueNums = protocol.MaxQueues
 				}
-				t.loadGroup(c, &invalid)
+				t.stored.Restore(c)
 			}
-		}
-		for group, topics := range content.ForbiddenTable {
-			t.setForbiddenLocked(group, topics)
-		}
-	}
-	j, replayed, err = versioned.Replay(f, &t.version, func(c change) error {
-		switch {
-		case c.Group != nil && c.Group.GroupName != "":
-			t.loadGroup(c.Group, &invalid)
-		case c.Deleted != "":
-			t.names.Delete(c.Deleted)
-			t.setForbiddenLocked(c.Deleted, nil)
-		case c.ForbiddenGroup != "":
-			t.applyForbiddenLocked(&c)
-		default:
-			return errors.New("change without the name of a group")
-		}
-		return nil
+			for group, topics := range content.ForbiddenTable {
+				t.setForbiddenLocked(group, topics)
+			}
+			return content.DataVersion
+		},
+		FromJournal: t.replay,
+		AddMissing:  t.addPredefined,
 	})
-	if err != nil {
-		return nil, false, false, err
-	}
-	f.WarnInvalid(&invalid)
-	if large.Len() > 0 {
+	if err == nil && large.Len() > 0 {
 		t.o.Logger.Warn("consumer groups have more retry queues than clients read; the number is lowered to the limit",
 			"limit", protocol.MaxQueues, "groups", &large)
 	}
-	return j, content != nil, replayed, nil
+	return err
 }
 
-func (t *Table) loadGroup(c *Config, invalid *nametable.Names) {
-	if !nametable.ValidGroup(c.GroupName) {
-		invalid.Add(c.GroupName)
-		return
+// replay applies a record of the journal.
+func (t *Table) replay(c change) error {
+	switch {
+	case c.Group != nil && c.Group.GroupName != "":
+		t.stored.Restore(c.Group)
+	case c.Deleted != "":
+		t.names.Delete(c.Deleted)
+		t.setForbiddenLocked(c.Deleted, nil)
+	case c.ForbiddenGroup != "":
+		t.applyForbiddenLocked(&c)
+	default:
+		return errors.New("change without the name of a group")
 	}
-	t.names.Put(c.GroupName, c)
+	return nil
 }
 
 // encode writes the content of the file.
 func (t *Table) encode(w *bufio.Writer) error {
 	t.mu.Lock()
-	version, forbidden, all := t.version, t.Forbidden(), t.allLocked()
+	version, all := t.stored.AllLocked()
+	forbidden := t.Forbidden()
 	t.mu.Unlock()
-	b := append(versioned.AppendVersion(nil, version), ",\n\"forbiddenTable\":"...)
-	b = javajson.Append(b, forbidden, javajson.Bare)
-	return versioned.WriteTable(w, b, "subscriptionGroupTable", func(yield func(string, any) bool) {
-		for _, c := range all {
-			if !yield(c.GroupName, c) {
-				return
-			}
-		}
-	})
+	head := append(versioned.AppendVersion(nil, version), ",\n\"forbiddenTable\":"...)
+	head = javajson.Append(head, forbidden, javajson.Bare)
+	entries := t.stored.Named(all, func(c *Config) any { return c })
+	return versioned.WriteTable(w, head, "subscriptionGroupTable", entries)
 }
-
-// File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return statefile.Encoded(t.encode) }

@@ -36,8 +36,7 @@ func (t *Table) SetReadable(group, topic string, readable bool) error {
 		t.mu.Unlock()
 		return protocol.Errorf(protocol.InvalidParameter, "group %s: the list of the %d topics that it may not read has more than %d bytes", group, len(before), maxConfigBytes)
 	}
-	t.version.Advance(t.o.Now(), 0)
-	c := change{Version: t.version, ForbiddenGroup: group, ForbiddenTopic: topic, Forbidden: map[string]int32{topic: bits}}
+	c := change{ForbiddenGroup: group, ForbiddenTopic: topic, Forbidden: map[string]int32{topic: bits}}
 	t.applyForbiddenLocked(&c)
 	n := t.appendLocked(c)
 	t.mu.Unlock()

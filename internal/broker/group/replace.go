@@ -30,20 +30,16 @@ func (t *Table) Replace(groups map[string]*Config, forbidden map[string]map[stri
 			last = t.putLocked(next)
 		}
 	}
-	for _, c := range t.allLocked() {
+	for _, c := range t.names.Sorted() {
 		if name := c.GroupName; groups[name] == nil && !protocol.IsPredefinedGroup(name) {
-			t.names.Delete(name)
-			t.setForbiddenLocked(name, nil)
-			t.version.Advance(t.o.Now(), 0)
-			last = t.appendLocked(change{Version: t.version, Deleted: name})
+			last = t.deleteLocked(name)
 		}
 	}
-	for _, c := range t.allLocked() {
+	for _, c := range t.names.Sorted() {
 		name := c.GroupName
 		if topics := forbidden[name]; !maps.Equal(topics, t.forbiddenOf(name)) {
 			t.setForbiddenLocked(name, topics)
-			t.version.Advance(t.o.Now(), 0)
-			last = t.appendLocked(change{Version: t.version, ForbiddenGroup: name, Forbidden: topics})
+			last = t.appendLocked(change{ForbiddenGroup: name, Forbidden: topics})
 		}
 	}
 	t.mu.Unlock()
@@ -65,14 +61,10 @@ func (t *Table) Apply(record []byte) error {
 	case c.Group != nil && nametable.ValidGroup(c.Group.GroupName):
 		t.putLocked(c.Group)
 	case c.Deleted != "":
-		t.names.Delete(c.Deleted)
-		t.setForbiddenLocked(c.Deleted, nil)
-		t.version.Advance(t.o.Now(), 0)
-		t.appendLocked(change{Version: t.version, Deleted: c.Deleted})
+		t.deleteLocked(c.Deleted)
 	case c.ForbiddenGroup != "":
 		t.applyForbiddenLocked(&c)
-		t.version.Advance(t.o.Now(), 0)
-		t.appendLocked(change{Version: t.version, ForbiddenGroup: c.ForbiddenGroup, ForbiddenTopic: c.ForbiddenTopic, Forbidden: c.Forbidden})
+		t.appendLocked(change{ForbiddenGroup: c.ForbiddenGroup, ForbiddenTopic: c.ForbiddenTopic, Forbidden: c.Forbidden})
 	default:
 		return errors.New("change without the name of a group")
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -54,12 +53,13 @@ type Options struct {
 // Table holds the settings of the consumer groups of a broker. All methods may be called concurrently. Lookups take no lock
 // and do not allocate, unless they create a group.
 type Table struct {
-	o     Options
-	names *nametable.Table[Config]
-	file  *statefile.JournaledFile
+	versioned.View[Config]
 
-	mu        vsync.Mutex // serializes changes
-	version   protocol.DataVersion
+	o      Options
+	names  *nametable.Table[Config]
+	stored *versioned.Table[Config] // the version, the state file and the journal
+
+	mu        vsync.Mutex                        // serializes changes
 	forbidden *nametable.Table[map[string]int32] // forbidden operations by group and topic, as bits; the maps are never modified
 	full      faultlog.Fault                     // no more groups are created by use
 }
@@ -71,24 +71,20 @@ func Open(o Options) (*Table, error) {
 	}
 	o.FS = cmp.Or(o.FS, vfs.OS)
 	t := &Table{o: o, names: nametable.New[Config](), forbidden: nametable.New[map[string]int32]()}
-	journal, found, replayed, err := t.load()
-	if err != nil {
+	t.stored = versioned.New(versioned.Options[Config]{
+		File:      versioned.File{FS: o.FS, Path: o.Path, Logger: o.Logger, Content: "consumer groups"},
+		Now:       o.Now,
+		Entries:   t.names,
+		Lock:      &t.mu,
+		NameOf:    func(c *Config) string { return c.GroupName },
+		ValidName: nametable.ValidGroup,
+		Encode:    t.encode,
+	})
+	t.View = t.stored
+	if err := t.load(); err != nil {
 		return nil, err
 	}
-	added := t.addPredefined()
-	if !found && !replayed {
-		t.version = protocol.NewDataVersion(o.Now())
-	}
-	t.file = statefile.OpenJournaledFile(journal, t.encode, !found || replayed || added, o.Logger)
 	return t, nil
-}
-
-// Close writes the file if it lacks a change.
-func (t *Table) Close() error {
-	if err := t.file.Close(); err != nil {
-		return fmt.Errorf("write consumer groups: %w", err)
-	}
-	return nil
 }
 
 // predefined lists groups that exist on each broker.
@@ -191,56 +187,12 @@ func (t *Table) changed(c *Config) {
 	}
 }
 
-// Flush blocks until all groups are on disk. Concurrent callers share one fsync.
-func (t *Table) Flush() error {
-	if err := t.file.Flush(); err != nil {
-		return fmt.Errorf("save consumer groups: %w", err)
-	}
-	return nil
-}
-
 // creatable reports whether a group of that name can be created by use.
 func creatable(name string) bool {
 	if len(name) <= protocol.MaxGroupLength {
 		return protocol.CheckGroup(name) == nil
 	}
 	return len(name) <= maxAutoCreated && protocol.CheckTopic(protocol.RetryTopic(name)) == nil
-}
-
-// Len returns the number of groups.
-func (t *Table) Len() int { return t.names.Len() }
-
-// Version returns the version of the table. Each change increases it.
-func (t *Table) Version() protocol.DataVersion {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.version
-}
-
-// All returns all groups, sorted by name, and the version of the table.
-func (t *Table) All() (protocol.DataVersion, []*Config) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.version, t.allLocked()
-}
-
-func (t *Table) allLocked() []*Config { return t.names.Sorted() }
-
-// Page returns part of All (see versioned.Page) and the total number of groups.
-func (t *Table) Page(first, max int, known *protocol.DataVersion) (version protocol.DataVersion, part []*Config, total int) {
-	version, all := t.All()
-	return version, versioned.Page(all, version, first, max, known), len(all)
-}
-
-// After returns the first groups behind a name, at most limit. next is the last name if others follow, otherwise "". The groups contain all
-// changes that were recorded before the call, and may contain later ones.
-func (t *Table) After(name string, limit int) (version protocol.DataVersion, part []*Config, next string) {
-	version = t.Version() // waits for the change that is being made
-	part, more := t.names.After(name, max(limit, 1))
-	if more {
-		next = part[len(part)-1].GroupName
-	}
-	return version, part, next
 }
 
 // Update creates groups or replaces their settings. The caller has checked the names. If the error is a *protocol.Error,
@@ -293,13 +245,11 @@ func checkSize(c *Config) error {
 // next heartbeat of a member creates the group again.
 func (t *Table) Delete(name string) (bool, error) {
 	t.mu.Lock()
-	if t.names.Delete(name) == nil {
+	if t.names.Get(name) == nil {
 		t.mu.Unlock()
 		return false, t.Flush() // this may repeat a deletion that could not be written
 	}
-	t.setForbiddenLocked(name, nil)
-	t.version.Advance(t.o.Now(), 0)
-	n := t.appendLocked(change{Version: t.version, Deleted: name})
+	n := t.deleteLocked(name)
 	t.mu.Unlock()
 	t.o.Logger.Info("consumer group deleted", "group", name)
 	return true, t.settle(n, "deletion")
@@ -308,23 +258,22 @@ func (t *Table) Delete(name string) (bool, error) {
 // putLocked stores a group and advances the version. It returns the number of the change in the journal.
 func (t *Table) putLocked(c *Config) uint64 {
 	t.names.Put(c.GroupName, c)
-	t.version.Advance(t.o.Now(), 0)
-	return t.appendLocked(change{Version: t.version, Group: c})
+	return t.appendLocked(change{Group: c})
 }
 
-// appendLocked adds a change to the journal, and returns its number there.
-func (t *Table) appendLocked(c change) uint64 {
-	text := versioned.Encode(c)
-	n := t.file.Append(text)
-	if t.o.Record != nil { // after the journal, which must have what the log has
-		t.o.Record(text)
-	}
-	return n
+// deleteLocked removes a group with its forbidden topics. It returns the number of the change in the journal.
+func (t *Table) deleteLocked(name string) uint64 {
+	t.names.Delete(name)
+	t.setForbiddenLocked(name, nil)
+	return t.appendLocked(change{Deleted: name})
 }
+
+// appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
+func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
 // settle blocks until change n is on disk, and the slaves have it.
 func (t *Table) settle(n uint64, what string) error {
-	if err := t.file.WaitDurable(n); err != nil {
+	if err := t.stored.WaitDurable(n); err != nil {
 		return fmt.Errorf("save the %s of a consumer group: %w", what, err)
 	}
 	if t.o.Committed == nil {

@@ -6,12 +6,9 @@ package topic
 import (
 	"bufio"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -45,68 +42,54 @@ type change struct {
 // MadeVersion implements versioned.Change.
 func (c change) MadeVersion() protocol.DataVersion { return c.Version }
 
-// load reads the file and the journal. found reports whether there was a file, replayed whether the journal had newer changes.
-func (t *Table) load() (j *statefile.Journal, found, replayed bool, err error) {
-	t.names.Select(hasOwnRetention)
-	f := versioned.File{FS: t.o.FS, Path: t.o.Path, Logger: t.o.Logger, Content: "topics"}
-	content, err := versioned.Read(f, func(c *file) bool { return c.TopicConfigTable != nil })
-	if err != nil {
-		return nil, false, false, err
-	}
-	var invalid, large nametable.Names
-	if content != nil {
-		t.version = content.DataVersion
-		for _, name := range slices.Sorted(maps.Keys(content.TopicConfigTable)) {
-			if c := content.TopicConfigTable[name]; c != nil {
-				c.TopicName = name // the key counts, as in RocketMQ
-				t.loadTopic(c, &invalid)
+// at returns the change with the version that the table has after the change.
+func (c change) at(version protocol.DataVersion) versioned.Change {
+	c.Version = version
+	return c
+}
+
+// load reads the file and the journal, and adds missing system topics.
+func (t *Table) load() error {
+	var large nametable.Names
+	err := versioned.Load(t.stored, versioned.Loader[file, change]{
+		Complete: func(content *file) bool { return content.TopicConfigTable != nil },
+		FromFile: func(content *file) protocol.DataVersion {
+			for name, c := range versioned.Present(content.TopicConfigTable) {
+				c.TopicName = name // as in RocketMQ, the key overrides the name in the value
+				t.stored.Restore(c.config())
 				if c.ReadQueueNums > protocol.MaxQueues || c.WriteQueueNums > protocol.MaxQueues {
 					large.Add(name)
 				}
 			}
-		}
-	}
-	j, replayed, err = versioned.Replay(f, &t.version, func(c change) error {
-		switch {
-		case c.Topic != nil && c.Topic.TopicName != "":
-			t.loadTopic(c.Topic, &invalid)
-		case c.Deleted != "":
-			t.names.Delete(c.Deleted)
-		default:
-			return errors.New("change without the name of a topic")
-		}
-		return nil
+			return content.DataVersion
+		},
+		FromJournal:    t.replay,
+		AddMissing:     t.addSystem,
+		AdvanceIfAdded: true, // name servers ignore a table whose version they know
 	})
-	if err != nil {
-		return nil, false, false, err
-	}
-	f.WarnInvalid(&invalid)
-	if large.Len() > 0 {
+	if err == nil && large.Len() > 0 {
 		t.o.Logger.Warn("topics have more queues than clients read: lower their number with 'goddard topic update TOPIC --queues N'",
 			"limit", protocol.MaxQueues, "topics", &large)
 	}
-	return j, content != nil, replayed, nil
+	return err
 }
 
-func (t *Table) loadTopic(c *storedTopic, invalid *nametable.Names) {
-	if !nametable.ValidTopic(c.TopicName) {
-		invalid.Add(c.TopicName)
-		return
+// replay applies a record of the journal.
+func (t *Table) replay(c change) error {
+	switch {
+	case c.Topic != nil && c.Topic.TopicName != "":
+		t.stored.Restore(c.Topic.config())
+	case c.Deleted != "":
+		t.names.Delete(c.Deleted)
+	default:
+		return errors.New("change without the name of a topic")
 	}
-	t.names.Put(c.TopicName, c.config())
+	return nil
 }
 
 // encode writes the content of the file.
 func (t *Table) encode(w *bufio.Writer) error {
 	version, all := t.All()
-	return versioned.WriteTable(w, versioned.AppendVersion(nil, version), "topicConfigTable", func(yield func(string, any) bool) {
-		for _, c := range all {
-			if !yield(c.TopicName, stored(c)) {
-				return
-			}
-		}
-	})
+	entries := t.stored.Named(all, func(c *Config) any { return stored(c) })
+	return versioned.WriteTable(w, versioned.AppendVersion(nil, version), "topicConfigTable", entries)
 }
-
-// File returns the content of a file with all changes so far.
-func (t *Table) File() []byte { return statefile.Encoded(t.encode) }

@@ -63,7 +63,7 @@ func (t *Table) SetSince(physicalOffsets map[string]int64) error {
 		}
 	}
 	t.mu.Unlock()
-	if err := t.file.WaitDurable(last); err != nil {
+	if err := t.stored.WaitDurable(last); err != nil {
 		return fmt.Errorf("save where %d topics begin in the log: %w", len(physicalOffsets), err)
 	}
 	return nil

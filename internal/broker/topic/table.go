@@ -14,7 +14,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/versioned"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -61,10 +60,12 @@ type Hooks struct {
 // Table holds the topics of a broker. All methods may be called concurrently. Get and GetBytes take no lock and do not
 // allocate.
 type Table struct {
+	versioned.View[Config]
+
 	o      Options
 	system map[string]struct{} // names of the system, this broker's included
 	names  *nametable.Table[Config]
-	file   *statefile.JournaledFile
+	stored *versioned.Table[Config] // the version, the state file and the journal
 
 	missing faultlog.Fault // messages to topics that do not exist
 	full    faultlog.Fault // no more topics are created by use
@@ -76,7 +77,6 @@ type Table struct {
 	removing   map[string]struct{} // see BeginRemoval
 	unfinished map[string]struct{} // see BeginRemoval
 	removed    sync.Cond
-	version    protocol.DataVersion
 }
 
 // Open reads the topics from o.Path and adds missing system topics. The caller closes the table.
@@ -85,29 +85,29 @@ func Open(o Options) (*Table, error) {
 		o.Now = time.Now
 	}
 	o.FS = cmp.Or(o.FS, vfs.OS)
-	t := &Table{o: o, system: systemNames(&o), names: nametable.New[Config](), removing: map[string]struct{}{}, unfinished: map[string]struct{}{}}
+	t := &Table{
+		o:          o,
+		system:     systemNames(&o),
+		names:      nametable.New[Config](),
+		removing:   map[string]struct{}{},
+		unfinished: map[string]struct{}{},
+	}
 	t.removed.L = &t.mu
-	journal, found, replayed, err := t.load()
-	if err != nil {
+	t.names.Select(hasOwnRetention)
+	t.stored = versioned.New(versioned.Options[Config]{
+		File:      versioned.File{FS: o.FS, Path: o.Path, Logger: o.Logger, Content: "topics"},
+		Now:       o.Now,
+		Entries:   t.names,
+		Lock:      &t.mu,
+		NameOf:    func(c *Config) string { return c.TopicName },
+		ValidName: nametable.ValidTopic,
+		Encode:    t.encode,
+	})
+	t.View = t.stored
+	if err := t.load(); err != nil {
 		return nil, err
 	}
-	added := t.addSystem()
-	switch {
-	case !found && !replayed:
-		t.version = protocol.NewDataVersion(o.Now())
-	case added:
-		t.version.Advance(o.Now(), 0) // name servers must not take it for the table they know
-	}
-	t.file = statefile.OpenJournaledFile(journal, t.encode, !found || replayed || added, o.Logger)
 	return t, nil
-}
-
-// Close writes the file if it lacks a change.
-func (t *Table) Close() error {
-	if err := t.file.Close(); err != nil {
-		return fmt.Errorf("write topics: %w", err)
-	}
-	return nil
 }
 
 // Get returns the settings of a topic, or nil if it does not exist.
@@ -169,40 +169,6 @@ func lmqConfig(name string) *Config {
 	c := protocol.NewTopicConfig(name)
 	c.ReadQueueNums, c.WriteQueueNums = 1, 1
 	return newConfig(c)
-}
-
-// Len returns the number of topics.
-func (t *Table) Len() int { return t.names.Len() }
-
-// Version returns the version of the table. Each change increases it.
-func (t *Table) Version() protocol.DataVersion {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.version
-}
-
-// All returns all topics, sorted by name, and the version of the table.
-func (t *Table) All() (protocol.DataVersion, []*Config) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.version, t.names.Sorted()
-}
-
-// Page returns part of All (see versioned.Page) and the total number of topics.
-func (t *Table) Page(first, max int, known *protocol.DataVersion) (version protocol.DataVersion, part []*Config, total int) {
-	version, all := t.All()
-	return version, versioned.Page(all, version, first, max, known), len(all)
-}
-
-// After returns the first topics behind a name, at most limit. next is the last name if others follow, otherwise "". The topics contain all
-// changes that were recorded before the call, and may contain later ones.
-func (t *Table) After(name string, limit int) (version protocol.DataVersion, part []*Config, next string) {
-	version = t.Version() // waits for the change that is being made
-	part, more := t.names.After(name, max(limit, 1))
-	if more {
-		next = part[len(part)-1].TopicName
-	}
-	return version, part, next
 }
 
 // Update creates a topic or changes its settings for an administrator. changes applies to the attributes; c.Attributes is
@@ -340,8 +306,7 @@ func (t *Table) remove(names []string) (last uint64, deleted []string) {
 		if t.names.Delete(name) == nil {
 			continue
 		}
-		t.version.Advance(t.o.Now(), 0)
-		last = t.appendLocked(change{Version: t.version, Deleted: name})
+		last = t.appendLocked(change{Deleted: name})
 		deleted = append(deleted, name)
 	}
 	if len(deleted) > 0 {
@@ -394,8 +359,7 @@ func (t *Table) putLocked(c *Config) uint64 {
 
 // replaceLocked is putLocked for a Config with Since set.
 func (t *Table) replaceLocked(before, c *Config) uint64 {
-	t.version.Advance(t.o.Now(), 0)
-	n := t.appendLocked(change{Version: t.version, Topic: stored(c)})
+	n := t.appendLocked(change{Topic: stored(c)})
 	c.creation = n
 	if before != nil {
 		c.creation = before.creation
@@ -404,15 +368,8 @@ func (t *Table) replaceLocked(before, c *Config) uint64 {
 	return n
 }
 
-// appendLocked adds a change to the journal, and returns its number there.
-func (t *Table) appendLocked(c change) uint64 {
-	text := versioned.Encode(c)
-	n := t.file.Append(text)
-	if t.hooks.Record != nil { // after the journal, which must have what the log has
-		t.hooks.Record(text)
-	}
-	return n
-}
+// appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
+func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.hooks.Record) }
 
 // committed blocks until all changes are on disk, and the slaves have them. A request that changes nothing waits, too: it may repeat one
 // whose change was made in memory, but could not be written. Only changes by administrators wait for the slaves: the first message of a
@@ -422,14 +379,6 @@ func (t *Table) committed() error {
 		return err
 	}
 	return t.hooks.Committed()
-}
-
-// Flush blocks until all changes are on disk.
-func (t *Table) Flush() error {
-	if err := t.file.Flush(); err != nil {
-		return fmt.Errorf("save topics: %w", err)
-	}
-	return nil
 }
 
 // SetHooks sets the hooks. It must be called before topics are changed concurrently. Until then new topics have Since 0.
@@ -453,7 +402,7 @@ func (t *Table) LogRecovered(end int64) {
 
 // Durable reports whether a topic is on disk. Until then, no message in it may be acknowledged: after a crash, recovery
 // would not find the topic and would ignore its messages. Durable takes no lock.
-func (t *Table) Durable(c *Config) bool { return t.file.Durable(c.creation) }
+func (t *Table) Durable(c *Config) bool { return t.stored.Durable(c.creation) }
 
 // WaitDurable blocks until a topic is on disk. Concurrent callers share one fsync. An error means that the topic is not on
 // disk.
@@ -461,7 +410,7 @@ func (t *Table) WaitDurable(c *Config) error {
 	if t.Durable(c) {
 		return nil
 	}
-	if err := t.file.WaitDurable(c.creation); err != nil {
+	if err := t.stored.WaitDurable(c.creation); err != nil {
 		return fmt.Errorf("save topic %s: %w", c.TopicName, err)
 	}
 	return nil
@@ -470,7 +419,7 @@ func (t *Table) WaitDurable(c *Config) error {
 // settle blocks until change n is on disk, and calls Options.Changed. It does so even after an error, because the change is
 // effective.
 func (t *Table) settle(n uint64, names ...string) error {
-	err := t.file.WaitDurable(n)
+	err := t.stored.WaitDurable(n)
 	if t.hooks.Changed != nil {
 		t.hooks.Changed(names)
 	}

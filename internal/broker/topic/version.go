@@ -8,5 +8,5 @@ package topic
 func (t *Table) Advance() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.version.Advance(t.o.Now(), 0)
+	t.stored.AdvanceLocked()
 }
