@@ -26,7 +26,6 @@ func assemble(cfg Config, s *storage) *Controller {
 		cfg:       cfg,
 		log:       log,
 		view:      v,
-		metrics:   new(metrics),
 		client:    remoting.NewClient(nil, cfg.Key.Dial, wire),
 		forwards:  remoting.NewClient(nil, cfg.Key.Dial, wire),
 		storage:   s,
@@ -35,7 +34,7 @@ func assemble(cfg Config, s *storage) *Controller {
 	}
 	exits := &exitWatcher{view: v, consensus: c.consensus}
 	c.links = newLinks(c.client, exits.ended)
-	c.proposer = newProposer(log, c.consensus, c.metrics)
+	c.proposer = newProposer(log, c.consensus, &c.metrics)
 	c.outbox = &outbox{log: log, view: v, storage: s, consensus: c.consensus, links: c.links}
 	c.membership = &membership{
 		log:       log,
@@ -70,7 +69,7 @@ func assemble(cfg Config, s *storage) *Controller {
 		proposer:  c.proposer,
 		links:     c.links,
 		holders:   holders,
-		metrics:   c.metrics,
+		metrics:   &c.metrics,
 		electing:  map[string]bool{},
 		unelected: map[string]*unelected{},
 		requested: map[string]requestedHandover{},

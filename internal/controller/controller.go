@@ -25,7 +25,7 @@ type Controller struct {
 	cfg     Config
 	log     *slog.Logger
 	view    *view
-	metrics *metrics
+	metrics metrics
 
 	// client has the connections for raft messages and for questions to other servers.
 	client *remoting.Client
@@ -75,7 +75,7 @@ func New(cfg Config) (*Controller, error) {
 	c := assemble(cfg, s)
 	if cfg.Metrics != nil {
 		err := errors.Join(
-			cfg.Metrics.Register(newCollector(c.view, c.metrics, cfg.FS, cfg.Dir)),
+			cfg.Metrics.Register(newCollector(c.view, &c.metrics, cfg.FS, cfg.Dir)),
 			cfg.Metrics.Register(healthCollector{view: c.view, queries: c.queries}),
 		)
 		if err != nil {
