@@ -49,6 +49,8 @@ var rules = []rule{
 	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,cli/inspect/...,backup/...,testcluster/...", direct: true, why: "only brokers store messages, and a restore builds a store for them"},
 	{from: "...", to: "github.com/minio/...", except: "disk/archive", direct: true, why: "only archive knows S3"},
 	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,cli/inspect/...", direct: true, why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
+	{from: "cli/command,cli/render,cli/buildinfo", to: "node/...", why: "the code that all commands share starts no server"},
+	{from: "cli/...", to: "cli/servercmd", except: "cli,cli/storecmd", why: "the other commands are clients of a cluster; only verify reads the settings of a broker"},
 	{from: "cli/inspect/...", to: "transport/remoting/...,access/router/...,routing/route/...,nameserver/...,broker/...,client/...,admin/...,node/...", why: "inspect reads files and needs no running server"},
 	{from: "store/commitlog/...", to: "store,store/consumequeue/...,store/keyindex/...", why: "queues and index are built from the log, which does not depend on them"},
 	{from: "store/consumequeue/...", to: "store,store/commitlog/...,store/keyindex/...", why: "package store connects log, queues and index"},

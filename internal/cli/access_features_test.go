@@ -3,8 +3,6 @@
 
 package cli
 
-// Access control together with tiered storage, deduplication, placement, definitions and the load tool.
-
 import (
 	"fmt"
 	"os"
@@ -13,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -102,12 +101,12 @@ func TestRebalanceWithAccessControl(t *testing.T) {
 			if _, text := g.as(operator, "cluster placement"); strings.Contains(text, "broker-b") {
 				t.Fatalf("an operator has added a group:\n%s", text)
 			}
-			if code, out, errOut := command(t, append(environOf(g.admin), row.environ...), append(strings.Fields(rebalance), "-n", g.says["name server"])...); code != 0 {
+			if code, out, errOut := runProgram(t, append(environOf(g.admin), row.environ...), append(strings.Fields(rebalance), "-n", g.says["name server"])...); code != 0 {
 				t.Fatal(out, errOut)
 			}
 			g.expect(operator, "cluster placement", true, "broker-b")
 			g.expect(shop, "produce orders after --queue broker-b:0", true, "")
-			g.expect(signing.Credentials{}, "produce orders x --queue broker-b:0", false, accessKeyVariable)
+			g.expect(signing.Credentials{}, "produce orders x --queue broker-b:0", false, command.AccessKeyVariable)
 			for _, body := range []string{"before", "after"} {
 				g.expect(operator, "consume orders --from beginning --max 2", true, body)
 			}

@@ -3,11 +3,7 @@
 
 package cli
 
-// What users see who make mistakes with access control, TLS and quotas.
-
 import (
-	"crypto/x509"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -16,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -28,8 +25,8 @@ func TestRefusalsAndChangesAreExplained(t *testing.T) {
 
 	g.expect(billing, "consume orders --group other", false, "no permission to access Group:other")
 	g.expect(shop, "consume orders --group billing", false, "no permission to access")
-	g.expect(signing.Credentials{}, "consume orders --group billing", false, accessKeyVariable)
-	g.expect(signing.Credentials{AccessKey: "billing", SecretKey: "wrong"}, "consume orders --group billing", false, secretKeyVariable)
+	g.expect(signing.Credentials{}, "consume orders --group billing", false, command.AccessKeyVariable)
+	g.expect(signing.Credentials{AccessKey: "billing", SecretKey: "wrong"}, "consume orders --group billing", false, command.SecretKeyVariable)
 
 	g.expect(shop, "user list", false, "--role admin")
 	g.expect(shop, "audit", false, "--role admin")
@@ -132,19 +129,6 @@ func TestMistypedSecretsAreNotRepeated(t *testing.T) {
 	}
 }
 
-func TestInvalidCertificateIsNoAbsentServer(t *testing.T) {
-	t.Parallel()
-	for want, err := range map[string]error{
-		"renew the certificate of the server": x509.CertificateInvalidError{Reason: x509.Expired},
-		"replace the certificate":             x509.CertificateInvalidError{Reason: x509.IncompatibleUsage},
-		"renew the client certificate":        errors.New("remote error: tls: expired certificate"),
-	} {
-		if got := new(connection).explain(err); !strings.Contains(got.Error(), want) {
-			t.Errorf("%v, want %q", got, want)
-		}
-	}
-}
-
 func TestRefusalIsNoAbsentBroker(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth")
@@ -156,7 +140,7 @@ func TestRefusalIsNoAbsentBroker(t *testing.T) {
 
 func TestCertificateWithoutKeyIsAUsageError(t *testing.T) {
 	t.Parallel()
-	code, _, text := command(t, nil, "proxy", "-n", "127.0.0.1:1", "--grpc-cert-file", "cert.pem")
+	code, _, text := runProgram(t, nil, "proxy", "-n", "127.0.0.1:1", "--grpc-cert-file", "cert.pem")
 	if code != 2 || !strings.Contains(text, "--grpc-key-file") {
 		t.Errorf("exit code %d: %s", code, text)
 	}

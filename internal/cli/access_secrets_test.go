@@ -40,7 +40,7 @@ func TestSecretKeysAfterARestartWithoutAuth(t *testing.T) {
 		{"local administration", []string{"--set", "authenticationMetadataProvider=x"}, nil, false},
 	} {
 		restart(row.flags...)
-		code, out, errOut := command(t, row.environ, "backup", "create", "file://"+t.TempDir(), "--key-file", key, "-o", "json", "-n", g.says["name server"])
+		code, out, errOut := runProgram(t, row.environ, "backup", "create", "file://"+t.TempDir(), "--key-file", key, "-o", "json", "-n", g.says["name server"])
 		if code != 0 || strings.Contains(out, "left out") != row.leftOut || strings.Contains(errOut, "without --auth") != row.leftOut {
 			t.Errorf("%s: code %d: %s%s", row.name, code, out, errOut)
 		}

@@ -3,8 +3,6 @@
 
 package cli
 
-// Every request and every gRPC call, without keys and without rights. The routes are found by asking the server, not by reading its tables.
-
 import (
 	"bytes"
 	"context"

@@ -23,6 +23,8 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -49,13 +51,13 @@ func startGuarded(t *testing.T, args ...string) *guarded {
 }
 
 func environOf(keys signing.Credentials) []string {
-	return []string{accessKeyVariable + "=" + keys.AccessKey, secretKeyVariable + "=" + keys.SecretKey}
+	return []string{command.AccessKeyVariable + "=" + keys.AccessKey, command.SecretKeyVariable + "=" + keys.SecretKey}
 }
 
 // as runs a command, and returns whether it has succeeded, and all its output.
 func (g *guarded) as(keys signing.Credentials, words string) (ok bool, text string) {
 	g.t.Helper()
-	code, out, errOut := command(g.t, environOf(keys), append(strings.Fields(words), "-n", g.says["name server"])...)
+	code, out, errOut := runProgram(g.t, environOf(keys), append(strings.Fields(words), "-n", g.says["name server"])...)
 	return code == 0, out + errOut
 }
 
@@ -220,7 +222,7 @@ func TestUsersOfACluster(t *testing.T) {
 }
 
 func (g *guarded) password() string {
-	return regexp.MustCompile(`password (\S+)`).FindStringSubmatch(g.says[loginLine])[1]
+	return regexp.MustCompile(`password (\S+)`).FindStringSubmatch(g.says[servercmd.LoginLine])[1]
 }
 
 // http returns the status of a request to the API: a GET, or a POST of a body.
@@ -245,7 +247,7 @@ func TestUserAndACLCommands(t *testing.T) {
 	g.do("topic create --queues 1 orders salaries")
 	shop, billing := g.keys("acl grant shop --produce orders"), g.keys("acl grant billing --consume orders --group billing")
 	reader := g.keys("acl grant reader --consume orders")
-	g.expect(signing.Credentials{}, "produce orders x", false, accessKeyVariable)
+	g.expect(signing.Credentials{}, "produce orders x", false, command.AccessKeyVariable)
 	g.expect(shop, "produce orders hello", true, "")
 	g.expect(shop, "produce salaries x", false, "goddard acl grant")
 	g.expect(billing, "consume orders --group billing --from beginning --max 1", true, "hello")
@@ -291,7 +293,7 @@ func TestUserAndACLCommands(t *testing.T) {
 	g.expect(legacy, "produce orders x", true, "")
 	g.expect(legacy, "produce salaries x", false, "the decision is deny")
 
-	_, out, errOut := command(t, nil, "user", "reset", "--data", data)
+	_, out, errOut := runProgram(t, nil, "user", "reset", "--data", data)
 	if !firstKeyLine.MatchString(out) {
 		t.Fatal(out, errOut)
 	}
@@ -419,40 +421,11 @@ func TestSettingsThatAreNotEnforced(t *testing.T) {
 		}
 		page, _ := io.ReadAll(resp.Body)
 		_ = resp.Body.Close()
-		_, doctor, _ := command(t, nil, append([]string{"doctor"}, quiet(t, append([]string{"server"}, args...)...)[1:]...)...)
+		_, doctor, _ := runProgram(t, nil, append([]string{"doctor"}, quiet(t, append([]string{"server"}, args...)...)[1:]...)...)
 		for place, text := range map[string]string{"log": g.stderr.String(), "console": string(page), "doctor": doctor} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: the %s lacks %q:\n%s", flag, place, want, text)
 			}
-		}
-	}
-}
-
-func TestAccessSettings(t *testing.T) {
-	t.Parallel()
-	for _, row := range []struct {
-		name, file string
-		args       []string
-		want       string // a part of the fault or of the notices; "": there are none
-	}{
-		{"closed", "", []string{"--listen", "127.0.0.1"}, ""},
-		{"open", "", nil, "access control is off, and ports are open to the network"},
-		{"guarded", "", []string{"--auth"}, ""},
-		{"a misspelled true", "aclEnable=ture", nil, "plain_acl.yml"},
-		{"a cluster without a key", "", []string{"--auth", "--join", "192.0.2.1"}, "needs --cluster-key-file"},
-		{"invalid credentials", "authenticationEnabled=true\ninitAuthenticationUser={root:hidden}", nil, "initAuthenticationUser is invalid"},
-		{"slaves without a key", `authenticationEnabled=true` + "\n" + `innerClientAuthenticationCredentials={"accessKey":"a","secretKey":"hidden"}`, nil, "the replication port is open"},
-	} {
-		s, err := loadFile(t, roles{nameServer: true, broker: true}, row.file, row.args...)
-		if err != nil {
-			t.Fatalf("%s: %v", row.name, err)
-		}
-		got := strings.Join(s.node.AccessNotices(), "\n")
-		if s.accessFault != nil {
-			got = s.accessFault.Error()
-		}
-		if !strings.Contains(got, row.want) || row.want == "" && got != "" || strings.Contains(got, "hidden") {
-			t.Errorf("%s: %q, want %q", row.name, got, row.want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -48,7 +49,7 @@ func TestExportAndBackupOfTieredTopicWithAccessControl(t *testing.T) {
 	file, url := filepath.Join(dir, "orders.jsonl"), "file://"+filepath.Join(dir, "backups")
 	var nobody signing.Credentials
 
-	g.expect(nobody, "topic export orders", false, accessKeyVariable)
+	g.expect(nobody, "topic export orders", false, command.AccessKeyVariable)
 	g.expect(reader, "topic export salaries", false, "no permission")
 	g.expect(writer, "topic export orders", false, "no permission")
 	g.expect(reader, "topic export orders", false, "no permission to access Group:TOOLS_CONSUMER")
@@ -63,7 +64,7 @@ func TestExportAndBackupOfTieredTopicWithAccessControl(t *testing.T) {
 		}
 	}
 
-	g.expect(nobody, "backup create "+url, false, accessKeyVariable)
+	g.expect(nobody, "backup create "+url, false, command.AccessKeyVariable)
 	g.expect(reader, "backup create "+url, false, "no permission")
 	g.expect(g.admin, "backup create "+url, true, filepath.ToSlash(dir))
 	if copies, _ := filepath.Glob(filepath.Join(dir, "backups", "topics", "*", "orders", "*")); len(copies) == 0 {

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/cli/bench"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
 func newBench() *cobra.Command {
@@ -28,8 +30,8 @@ func newBench() *cobra.Command {
 
 func newBenchProduce() *cobra.Command {
 	c := bench.DefaultProduceConfig()
-	var to connection
-	var output outputFormat
+	var to command.Connection
+	var output render.Format
 	cmd := &cobra.Command{
 		Use:   "produce [TOPIC]",
 		Short: "Send messages as fast as possible, or at a fixed rate",
@@ -47,9 +49,9 @@ func newBenchProduce() *cobra.Command {
 			"  goddard bench produce --broker 127.0.0.1:10911 --batch 16",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
-			c.NameServers, c.TLS, c.Credentials = to.nameServers, to.tls, to.credentials
+			c.NameServers, c.TLS, c.Credentials = to.NameServers, to.TLS, to.Credentials
 			r, err := bench.RunProduce(cmd.Context(), c, cmd.ErrOrStderr())
-			return printBench(cmd, &output, &r, to.explain(err))
+			return printBench(cmd, &output, &r, to.Explain(err))
 		},
 	}
 	benchFlags(cmd, &to, &c.Target)
@@ -66,14 +68,14 @@ func newBenchProduce() *cobra.Command {
 	flags.DurationVar(&c.Delay, "delay", c.Delay, "deliver the messages after this time")
 	flags.DurationVar(&c.DelaySpread, "delay-spread", c.DelaySpread, "distribute the delivery times evenly over this time after --delay")
 	flags.StringVar(&c.Group, "group", c.Group, "producer group")
-	output.addTo(cmd, "text", "json")
+	output.AddTo(cmd, "text", "json")
 	return cmd
 }
 
 func newBenchConsume() *cobra.Command {
 	c := bench.DefaultConsumeConfig()
-	var to connection
-	var output outputFormat
+	var to command.Connection
+	var output render.Format
 	cmd := &cobra.Command{
 		Use:   "consume [TOPIC]",
 		Short: "Read messages as fast as possible",
@@ -84,9 +86,9 @@ func newBenchConsume() *cobra.Command {
 			"  goddard bench consume orders --follow --duration 1m --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
-			c.NameServers, c.TLS, c.Credentials = to.nameServers, to.tls, to.credentials
+			c.NameServers, c.TLS, c.Credentials = to.NameServers, to.TLS, to.Credentials
 			r, err := bench.RunConsume(cmd.Context(), c, cmd.ErrOrStderr())
-			return printBench(cmd, &output, &r, to.explain(err))
+			return printBench(cmd, &output, &r, to.Explain(err))
 		},
 	}
 	benchFlags(cmd, &to, &c.Target)
@@ -96,13 +98,13 @@ func newBenchConsume() *cobra.Command {
 	flags.IntVar(&c.Max, "max", c.Max, "maximum number of messages per pull")
 	flags.DurationVar(&c.Hold, "hold", c.Hold, "how long the broker holds a pull that finds no message")
 	flags.StringVar(&c.Group, "group", c.Group, "consumer group")
-	output.addTo(cmd, "text", "json")
+	output.AddTo(cmd, "text", "json")
 	return cmd
 }
 
 // benchFlags holds the flags of bench produce and bench consume.
-func benchFlags(cmd *cobra.Command, to *connection, t *bench.Target) {
-	to.addTo(cmd)
+func benchFlags(cmd *cobra.Command, to *command.Connection, t *bench.Target) {
+	to.AddTo(cmd)
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVarP(&t.Broker, "broker", "b", t.Broker, "use only the broker at `HOST:PORT`, without a name server")
@@ -121,13 +123,13 @@ func topicArg(t *bench.Target, args []string) {
 }
 
 // printBench prints the result, even if the run failed. It returns an error if any message has failed.
-func printBench(cmd *cobra.Command, output *outputFormat, r *bench.Result, err error) error {
+func printBench(cmd *cobra.Command, output *render.Format, r *bench.Result, err error) error {
 	if r.Kind == "" {
 		return err
 	}
 	write := func() error { return r.WriteText(cmd.OutOrStdout()) }
-	if output.value == "json" {
-		write = func() error { return printJSON(cmd.OutOrStdout(), r) }
+	if output.Value == "json" {
+		write = func() error { return render.PrintJSON(cmd.OutOrStdout(), r) }
 	}
 	if werr := write(); err == nil && werr != nil {
 		return fmt.Errorf("print the result: %w", werr)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/cli/bench"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
 // benchResult runs a command line with JSON output in this process.
@@ -58,7 +59,7 @@ func TestBenchFailsIfSomeMessagesFail(t *testing.T) {
 		var out bytes.Buffer
 		cmd := newBenchProduce()
 		cmd.SetOut(&out)
-		if err := printBench(cmd, &outputFormat{}, &r, nil); err == nil || out.Len() == 0 {
+		if err := printBench(cmd, &render.Format{}, &r, nil); err == nil || out.Len() == 0 {
 			t.Errorf("%+v: error %v, printed %q", r, err, out.String())
 		}
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -253,7 +255,7 @@ func TestProduce(t *testing.T) {
 			lines := strings.Split(must(t, c, "", "consume", "one", "-o", "json", "--from", fmt.Sprint(before.Queues[0].Next)), "\n")
 			var stored []string
 			for _, line := range lines[:len(lines)-1] {
-				var m receivedLine
+				var m messagecmd.ReceivedLine
 				if err := json.Unmarshal([]byte(line), &m); err != nil {
 					t.Fatal(err)
 				}
@@ -272,7 +274,7 @@ func TestProduceTellsWhere(t *testing.T) {
 	if out := must(t, c, "", "produce", "two", "a"); !strings.HasSuffix(out, "  queue broker-a:0  offset 0\n") {
 		t.Errorf("printed %q", out)
 	}
-	var line sentLine
+	var line messagecmd.SentLine
 	if err := json.Unmarshal([]byte(must(t, c, "", "produce", "two", "b", "-o", "json")), &line); err != nil {
 		t.Fatal(err)
 	}
@@ -325,7 +327,7 @@ func TestConsume(t *testing.T) {
 	if !strings.HasPrefix(text, "broker-a:0@0  20") || !strings.HasSuffix(text, "  tag=A  keys=k1,k2  x=y  | one\n") {
 		t.Errorf("as text: %q", text)
 	}
-	var line receivedLine
+	var line messagecmd.ReceivedLine
 	if err := json.Unmarshal([]byte(must(t, c, "", "consume", "news", "-m", "1", "--queue", "broker-a:0", "-o", "json")), &line); err != nil {
 		t.Fatal(err)
 	}
@@ -452,33 +454,16 @@ func TestConsumeAsMemberStopsAfterItsMessages(t *testing.T) {
 	}
 }
 
-// Clients choose their ids, and servers the texts of errors. Neither may control the terminal or forge lines.
-func TestTextsFromClientsAreEscaped(t *testing.T) {
-	t.Parallel()
-	var out, errOut bytes.Buffer
-	list := table{head: []string{"MEMBER", "ADDRESS"}}
-	list.add("a\x1b[2J\nb", "c\td")
-	if err := list.print(&out); err != nil {
-		t.Fatal(err)
-	}
-	if want := "MEMBER         ADDRESS\n\"a\\x1b[2J\\nb\"  \"c\\td\"\n"; out.String() != want {
-		t.Errorf("a table: %q, want %q", out.String(), want)
-	}
-	if code := Run(t.Context(), []string{"topic", "make\x1b[2J"}, strings.NewReader(""), &out, &errOut); code != exitUsage || strings.Contains(errOut.String(), "\x1b") {
-		t.Errorf("an error: exit %d, %q", code, errOut.String())
-	}
-}
-
 func TestReadable(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"plain 你好\ttab": "plain 你好\ttab", "two\nlines": `"two\nlines"`, "\xff": `"\xff"`, "\x1b[31m": `"\x1b[31m"`,
 	} {
-		if got := readable(text); got != want {
+		if got := render.Readable(text); got != want {
 			t.Errorf("%q is shown as %s, want %s", text, got, want)
 		}
 	}
-	line := messageLine(&client.Received{Body: []byte{0xff}})
+	line := messagecmd.MessageLine(&client.Received{Body: []byte{0xff}})
 	if line.Body != nil || !bytes.Equal(line.BodyBase64, []byte{0xff}) {
 		t.Errorf("a body that is no text: %+v", line)
 	}

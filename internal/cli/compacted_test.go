@@ -44,7 +44,7 @@ func TestCommandsWithCompactedTopic(t *testing.T) {
 
 	restored := filepath.Join(dir, "restored")
 	for _, words := range [][]string{{"backup", "restore", url, "--data", restored}, {"verify", restored}} {
-		if code, out, errOut := command(t, nil, words...); code != 0 {
+		if code, out, errOut := runProgram(t, nil, words...); code != 0 {
 			t.Fatalf("%v: %s%s", words, out, errOut)
 		}
 	}
@@ -52,7 +52,7 @@ func TestCommandsWithCompactedTopic(t *testing.T) {
 	if len(segments) == 0 || os.Truncate(segments[0], 1) != nil {
 		t.Fatal("no segment was restored")
 	}
-	if code, out, errOut := command(t, nil, "verify", restored); code == 0 || !strings.Contains(out, filepath.Base(segments[0])) {
+	if code, out, errOut := runProgram(t, nil, "verify", restored); code == 0 || !strings.Contains(out, filepath.Base(segments[0])) {
 		t.Errorf("verify of a damaged segment: exit code %d, %s%s", code, out, errOut)
 	}
 }

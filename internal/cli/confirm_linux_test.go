@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -68,7 +69,7 @@ func TestDeleteAsksAtATerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = null.Close() }()
-	if isTerminal(null) {
+	if render.IsTerminal(null) {
 		t.Error("nobody types at " + os.DevNull)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // resetPassword runs 'console password'. A slow server may not confirm it in time, so the password can be one that does not work.
 func resetPassword(t *testing.T, data, name string) (password, errOut string) {
 	t.Helper()
-	_, out, errOut := command(t, nil, "console", "password", name, "--data", data)
+	_, out, errOut := runProgram(t, nil, "console", "password", name, "--data", data)
 	return strings.TrimSpace(strings.TrimPrefix(out, "user "+name+", password ")), errOut
 }
 

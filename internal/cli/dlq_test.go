@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -183,10 +184,10 @@ func (w *watched) Write(p []byte) (int, error) {
 func TestMessageGetAndBrowse(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "--queues", "1")
-	var sent []sentLine
+	var sent []messagecmd.SentLine
 	for i, tag := range []string{"A", "B", "A"} {
 		out := must(t, c, "", "produce", "orders", fmt.Sprintf("m%d", i), "--tag", tag, "--keys", fmt.Sprintf("k%d,all", i), "-p", "own=1", "-o", "json")
-		var line sentLine
+		var line messagecmd.SentLine
 		if err := json.Unmarshal([]byte(out), &line); err != nil {
 			t.Fatal(err)
 		}

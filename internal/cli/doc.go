@@ -1,10 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package cli implements the command line: one file per command, with its flags, help, checks and run function.
+// Package cli assembles the command tree of the goddard program and runs a command line.
 //
-// run_*.go start servers; the other commands are clients of a cluster, or read the files of a store. root.go prints the
-// error of a command as one sentence and sets the exit code: 1 if the command failed, 2 if its arguments were invalid.
+// Run prints the error of a command as one sentence and returns the exit code: 1 if the command failed, and 2 if its
+// arguments were invalid.
+//
+// The commands are in the packages below this one, by subject. A file is named after its command, and holds the flags,
+// the help, the checks and the run function.
+//
+//   - servercmd: server, nameserver, broker, controller, proxy, console, doctor, config
+//   - messagecmd: produce, consume, message, dlq, transaction, timer
+//   - topiccmd: topic
+//   - groupcmd: group, offset, client
+//   - clustercmd: cluster, mirror, migrate, listener, debug, and the subcommands of broker
+//   - accesscmd: user, acl, quota, audit
+//   - backupcmd: backup
+//   - contextcmd: context
+//   - storecmd: dump and verify, which use package inspect to read the files of a store
+//
+// The commands bench, mqadmin and version are declared in this package. The packages bench, mqadmin and buildinfo do
+// their work.
+//
+// Two packages serve all commands. Package command has the shared flags, the connection to a cluster and the errors.
+// Package render formats the output.
+//
+// The tests of this package run whole command lines against real servers. They stay in one package because each test
+// program that contains the server takes seconds to link.
 //
 // RocketMQ: mqnamesrv, mqbroker, mqadmin.
 package cli

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/cli/storecmd"
 )
 
 // Units are printed with their ConsumeQueueExt entry. If an entry is lost, the exit code is 1.
@@ -15,7 +17,7 @@ func TestDumpConsumeQueueExt(t *testing.T) {
 	t.Parallel()
 	dir := javaStore(t, "../extras")
 	units, extended := 0, 0
-	for _, line := range printedLines[unitLine](t, "dump", "consumequeue", dir) {
+	for _, line := range printedLines[storecmd.UnitLine](t, "dump", "consumequeue", dir) {
 		if line.Kind != "unit" {
 			continue
 		}

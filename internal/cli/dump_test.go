@@ -18,6 +18,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/cli/storecmd"
 )
 
 // javaStore unpacks a store that a Java broker wrote; see package store.
@@ -99,14 +101,14 @@ func TestDumpMatchesJava(t *testing.T) {
 	for _, name := range []string{"5.5.0-clean", "4.9.7-killed"} {
 		t.Run(name, func(t *testing.T) {
 			dir := javaStore(t, name)
-			records := map[int64]recordLine{}
-			for _, line := range printedLines[recordLine](t, "dump", "commitlog", dir) {
+			records := map[int64]storecmd.RecordLine{}
+			for _, line := range printedLines[storecmd.RecordLine](t, "dump", "commitlog", dir) {
 				if line.Kind == "record" {
 					records[line.Offset] = line
 				}
 			}
-			units := map[string]unitLine{}
-			for _, line := range printedLines[unitLine](t, "dump", "consumequeue", dir) {
+			units := map[string]storecmd.UnitLine{}
+			for _, line := range printedLines[storecmd.UnitLine](t, "dump", "consumequeue", dir) {
 				if line.Kind == "unit" {
 					units[fmt.Sprintf("%s/%d/%d", line.Topic, line.Queue, line.Offset)] = line
 				}
@@ -289,13 +291,13 @@ func TestDumpConfigWithJournal(t *testing.T) {
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	p := start(t, quiet(t, "server", "--data", data)...)
-	if code, _, errOut := command(t, nil, "topic", "create", "Fresh", "-n", p.says["name server"]); code != exitOK {
+	if code, _, errOut := runProgram(t, nil, "topic", "create", "Fresh", "-n", p.says["name server"]); code != exitOK {
 		t.Fatal(errOut)
 	}
 	p.signal(t, syscall.SIGKILL)
 	topics := filepath.Join(data, "store", "config", "topics.json")
 	found := 0
-	for _, line := range printedLines[entryLine](t, "dump", "config", topics, "-k", "Fresh") {
+	for _, line := range printedLines[storecmd.EntryLine](t, "dump", "config", topics, "-k", "Fresh") {
 		if line.Kind == "entry" && line.Table == "topicConfigTable" && line.Key == "Fresh" {
 			found++
 		}

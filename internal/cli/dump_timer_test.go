@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/storecmd"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 
@@ -39,15 +40,15 @@ func TestDumpTimerFiles(t *testing.T) {
 	write("timerwheel", wheel)
 	write("config/timercheck", append(check.Encode(), make([]byte, 3584)...))
 
-	units := printedLines[timerUnitLine](t, "dump", "timerlog", dir)
+	units := printedLines[storecmd.TimerUnitLine](t, "dump", "timerlog", dir)
 	if len(units) != 3 || units[1].Physical != 200 || !units[1].Delete || !units[2].Roll || units[2].Position != 104 {
 		t.Errorf("units: %+v", units)
 	}
-	slots := printedLines[timerSlotLine](t, "dump", "timerwheel", dir)
+	slots := printedLines[storecmd.TimerSlotLine](t, "dump", "timerwheel", dir)
 	if len(slots) != 1 || slots[0].Last != 52 || slots[0].Time != units[0].Slot {
 		t.Errorf("slots: %+v", slots)
 	}
-	if c := printedLines[timerCheckpointLine](t, "dump", "timercheck", dir); c[0].QueueOffset != 3 || c[0].Precision != 1000 || c[0].ReadTime != units[0].Slot {
+	if c := printedLines[storecmd.TimerCheckpointLine](t, "dump", "timercheck", dir); c[0].QueueOffset != 3 || c[0].Precision != 1000 || c[0].ReadTime != units[0].Slot {
 		t.Errorf("checkpoint: %+v", c)
 	}
 	for _, row := range []struct {

@@ -4,15 +4,12 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -97,20 +94,5 @@ func TestGroupCheckSwitchedOff(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Broker: func(cfg *broker.Config) { cfg.Groups.Check.Every = 0 }})
 	if got := run(t, c, "", "group", "check"); got.code != exitFailed || !strings.Contains(got.err, "consumerGroupCheckInterval is 0") {
 		t.Errorf("exit %d, said %q", got.code, got.err)
-	}
-}
-
-// Members are connected to all brokers, so each broker reports their group.
-func TestGroupsOfSeveralBrokersAreCountedOnce(t *testing.T) {
-	t.Parallel()
-	var out bytes.Buffer
-	cmd := &cobra.Command{}
-	cmd.SetOut(&out)
-	err := printCheck(cmd, "", "", map[string]*protocol.GroupCheck{
-		"broker-a": {CheckedAt: 1, Groups: []string{"billing", "orders"}},
-		"broker-b": {CheckedAt: 1, Groups: []string{"billing", "stock"}},
-	}, nil, groupDelays{})
-	if want := "no faults in consumer groups (3 with members)\n"; err != nil || out.String() != want {
-		t.Errorf("got %q and %v, want %q", out.String(), err, want)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/groupcmd"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -60,12 +61,12 @@ func TestRefusalsNameTheRightAndNoEffect(t *testing.T) {
 	app, viewer := g.keys("acl grant app --consume orders --group billing"), g.keys("user create eve --role viewer")
 	const skip = "offset skip billing orders --queue broker-a:0 --count 1 --dead-letter"
 	for _, words := range []string{skip, "offset skip billing orders"} {
-		if ok, text := g.as(viewer, words); ok || strings.Contains(text, "skipped") || !strings.Contains(text, offsetRights) {
+		if ok, text := g.as(viewer, words); ok || strings.Contains(text, "skipped") || !strings.Contains(text, groupcmd.OffsetRights) {
 			t.Errorf("%s: %s", words, text)
 		}
 	}
 	g.expect(app, "group check billing", false, "Group:billing")
-	g.expect(app, "group check billing", false, checkRights)
+	g.expect(app, "group check billing", false, groupcmd.CheckRights)
 	g.do("acl grant app --resource Group:billing --resource Topic:orders --action Get,Update,Sub")
 	eventually(t, "the named right suffices for the check", func() bool {
 		ok, _ := g.as(app, "group check billing -o json")

@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/groupcmd"
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
@@ -43,7 +47,7 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 		t.Errorf("lines that end with CR: %+v", got)
 	}
 	must(t, c, "", "topic", "create", "long")
-	if got := run(t, c, "a\n"+strings.Repeat("x", maxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than") {
+	if got := run(t, c, "a\n"+strings.Repeat("x", messagecmd.MaxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than") {
 		t.Errorf("a line that is too long: %+v", got)
 	}
 	if got := bodies(t, c, "long"); !slices.Equal(got, []string{"a", "b"}) {
@@ -74,14 +78,14 @@ func TestCommandsReadTimesAndNumbers(t *testing.T) {
 	}
 	soon := time.Now().Add(time.Hour).Truncate(time.Second)
 	for _, at := range []string{fmt.Sprint("@", soon.Unix()), fmt.Sprint("@", soon.UnixMilli()), soon.Format("2006/1/2 15:04:05 -0700")} {
-		if got := must(t, c, "", "produce", "orders", "m", "--deliver-at", at); !strings.Contains(got, "delivered at "+momentText(soon)) {
+		if got := must(t, c, "", "produce", "orders", "m", "--deliver-at", at); !strings.Contains(got, "delivered at "+render.MomentText(soon)) {
 			t.Errorf("--deliver-at %s: %s", at, got)
 		}
 	}
 	if got := must(t, c, "", "produce", "orders", "m", "--delay", "1d"); !strings.Contains(got, "delivered at") {
 		t.Errorf("--delay 1d: %s", got)
 	}
-	if to, err := parsePosition("@1798458400", soon); err != nil || to.At.Unix() != 1798458400 {
+	if to, err := groupcmd.ParsePosition("@1798458400", soon); err != nil || to.At.Unix() != 1798458400 {
 		t.Errorf("offset reset --to: %+v, %v", to, err)
 	}
 	for _, row := range []struct {
@@ -104,26 +108,6 @@ func TestCommandsReadTimesAndNumbers(t *testing.T) {
 	}
 }
 
-func TestToolsFile(t *testing.T) {
-	t.Parallel()
-	for text, secret := range map[string]string{
-		"accessKey: a # who\nsecretKey: s3 # comment\n":   "s3",
-		"accessKey: a\r\nsecretKey: \"s # 3\" # x\r\n":    "s # 3",
-		"accessKey: a\nsecretKey: 'it''s'\n":              "it's",
-		"accessKey: a\nsecretKey: 00123e4\n":              "00123e4",
-		"---\naccessKey: a\nsecretKey: >-\n  s#3\n":       "s#3",
-		"{accessKey: a, secretKey: s3}":                   "s3",
-		"accessKey:\u00a0a\nsecretKey: \u00a0s3\n":        "s3",
-		"accessKey:a\nsecretKey:s3\n":                     "s3",
-		"accessKey: a\nsecretKey: @s3 # is not YAML\n":    "@s3",
-		"accessKey: a\nsecretKey: old\nsecretKey: s3 # x": "s3",
-	} {
-		if got := parseToolsFile([]byte(text)); got != (signing.Credentials{AccessKey: "a", SecretKey: secret}) {
-			t.Errorf("%q: key %q, secret %q; want %q", text, got.AccessKey, got.SecretKey, secret)
-		}
-	}
-}
-
 func TestCredentialFilesOfEditors(t *testing.T) {
 	home := t.TempDir()
 	for _, name := range []string{"ROCKETMQ_HOME", "XDG_CONFIG_HOME", "HOME", "AppData"} {
@@ -138,7 +122,7 @@ func TestCredentialFilesOfEditors(t *testing.T) {
 			t.Fatal(err)
 		}
 		var warnings strings.Builder
-		if _, err := credentialsOfRocketMQ(&warnings); err != nil || !strings.Contains(warnings.String(), file) {
+		if _, err := command.CredentialsOfRocketMQ(&warnings); err != nil || !strings.Contains(warnings.String(), file) {
 			t.Errorf("%q: warning %q, %v", text, warnings.String(), err)
 		}
 	}
@@ -146,12 +130,12 @@ func TestCredentialFilesOfEditors(t *testing.T) {
 		if err := os.WriteFile(file, []byte(encode("accessKey: a\r\nsecretKey: s3\r\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "a", SecretKey: "s3"}) {
+		if got, err := command.CredentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "a", SecretKey: "s3"}) {
 			t.Errorf("tools.yml: key %q, secret %q, %v", got.AccessKey, got.SecretKey, err)
 		}
 		var out strings.Builder
 		code := Run(t.Context(), strings.Fields("context set c -n 127.0.0.1:1 --access-key a --secret-key-file -"), strings.NewReader(encode("s3\r\n")), &out, &out)
-		if all, err := readContexts(); code != exitOK || err != nil || all.Contexts["c"].SecretKey != "s3" {
+		if all, err := command.ReadContexts(); code != exitOK || err != nil || all.Contexts["c"].SecretKey != "s3" {
 			t.Errorf("--secret-key-file: %s, %+v, %v", out.String(), all, err)
 		}
 	}

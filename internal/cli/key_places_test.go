@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -63,7 +64,7 @@ func TestToolsFindTheQueuesOfAKey(t *testing.T) {
 			g.do("topic create --queues 4 --order jobs")
 			importLine("jobs", `{"shardingKey":"kept-1","body":"by-grpc","system":{"__BORNHOST":"host"}}`)
 			expect("jobs", "by-grpc", int(message.BucketOfKey("kept-1", 4)))
-			var sent sentLine
+			var sent messagecmd.SentLine
 			if err := json.Unmarshal([]byte(g.do("produce jobs -o json"+at+"2 selected")), &sent); err != nil {
 				t.Fatal(err)
 			}

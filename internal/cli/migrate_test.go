@@ -53,7 +53,7 @@ func startReadOnly(t *testing.T, bodies map[int32]string) (addr string) {
 // expectOutput runs a command, and checks its exit code and parts of what it prints.
 func expectOutput(t *testing.T, line string, wantCode int, want ...string) {
 	t.Helper()
-	code, out, errOut := command(t, nil, strings.Fields(line)...)
+	code, out, errOut := runProgram(t, nil, strings.Fields(line)...)
 	for _, part := range want {
 		if code != wantCode || !strings.Contains(out+errOut, part) {
 			t.Errorf("%s: exit code %d, want %d and %q in:\n%s%s", line, code, wantCode, part, out, errOut)

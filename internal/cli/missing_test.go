@@ -4,7 +4,6 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -134,19 +133,6 @@ func TestCommandsNameServersOfTheWrongRole(t *testing.T) {
 	}
 	if out := must(t, c, "", "topic", "list", "-n", broker+","+nameServer); !strings.Contains(out, "orders") {
 		t.Errorf("a broker and a name server: printed %q", out)
-	}
-}
-
-func TestSimilarNames(t *testing.T) {
-	t.Parallel()
-	names := []string{"orders", "order", "Orders-eu", "invoices", "a", "bc"}
-	for name, want := range map[string][]string{
-		"orders": {"orders", "order"}, "oredrs": {"orders", "order"}, "ORDERS": {"orders", "order"}, "orderz": {"orders", "order"}, "ordres-eu": {"Orders-eu"},
-		"invoice": {"invoices"}, "b": nil, "x": nil, "": nil, "payments": nil,
-	} {
-		if got := similar(name, names); !slices.Equal(got, want) {
-			t.Errorf("%q: %q, want %q", name, got, want)
-		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/mqadmin"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
@@ -18,22 +19,22 @@ func newMQAdmin(began *bool) *cobra.Command {
 		Short:              "Run a command of RocketMQ's mqadmin, without a JVM",
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c := connection{env: envOf(cmd.Context()), errOut: cmd.ErrOrStderr}
+			c := command.Connection{Env: command.EnvOf(cmd.Context()), ErrOut: cmd.ErrOrStderr}
 			open := func(addrs string) (*admin.Conn, error) {
 				*began = true
-				err := c.useDefault(splitAddrs(addrs))
+				err := c.UseDefault(command.SplitAddrs(addrs))
 				if err != nil {
 					return nil, err
 				}
-				if c.credentials == (signing.Credentials{}) {
-					if c.credentials, err = credentialsOfRocketMQ(cmd.ErrOrStderr()); err != nil {
+				if c.Credentials == (signing.Credentials{}) {
+					if c.Credentials, err = command.CredentialsOfRocketMQ(cmd.ErrOrStderr()); err != nil {
 						return nil, err
 					}
 				}
-				return c.admin(0)
+				return c.Admin(0)
 			}
 			*began = false
-			return c.explain(mqadmin.Run(cmd.Context(), open, args, cmd.OutOrStdout()))
+			return c.Explain(mqadmin.Run(cmd.Context(), open, args, cmd.OutOrStdout()))
 		},
 	}
 }

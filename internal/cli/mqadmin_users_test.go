@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,7 +21,7 @@ func TestMQAdminManagesAndCopiesUsers(t *testing.T) {
 	t.Parallel()
 	args := []string{"server", "--console=false", "--auth", "--set", `initAuthenticationUser={"username":"root","password":"` + rootSecret + `"}`}
 	from, to := start(t, quiet(t, args...)...), start(t, quiet(t, args...)...)
-	environ := []string{accessKeyVariable + "=root", secretKeyVariable + "=" + rootSecret, "NAMESRV_ADDR=" + from.says["name server"]}
+	environ := []string{command.AccessKeyVariable + "=root", command.SecretKeyVariable + "=" + rootSecret, "NAMESRV_ADDR=" + from.says["name server"]}
 	addresses := strings.NewReplacer("FROM", from.says["broker"], "TO", to.says["broker"])
 	for _, step := range []struct {
 		line string
@@ -45,7 +46,7 @@ func TestMQAdminManagesAndCopiesUsers(t *testing.T) {
 		{"deleteUser -b TO -u shop", 0, "delete user to TO success."},
 		{"getUser -b TO -u shop", 1, "does not exist"},
 	} {
-		code, out, errOut := command(t, environ, strings.Fields("mqadmin "+addresses.Replace(step.line))...)
+		code, out, errOut := runProgram(t, environ, strings.Fields("mqadmin "+addresses.Replace(step.line))...)
 		if got := strings.Join(strings.Fields(out+errOut), " "); code != step.code || !strings.Contains(got, addresses.Replace(step.want)) {
 			t.Errorf("%s: code %d, %q; want %q", step.line, code, got, step.want)
 		}

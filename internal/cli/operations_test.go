@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
@@ -190,14 +191,14 @@ func TestContexts(t *testing.T) {
 	if got := alone("topic", "list"); !strings.Contains(got.err, "no name server answers at 127.0.0.1:1") {
 		t.Errorf("with another context: %+v", got)
 	}
-	t.Setenv(contextVariable, "test")
+	t.Setenv(command.ContextVariable, "test")
 	if got := alone("mqadmin", "topicClusterList", "-t", "orders"); got.out != "DefaultCluster\n" {
 		t.Errorf("with the variable: %+v", got)
 	}
 	if got := alone("context", "delete", "gone"); got.code != exitOK {
 		t.Error(got)
 	}
-	t.Setenv(contextVariable, "")
+	t.Setenv(command.ContextVariable, "")
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -205,20 +206,20 @@ func TestContexts(t *testing.T) {
 	if got := alone("context", "set", "test", "-n", "ns:1", "--access-key", "ak", "--secret-key-file", secret); got.code != exitOK {
 		t.Error(got)
 	}
-	named, err := defaultCluster()
-	if want := (signing.Credentials{AccessKey: "ak", SecretKey: "s3cret"}); err != nil || named.credentials() != want {
-		t.Errorf("credentials of the context: %+v, %v", named.credentials(), err)
+	named, err := command.DefaultCluster()
+	if want := (signing.Credentials{AccessKey: "ak", SecretKey: "s3cret"}); err != nil || named.Credentials() != want {
+		t.Errorf("credentials of the context: %+v, %v", named.Credentials(), err)
 	}
 	if got := alone("context", "list", "-o", "json"); strings.Contains(got.out, "s3cret") || !strings.Contains(got.out, `"ak"`) {
 		t.Errorf("list: %+v", got)
 	}
-	t.Setenv(accessKeyVariable, "mine")
-	if got := named.credentials(); got.AccessKey != "mine" {
+	t.Setenv(command.AccessKeyVariable, "mine")
+	if got := named.Credentials(); got.AccessKey != "mine" {
 		t.Errorf("credentials with the variable: %+v", got)
 	}
 	home := t.TempDir()
 	t.Setenv("ROCKETMQ_HOME", home)
-	if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got.AccessKey != "" {
+	if got, err := command.CredentialsOfRocketMQ(t.Output()); err != nil || got.AccessKey != "" {
 		t.Errorf("without tools.yml: %+v, %v", got, err)
 	}
 	if err := os.MkdirAll(filepath.Join(home, "conf"), 0o700); err != nil {
@@ -227,7 +228,7 @@ func TestContexts(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, "conf", "tools.yml"), []byte("# keys\naccessKey: RocketMQ\nsecretKey: \"12345678\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := credentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "RocketMQ", SecretKey: "12345678"}) {
+	if got, err := command.CredentialsOfRocketMQ(t.Output()); err != nil || got != (signing.Credentials{AccessKey: "RocketMQ", SecretKey: "12345678"}) {
 		t.Errorf("with tools.yml: %+v, %v", got, err)
 	}
 	if got := alone("context", "list"); !strings.Contains(got.out, "test") || strings.Contains(got.out, "gone") {

@@ -153,8 +153,8 @@ func (p *process) wait(t *testing.T) {
 	}
 }
 
-// command runs a command line to its end.
-func command(t *testing.T, environ []string, args ...string) (code int, out, errOut string) {
+// runProgram runs a command line to its end.
+func runProgram(t *testing.T, environ []string, args ...string) (code int, out, errOut string) {
 	t.Helper()
 	program := goddard(t) // the time to build it does not count
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -17,7 +17,7 @@ func TestDoctorTriesTheBackupDirectory(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "file"), "")
 	for path, want := range map[string]string{"": "can be written", "new/archive": "can be written", "file": "will fail", "file/archive": "will fail"} {
-		_, out, errOut := command(t, nil, quiet(t, "doctor", "--set", "backupURL=file://"+filepath.Join(dir, path))...)
+		_, out, errOut := runProgram(t, nil, quiet(t, "doctor", "--set", "backupURL=file://"+filepath.Join(dir, path))...)
 		if !strings.Contains(out, want) {
 			t.Errorf("%q: want %q in: %s%s", path, want, out, errOut)
 		}
@@ -31,7 +31,7 @@ func TestRestoreRemindsOfAccessControl(t *testing.T) {
 	t.Parallel()
 	g, url := startGuarded(t, "--auth"), "file://"+t.TempDir()
 	g.expect(g.admin, "backup create "+url, true, "created backup")
-	if code, out, errOut := command(t, nil, "backup", "restore", url, "--data", t.TempDir()); code != 0 || !strings.Contains(out, "add --auth:") {
+	if code, out, errOut := runProgram(t, nil, "backup", "restore", url, "--data", t.TempDir()); code != 0 || !strings.Contains(out, "add --auth:") {
 		t.Errorf("code %d: %s%s", code, out, errOut)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -42,14 +43,14 @@ func startCertified(t *testing.T) *certified {
 	g := &certified{mutualTLS: newMutualTLS(t), data: t.TempDir()}
 	g.process = start(t, quiet(t, g.flags("server", "--data", g.data, "--auth", "--set", "brokerName=broker-a", "--set", "tls.server.userFrom=commonName",
 		"--set", `initAuthenticationUser={"username":"root","password":"`+rootSecret+`"}`)...)...)
-	g.root = append(g.environ(), accessKeyVariable+"=root", secretKeyVariable+"="+rootSecret, "NAMESRV_ADDR="+g.says["name server"])
+	g.root = append(g.environ(), command.AccessKeyVariable+"=root", command.SecretKeyVariable+"="+rootSecret, "NAMESRV_ADDR="+g.says["name server"])
 	return g
 }
 
 // do runs a command line as root.
 func (g *certified) do(t *testing.T, line string) string {
 	t.Helper()
-	code, out, errOut := command(t, g.root, strings.Fields(line)...)
+	code, out, errOut := runProgram(t, g.root, strings.Fields(line)...)
 	if code != 0 {
 		t.Fatalf("%s: code %d: %s%s", line, code, out, errOut)
 	}
@@ -260,7 +261,7 @@ func TestAuditLogHasAllEntryPointsAndNoSecrets(t *testing.T) {
 	}
 	stranger, _ := g.grpc(t, g.config(t, g.ca.Client(t, "stranger")))
 	sendCall(t, stranger, "orders")
-	command(t, nil, "topic", "list", "-n", g.says["name server"])
+	runProgram(t, nil, "topic", "list", "-n", g.says["name server"])
 
 	var got []string
 	out := g.do(t, "audit -o json")

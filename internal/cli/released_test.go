@@ -9,9 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestScriptsOfEarlierReleases(t *testing.T) {
@@ -30,28 +28,6 @@ func TestScriptsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-func TestFormatsLine(t *testing.T) {
-	t.Parallel()
-	node := func(addr string, table map[string]string) (n clusteradmin.NodeInfo) {
-		n.Addr, n.Table = addr, table
-		return n
-	}
-	current := node("new:1", map[string]string{protocol.FormatKey: "3", protocol.StoredFormatKey: "2"})
-	for _, row := range []struct {
-		other  clusteradmin.NodeInfo
-		lowest int
-		line   string
-	}{
-		{current, 3, "all brokers understand 3"},
-		{node("old:1", map[string]string{}), 2, "only 2 is understood by old:1"},
-		{node("away:1", nil), 0, "unknown for away:1"},
-	} {
-		if lowest, line := formatsLine([]clusteradmin.NodeInfo{current, row.other}); lowest != row.lowest || line != "Data format:  2 in use; "+row.line+"\n" {
-			t.Errorf("with %s: %d, %q", row.other.Addr, lowest, line)
-		}
-	}
-}
-
 func TestNewerDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
@@ -64,7 +40,7 @@ func TestNewerDirectoryIsRefused(t *testing.T) {
 		{"dump", "commitlog", data}, {"dump", "config", data},
 		{"doctor", "--data", data, "--nameserver-listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0", "--http-listen", ""},
 	} {
-		if code, out, errOut := command(t, nil, args...); code != exitFailed || !strings.Contains(out+errOut, "has format 99, and this binary understands formats up to") {
+		if code, out, errOut := runProgram(t, nil, args...); code != exitFailed || !strings.Contains(out+errOut, "has format 99, and this binary understands formats up to") {
 			t.Errorf("%v: exit %d, %s%s", args, code, out, errOut)
 		}
 	}

@@ -11,6 +11,20 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/cli/accesscmd"
+	"github.com/goddard-mq/goddard/internal/cli/backupcmd"
+	"github.com/goddard-mq/goddard/internal/cli/buildinfo"
+	"github.com/goddard-mq/goddard/internal/cli/clustercmd"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/contextcmd"
+	"github.com/goddard-mq/goddard/internal/cli/groupcmd"
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
+	"github.com/goddard-mq/goddard/internal/cli/storecmd"
+	"github.com/goddard-mq/goddard/internal/cli/topiccmd"
+	"github.com/goddard-mq/goddard/internal/environ"
 )
 
 // Exit codes.
@@ -24,22 +38,22 @@ const (
 func Main() int {
 	ctx, stop := interruptible(context.Background())
 	defer stop()
-	return Run(ctx, ownArgs(os.Args), os.Stdin, os.Stdout, os.Stderr)
+	return Run(ctx, servercmd.OwnArgs(os.Args), os.Stdin, os.Stdout, os.Stderr)
 }
 
 // Run runs one command line and returns the exit code. The command stops when ctx ends.
 func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
-	errOut = escaper{errOut}
-	if file, ok := out.(*os.File); ok && isTerminal(file) {
-		out = &screen{file: file}
+	errOut = render.Escape(errOut)
+	if file, ok := out.(*os.File); ok && render.IsTerminal(file) {
+		out = render.NewScreen(file)
 	}
-	args, err := withoutScript(args)
+	args, err := servercmd.WithoutScript(args)
 	if err != nil {
 		_, _ = fmt.Fprintf(errOut, "goddard: %v\n", err)
 		return exitUsage
 	}
 	root, began := newRoot()
-	root.SetArgs(withProxyOptions(args))
+	root.SetArgs(servercmd.WithProxyOptions(args))
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
@@ -47,7 +61,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	switch {
 	case err == nil:
 		return exitOK
-	case *began && !errors.As(err, new(usageError)):
+	case *began && !errors.As(err, new(command.UsageError)):
 		_, _ = fmt.Fprintf(errOut, "goddard: %v\n", err)
 		return exitFailed
 	default:
@@ -73,7 +87,7 @@ func newRoot() (root *cobra.Command, began *bool) {
 		Long: "Goddard is a distributed message queue that speaks RocketMQ: clients, tools and configuration files of\n" +
 			"RocketMQ 4.9 to 5.x work with it unchanged. 'goddard server' starts everything in one process.\n\n" +
 			"The exit code is 0 on success, 1 if a command failed, and 2 for invalid arguments.",
-		Version:          thisBuild().String(),
+		Version:          buildinfo.Current().String(),
 		SilenceUsage:     true,
 		SilenceErrors:    true,
 		PersistentPreRun: func(*cobra.Command, []string) { *began = true },
@@ -84,14 +98,53 @@ func newRoot() (root *cobra.Command, began *bool) {
 		&cobra.Group{ID: groupCluster, Title: "Cluster:"},
 		&cobra.Group{ID: groupStore, Title: "Files of a store:"},
 	)
-	addTo(root, groupServers, newServer(), newNameServer(), newBroker(), newController(), newProxy(), newConsole(), newDoctor())
-	addTo(root, groupMessages, newProduce(), newConsume(), newMessage(), newDLQ(), newTransaction(), newTimer(), newBench())
-	addTo(root, groupCluster, newCluster(), newTopic(), newGroup(), newOffset(), newClient(), newConfig(), newUser(), newACL(), newQuota(), newListener(), newAudit(), newDebug(), newBackup(), newMigrate(), newMirror(), newContext(), newMQAdmin(began))
-	addTo(root, groupStore, newDump(), newVerify())
+	broker := servercmd.NewBroker()
+	broker.AddCommand(clustercmd.NewBrokerClean(), clustercmd.NewBrokerDrain(), clustercmd.NewBrokerPromote())
+	addTo(root, groupServers,
+		servercmd.NewServer(),
+		servercmd.NewNameServer(),
+		broker,
+		servercmd.NewController(),
+		servercmd.NewProxy(),
+		servercmd.NewConsole(),
+		servercmd.NewDoctor(),
+	)
+	addTo(root, groupMessages,
+		messagecmd.NewProduce(),
+		messagecmd.NewConsume(),
+		messagecmd.NewMessage(),
+		messagecmd.NewDLQ(),
+		messagecmd.NewTransaction(),
+		messagecmd.NewTimer(),
+		newBench(),
+	)
+	addTo(root, groupCluster,
+		clustercmd.NewCluster(),
+		topiccmd.NewTopic(),
+		groupcmd.NewGroup(),
+		groupcmd.NewOffset(),
+		groupcmd.NewClient(),
+		servercmd.NewConfig(),
+		accesscmd.NewUser(),
+		accesscmd.NewACL(),
+		accesscmd.NewQuota(),
+		clustercmd.NewListener(),
+		accesscmd.NewAudit(),
+		clustercmd.NewDebug(),
+		backupcmd.NewBackup(),
+		clustercmd.NewMigrate(),
+		clustercmd.NewMirror(),
+		contextcmd.NewContext(),
+		newMQAdmin(began),
+	)
+	addTo(root, groupStore,
+		storecmd.NewDump(),
+		storecmd.NewVerify(),
+	)
 	root.AddCommand(newVersion())
-	checkArgs(root)
-	acceptIgnoredArgs(root)
-	parseValues(root)
+	command.CheckArgs(root)
+	servercmd.AcceptIgnoredArgs(root)
+	command.ParseValues(root)
 	return root, began
 }
 
@@ -101,3 +154,8 @@ func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 		root.AddCommand(c)
 	}
 }
+
+// WithEnv returns a context with which Run uses another network, and gives servers another disk and clock. Several
+// servers can then run in one process: they leave its signals and its garbage collector alone. The commands bench,
+// doctor, proxy and user import always use the real machine.
+func WithEnv(ctx context.Context, env environ.Env) context.Context { return command.WithEnv(ctx, env) }

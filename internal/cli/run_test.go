@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cli/buildinfo"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -164,7 +166,7 @@ func TestStartFails(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			code, _, stderr := command(t, tt.environ, quiet(t, tt.args...)...)
+			code, _, stderr := runProgram(t, tt.environ, quiet(t, tt.args...)...)
 			if code != tt.code {
 				t.Errorf("exit code %d, want %d", code, tt.code)
 			}
@@ -192,7 +194,7 @@ func TestAllowUnsupported(t *testing.T) {
 func TestUsage(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"serve"}, {"server", "--nosuchflag"}, {"server", "surplus"}, {"nameserver", "--broker-listen", ":0"}} {
-		code, out, errOut := command(t, nil, args...)
+		code, out, errOut := runProgram(t, nil, args...)
 		if code != 2 || out != "" || !strings.HasPrefix(errOut, "goddard: ") {
 			t.Errorf("goddard %s: code %d, out %q, err %q", strings.Join(args, " "), code, out, errOut)
 		}
@@ -208,15 +210,15 @@ func TestPrintConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	environ := []string{"NAMESRV_ADDR=env:1", "GODDARD_BROKER_CLUSTER_NAME=from-env", "GODDARD_DATA=" + dir, "GODDARD_SENDTHREADS=4"}
-	_, out, _ := command(t, environ, "broker", "--print-config")
+	_, out, _ := runProgram(t, environ, "broker", "--print-config")
 	if want := "# environment: NAMESRV_ADDR\nnamesrvAddr=env:1\n"; !strings.Contains(out, want) {
 		t.Errorf("a broker's settings lack %q", want)
 	}
-	_, out, _ = command(t, environ, "server", "--print-config")
+	_, out, _ = runProgram(t, environ, "server", "--print-config")
 	if want := "\nnamesrvAddr=\n"; !strings.Contains(out, want) {
 		t.Errorf("a server's settings lack %q", want)
 	}
-	code, out, errOut := command(t, environ, "server", "-c", file, "--broker-listen", "127.0.0.1:2", "--nameserver-listen", ":3", "--set", "brokerId=0", "--print-config")
+	code, out, errOut := runProgram(t, environ, "server", "-c", file, "--broker-listen", "127.0.0.1:2", "--nameserver-listen", ":3", "--set", "brokerId=0", "--print-config")
 	if code != 0 {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
@@ -263,7 +265,7 @@ func TestStoreInTheHomeDirectory(t *testing.T) {
 		{[]string{"-c", file, "--set", "storePathRootDir=" + t.TempDir()}, false},
 		{nil, false},
 	} {
-		code, _, errOut := command(t, []string{"HOME=" + home}, append([]string{"broker", "--print-config"}, test.args...)...)
+		code, _, errOut := runProgram(t, []string{"HOME=" + home}, append([]string{"broker", "--print-config"}, test.args...)...)
 		if code != exitOK || strings.Contains(errOut, advice) != test.want {
 			t.Errorf("%q: exit code %d, %s", test.args, code, errOut)
 		}
@@ -272,8 +274,8 @@ func TestStoreInTheHomeDirectory(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	t.Parallel()
-	code, out, _ := command(t, nil, "version")
-	if code != 0 || !strings.HasPrefix(out, "goddard "+strings.TrimSpace(sourceVersion)) || !strings.Contains(out, "V5_5_0") {
+	code, out, _ := runProgram(t, nil, "version")
+	if code != 0 || !strings.HasPrefix(out, "goddard "+strings.TrimSpace(buildinfo.SourceVersion)) || !strings.Contains(out, "V5_5_0") {
 		t.Errorf("code %d, %s", code, out)
 	}
 }
@@ -338,7 +340,7 @@ func TestChangedSettingsAreKept(t *testing.T) {
 	}
 	p.signal(t, syscall.SIGTERM)
 
-	code, out, errOut := command(t, nil, append(args, "--set", "defaultTopicQueueNums=9", "--print-config")...)
+	code, out, errOut := runProgram(t, nil, append(args, "--set", "defaultTopicQueueNums=9", "--print-config")...)
 	if code != 0 || !strings.Contains(out, "# flag: --set\ndefaultTopicQueueNums=9\n") ||
 		!strings.Contains(out, "# changed while running: "+dir+"/namesrv/namesrv.properties:") {
 		t.Errorf("code %d, %s, %s", code, errOut, out)
@@ -351,7 +353,7 @@ func TestLogIsLimited(t *testing.T) {
 	p := start(t, quiet(t, "nameserver")...)
 	client := remoting.NewClient(nil, nil, remoting.DefaultConfig())
 	defer func() { _ = client.Close() }()
-	for range linesPerMinute + 100 {
+	for range servercmd.LinesPerMinute + 100 {
 		request := &remoting.Command{Code: protocol.DeleteTopicInNameServer}
 		request.Fields.Add("topic", "T")
 		if _, err := client.Call(t.Context(), p.says["name server"], request); err != nil {
@@ -359,7 +361,7 @@ func TestLogIsLimited(t *testing.T) {
 		}
 	}
 	p.signal(t, syscall.SIGTERM)
-	if n := strings.Count(p.stderr.String(), `msg="topic deleted by request"`); n != linesPerMinute {
-		t.Errorf("%d lines, want %d", n, linesPerMinute)
+	if n := strings.Count(p.stderr.String(), `msg="topic deleted by request"`); n != servercmd.LinesPerMinute {
+		t.Errorf("%d lines, want %d", n, servercmd.LinesPerMinute)
 	}
 }

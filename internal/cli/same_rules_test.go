@@ -20,10 +20,10 @@ func TestRestoredServerKeepsAccessControl(t *testing.T) {
 	t.Parallel()
 	g, url, data := startGuarded(t, "--auth", "--console=false"), "file://"+t.TempDir(), t.TempDir()
 	g.do("backup create " + url)
-	if code, out, errOut := command(t, nil, "backup", "restore", url, "--data", data); code != 0 {
+	if code, out, errOut := runProgram(t, nil, "backup", "restore", url, "--data", data); code != 0 {
 		t.Fatal(out, errOut)
 	}
-	if code, _, errOut := command(t, nil, quiet(t, "server", "--data", data)...); code == 0 || !strings.Contains(errOut, "with --auth, or with --auth=off") {
+	if code, _, errOut := runProgram(t, nil, quiet(t, "server", "--data", data)...); code == 0 || !strings.Contains(errOut, "with --auth, or with --auth=off") {
 		t.Errorf("a start without --auth: code %d: %s", code, errOut)
 	}
 	start(t, quiet(t, "server", "--data", data, "--console=false", "--auth=off")...)

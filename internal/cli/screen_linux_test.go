@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -79,7 +80,7 @@ func TestMessagesDoNotControlTheTerminal(t *testing.T) {
 func TestScreenJoinsCharactersThatWritesCut(t *testing.T) {
 	t.Parallel()
 	got := onScreen(t, func(f *os.File) {
-		s := &screen{file: f}
+		s := render.NewScreen(f)
 		for _, b := range []byte("订\u009b\x9b\xe8.") {
 			if _, err := s.Write([]byte{b}); err != nil {
 				t.Error(err)

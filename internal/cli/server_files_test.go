@@ -4,108 +4,15 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 )
-
-// loadFile returns the settings of a process that is started with a file.
-func loadFile(t *testing.T, r roles, text string, args ...string) (*settings, error) {
-	t.Helper()
-	f, cmd := new(serverFlags), new(cobra.Command)
-	f.addTo(cmd, r)
-	if err := cmd.Flags().Parse(append(args, "-c", writeFile(t, filepath.Join(t.TempDir(), "f"), text))); err != nil {
-		t.Fatal(err)
-	}
-	return f.load(cmd.Flags(), r, nil)
-}
-
-func TestSettingsWithoutEffectWarn(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]string{
-		"diskMaxUsedSpaceRatio=99":       "diskMaxUsedSpaceRatio=99 is out of range: 95 is used",
-		"diskSpaceCleanForciblyRatio=95": "85 is used",
-		"diskSpaceWarningLevelRatio=98":  "90 is used",
-		"registerNameServerPeriod=1000":  "10000 is used",
-		"metricsExporterType=LOG":        "metricsExporterType=LOG has no effect",
-		"metricsExporterType=OTLP_GRPC":  "ignored: metricsGrpcExporterTarget is empty",
-		"metricsGrpcExporterHeader=k:v":  "metricsGrpcExporterHeader=*** has no effect",
-		"metricsPromExporterPort=5558":   "has no effect without metricsExporterType=PROM",
-		"controllerAddr=127.0.0.1:9878":  "has no effect without enableControllerMode=true",
-		"enableControllerInNamesrv=true": "it is a setting of a controller",
-		"flushIntervalCommitLog=100":     "has no effect with flushDiskType=SYNC_FLUSH",
-		"inSyncReplicas=3":               "does not wait for slaves",
-		"totalReplicas=3":                "totalReplicas has no effect",
-		"deleteWhen=4:00":                "ignored: deleteWhen",
-		"diskMaxUsedSpaceRatio=88":       "",
-		"metricsPromExporterPort=5557":   "",
-	} {
-		s, err := loadFile(t, roles{broker: true}, text, "--data", t.TempDir())
-		if err != nil {
-			t.Errorf("%s: %v", text, err)
-			continue
-		}
-		got := append(s.warnings, s.loaded.Unsupported()...)
-		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(s.warnings[0], want) {
-			t.Errorf("%s: warnings %q, want %q", text, got, want)
-		}
-	}
-}
-
-func TestControllerFiles(t *testing.T) {
-	t.Parallel()
-	const (
-		embedded = "enableControllerInNamesrv = true\n"
-		oneHost  = "controllerDLegerGroup = g\ncontrollerDLegerPeers = n0-127.0.0.1:9878;n1-127.0.0.1:9868\ncontrollerDLegerSelfId = n1\n"
-		twoHosts = "controllerDLegerPeers = n0-mq-0:9878;n1-mq-1:9878\ncontrollerDLegerSelfId = n0\n"
-		raft     = "controllerType=jRaft\njRaftInitConf=a:9880,b:9880\njRaftServerId=b:9880\njRaftControllerRPCAddr=a:9770,b:9771\n"
-	)
-	nameServer, controller := roles{nameServer: true}, roles{controller: true}
-	for _, row := range []struct {
-		r          roles
-		text, want string // listen, advertise, join and the end of the directory; or an error
-	}{
-		{nameServer, embedded + oneHost, "0.0.0.0:9868 127.0.0.1 [127.0.0.1:9878 127.0.0.1:9868] goddard-data/n1/controller"},
-		{controller, oneHost, "0.0.0.0:9868 127.0.0.1 [127.0.0.1:9878 127.0.0.1:9868] goddard-data/n1/controller"},
-		{controller, twoHosts, "0.0.0.0:9878 mq-0 [mq-0:9878 mq-1:9878] goddard-data/controller"},
-		{nameServer, embedded + twoHosts + "controllerStorePath=state", "0.0.0.0:9878 mq-0 [mq-0:9878 mq-1:9878] state/goddard-n0/controller"},
-		{controller, raft, "0.0.0.0:9771 b [a:9770 b:9771] goddard-data/controller"},
-		{nameServer, embedded, "controllerDLegerPeers is missing"},
-		{nameServer, embedded + twoHosts + "controllerDLegerSelfId=n7", "want one of n0, n1"},
-		{controller, "controllerDLegerPeers=127.0.0.1:9878", "want ID-HOST:PORT"},
-		{controller, "controllerDLegerPeers=n0-host", "want HOST:PORT"},
-		{controller, "", "--join is missing"},
-	} {
-		s, err := loadFile(t, row.r, row.text)
-		if err != nil {
-			if !strings.Contains(err.Error(), row.want) {
-				t.Errorf("%q: %v, want %s", row.text, err, row.want)
-			}
-			continue
-		}
-		c, wd := s.node.Cluster, filepath.Dir(strings.TrimSuffix(s.data, string(filepath.Separator)+"n1"))
-		dir := strings.TrimPrefix(c.Dir, wd+string(filepath.Separator))
-		if got := fmt.Sprintf("%s %s %v %s", c.Listen, c.Advertise, c.Join, filepath.ToSlash(dir)); got != row.want || len(s.loaded.Unsupported()) > 0 || !s.node.HTTPOptional {
-			t.Errorf("%q: %s, want %s; %q", row.text, got, row.want, s.loaded.Unsupported())
-		}
-		if n := s.node.NameServer; n != nil && !strings.HasPrefix(n.Files.KV, s.data) {
-			t.Errorf("%q: the name server uses %s", row.text, n.Files.KV)
-		}
-	}
-	if s, err := loadFile(t, nameServer, oneHost); err != nil || s.node.Cluster != nil ||
-		!slices.ContainsFunc(s.warnings, func(w string) bool { return strings.Contains(w, "without enableControllerInNamesrv=true") }) {
-		t.Errorf("a name server without a controller: %v", err)
-	}
-}
 
 // The files have the settings of RocketMQ's quick start for controllers.
 func TestControllerModeFilesElectAMaster(t *testing.T) {

@@ -11,9 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -56,40 +55,8 @@ func TestCommandLinesOfScripts(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d and %q: %.300s", row.line, code, row.code, row.want, out)
 		}
 	}
-	if link := []string{"/opt/bin/mqbroker", "-p"}; !slices.Equal(ownArgs(link), link) {
+	if link := []string{"/opt/bin/mqbroker", "-p"}; !slices.Equal(servercmd.OwnArgs(link), link) {
 		t.Error("the name of a link is dropped")
-	}
-}
-
-func TestHTTPPortThatNobodyAskedFor(t *testing.T) {
-	t.Parallel()
-	server := roles{nameServer: true, broker: true, console: true, proxy: true}
-	for _, row := range []struct {
-		roles          roles
-		flags          string
-		open, optional bool
-	}{
-		{roles{nameServer: true}, "", true, true},
-		{roles{broker: true}, "", true, true},
-		{roles{proxy: true}, "", true, true},
-		{server, "", true, true},
-		{server, "--console", true, false},
-		{roles{console: true}, "", true, false},
-		{roles{broker: true}, "--http-listen :8080", true, false},
-		{roles{broker: true}, "--as-script", false, false},
-	} {
-		cmd, f := new(cobra.Command), new(serverFlags)
-		f.addTo(cmd, row.roles)
-		if err := cmd.ParseFlags(append(strings.Fields(row.flags), "--data", t.TempDir())); err != nil {
-			t.Fatal(err)
-		}
-		s, err := f.load(cmd.Flags(), row.roles, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if (s.node.HTTP != "") != row.open || s.node.HTTPOptional != row.optional {
-			t.Errorf("%+v: %q, optional: %t", row, s.node.HTTP, s.node.HTTPOptional)
-		}
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -18,9 +20,9 @@ func TestTimerCommands(t *testing.T) {
 	for _, topic := range []string{"reminders", "bills"} {
 		must(t, c, "", "topic", "create", topic, "--queues", "1")
 	}
-	send := func(topic, body string, options ...string) sentLine {
+	send := func(topic, body string, options ...string) messagecmd.SentLine {
 		t.Helper()
-		var line sentLine
+		var line messagecmd.SentLine
 		out := must(t, c, "", append([]string{"produce", topic, body, "-k", "key-" + body, "-o", "json"}, options...)...)
 		if err := json.Unmarshal([]byte(out), &line); err != nil {
 			t.Fatal(err)
@@ -32,7 +34,7 @@ func TestTimerCommands(t *testing.T) {
 	second := send("reminders", "b", "--deliver-at", at.Format("2006-01-02T15:04:05"))
 	first := send("reminders", "a", "--delay", "1h")
 	bill := send("bills", "d", "--deliver-at", fmt.Sprint("@", time.Now().Add(90*time.Minute).UnixMilli()))
-	if second.DeliverAt != jsonTime(at) || second.RecallHandle == "" || second.Offset != -1 {
+	if second.DeliverAt != render.JSONTime(at) || second.RecallHandle == "" || second.Offset != -1 {
 		t.Errorf("produce printed %+v", second)
 	}
 	if out := must(t, c, "", "produce", "bills", "e", "--delay", "5h"); !strings.Contains(out, "  delivered at ") || !strings.Contains(out, "  recall handle ") {
@@ -45,7 +47,7 @@ func TestTimerCommands(t *testing.T) {
 	runSteps(t, c, []step{
 		{"list", "timer list", []string{"DELIVERED AT             TOPIC      ID ", at.Format("2006-01-02 15:04:05.000") + "  reminders  " + second.ID + "  key-b  broker-"}, ""},
 		{"list a range of time as JSON", "timer list -t reminders --from 70m --until 150m -o json", []string{
-			`{"id":"` + second.ID + `","topic":"reminders","keys":["key-b"],"broker":"` + second.Broker + `","deliverAt":"` + jsonTime(at) + `"`, `"recallHandle":"` + second.RecallHandle + `"}` + "\n",
+			`{"id":"` + second.ID + `","topic":"reminders","keys":["key-b"],"broker":"` + second.Broker + `","deliverAt":"` + render.JSONTime(at) + `"`, `"recallHandle":"` + second.RecallHandle + `"}` + "\n",
 		}, ""},
 		{"list the first", "timer list --limit 1 -o json", []string{first.ID}, ""},
 		{"list from nowhere", "timer list --from soon", nil, "--from soon: want a time such as"},
@@ -74,7 +76,7 @@ func TestTimerListReadsOn(t *testing.T) {
 	out := must(t, c, "", "timer", "list", "--limit", "0", "-o", "json")
 	ids := map[string]bool{}
 	for line := range strings.Lines(out) {
-		var l timerLine
+		var l messagecmd.TimerLine
 		if err := json.Unmarshal([]byte(line), &l); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
@@ -42,7 +43,7 @@ func (m mutualTLS) flags(args ...string) []string {
 }
 
 func (m mutualTLS) environ() []string {
-	return []string{tlsCAVariable + "=" + m.ca.CertFile, tlsCertVariable + "=" + m.client.CertFile, tlsKeyVariable + "=" + m.client.KeyFile}
+	return []string{command.TLSCAVariable + "=" + m.ca.CertFile, command.TLSCertVariable + "=" + m.client.CertFile, command.TLSKeyVariable + "=" + m.client.KeyFile}
 }
 
 func (m mutualTLS) config(t *testing.T, client *testcert.Pair) *tls.Config {
@@ -56,7 +57,7 @@ func (m mutualTLS) config(t *testing.T, client *testcert.Pair) *tls.Config {
 // succeeds runs a command line, and checks that its output has a text.
 func succeeds(t *testing.T, environ []string, want string, args ...string) {
 	t.Helper()
-	if code, out, errOut := command(t, environ, args...); code != 0 || !strings.Contains(out, want) {
+	if code, out, errOut := runProgram(t, environ, args...); code != 0 || !strings.Contains(out, want) {
 		t.Fatalf("%q: code %d, want %q in the output:\n%s%s", args, code, want, out, errOut)
 	}
 }
@@ -75,17 +76,17 @@ func TestMutualTLSOnAllPorts(t *testing.T) {
 		succeeds(t, home, "", "context", "set", "c", n, "--tls-ca-file", m.ca.CertFile, "--tls-cert-file", m.client.CertFile, "--tls-key-file", m.client.KeyFile)
 		succeeds(t, home, "", "produce", "orders", "hello")
 		for remedy, environ := range map[string][]string{
-			tlsVariable + "=true": nil, tlsCAVariable: {tlsVariable + "=true"}, tlsCertVariable: m.environ()[:1],
-			tlsServerNameVariable: append(m.environ(), tlsServerNameVariable+"=other"),
+			command.TLSVariable + "=true": nil, command.TLSCAVariable: {command.TLSVariable + "=true"}, command.TLSCertVariable: m.environ()[:1],
+			command.TLSServerNameVariable: append(m.environ(), command.TLSServerNameVariable+"=other"),
 		} {
-			if code, _, errOut := command(t, environ, "topic", "list", n); code != 1 || !strings.Contains(errOut, remedy) {
+			if code, _, errOut := runProgram(t, environ, "topic", "list", n); code != 1 || !strings.Contains(errOut, remedy) {
 				t.Errorf("with %q: code %d, want %s in %q", environ, code, remedy, errOut)
 			}
 		}
 	})
 
 	t.Run("HTTP", func(t *testing.T) {
-		_, password, _ := strings.Cut(p.says[loginLine], "password ")
+		_, password, _ := strings.Cut(p.says[servercmd.LoginLine], "password ")
 		ask := func(c *tls.Config, url string, login bool) (int, string) {
 			client := http.Client{Transport: &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}, Timeout: patience,
 				CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
@@ -168,20 +169,4 @@ func TestAllowUnsupportedOnlyLogsMissingTLS(t *testing.T) {
 		log := p.stderr.String()
 		return strings.Contains(log, "not enforced because of --allow-unsupported") && strings.Contains(log, "would be refused")
 	})
-}
-
-func TestTLSFileOverridesMainFileButNoFlags(t *testing.T) {
-	t.Parallel()
-	file := writeFile(t, filepath.Join(t.TempDir(), "tls.properties"), "tls.server.mode=enforcing\ntls.server.keyPath=file\ntls.server.keyPassword=se #cret\n")
-	s, err := loadFile(t, roles{broker: true}, "tls.server.mode=disabled\ntls.config.file="+filepath.ToSlash(file), "--set", "tls.server.keyPath=flag")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := s.node.TLS.Settings; got.Mode != "enforcing" || got.ServerKey != "flag" || got.ServerPass != "se #cret" {
-		t.Errorf("settings %+v", got)
-	}
-	var out strings.Builder
-	if err := s.print(&out, &out); err != nil || strings.Contains(out.String(), "cret") || !strings.Contains(out.String(), "keyPassword=***") {
-		t.Errorf("--print-config: %v\n%s", err, out.String())
-	}
 }

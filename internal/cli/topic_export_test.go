@@ -19,21 +19,23 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
 // exportedLines returns the export of a topic.
-func exportedLines(t *testing.T, c *testcluster.Cluster, args ...string) (lines []storedLine) {
+func exportedLines(t *testing.T, c *testcluster.Cluster, args ...string) (lines []messagecmd.StoredLine) {
 	t.Helper()
 	s := run(t, c, "", append([]string{"topic", "export"}, args...)...)
 	for text := range strings.Lines(s.out) {
-		var line storedLine
+		var line messagecmd.StoredLine
 		if err := json.Unmarshal([]byte(text), &line); err != nil {
 			t.Fatal(err)
 		}
 		lines = append(lines, line)
 	}
-	if s.code != exitOK || !strings.HasPrefix(s.err, "exported "+counted(int64(len(lines)), "message")) {
+	if s.code != exitOK || !strings.HasPrefix(s.err, "exported "+render.Counted(int64(len(lines)), "message")) {
 		t.Fatalf("export: exit %d, said %q", s.code, s.err)
 	}
 	return lines
@@ -74,9 +76,9 @@ func TestImportOfAnExportIsEqual(t *testing.T) {
 		t.Errorf("import: %+v", s)
 	}
 	copies := exportedLines(t, c, "new")
-	differ := cmpopts.IgnoreFields(storedLine{}, "Topic", "OffsetID", "StoredAt", "BornHost")
+	differ := cmpopts.IgnoreFields(messagecmd.StoredLine{}, "Topic", "OffsetID", "StoredAt", "BornHost")
 	byClient := cmpopts.IgnoreMapEntries(func(name, _ string) bool { return name == "WAIT" })
-	if diff := cmp.Diff(exportedLines(t, c, "old"), copies, differ, byClient, cmp.AllowUnexported(storedLine{})); diff != "" {
+	if diff := cmp.Diff(exportedLines(t, c, "old"), copies, differ, byClient, cmp.AllowUnexported(messagecmd.StoredLine{})); diff != "" {
 		t.Errorf("%.3000s", diff)
 	}
 	for _, line := range copies {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cli/accesscmd"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -64,8 +65,8 @@ func TestImportFromAJavaCluster(t *testing.T) {
 	g.do("topic create --queues 1 orders shop_secret")
 	expectImport := func(secret, flags string, wantOK bool, want ...string) {
 		t.Helper()
-		environ := append(environOf(g.admin), sourceAccessKeyVariable+"=root", sourceSecretKeyVariable+"="+secret)
-		code, out, errOut := command(t, environ, append([]string{"user", "import", "--from", names, "-n", g.says["name server"]}, strings.Fields(flags)...)...)
+		environ := append(environOf(g.admin), accesscmd.SourceAccessKeyVariable+"=root", accesscmd.SourceSecretKeyVariable+"="+secret)
+		code, out, errOut := runProgram(t, environ, append([]string{"user", "import", "--from", names, "-n", g.says["name server"]}, strings.Fields(flags)...)...)
 		for _, part := range want {
 			if text := out + errOut; (code == 0) != wantOK || !strings.Contains(text, part) || strings.Contains(text, "shop-secret") {
 				t.Errorf("import %s: exit code %d, want %q and no secret in:\n%s", flags, code, part, text)
@@ -74,7 +75,7 @@ func TestImportFromAJavaCluster(t *testing.T) {
 	}
 	shop, billing := signing.Credentials{AccessKey: "shop", SecretKey: "shop-secret"}, signing.Credentials{AccessKey: "billing", SecretKey: "00123456"}
 
-	expectImport("wrong", "", false, sourceSecretKeyVariable)
+	expectImport("wrong", "", false, accesscmd.SourceSecretKeyVariable)
 	expectImport("secret123", "--from-broker a --dry-run", true, "user shop would be imported")
 	g.expect(shop, "produce orders x", false, "is not found")
 

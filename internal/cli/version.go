@@ -4,98 +4,21 @@
 package cli
 
 import (
-	"cmp"
-	_ "embed"
 	"fmt"
-	"regexp"
 	"runtime"
-	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/cli/buildinfo"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// sourceVersion is the version of this source, followed by a line break. tools/package reads the same file.
-//
-//go:embed version.txt
-var sourceVersion string
-
-// release replaces sourceVersion if the linker sets it, see tools/package.
-var release string
-
-// archivedCommit is the commit in a source archive: git archive replaces the placeholder, see .gitattributes.
-const archivedCommit = "$Format:%H$"
-
-// pseudoVersionCommit matches the commit in a module version such as v0.0.0-20260131080000-0123456789ab.
-var pseudoVersionCommit = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
-
-// build holds the version information in the binary.
-type build struct {
-	version  string // such as 1.2.3
-	revision string // the commit, with "+dirty" when the working tree was changed; "" when unknown
-	// serverVersion is what a server reports to tools and in metrics. Most of them show no revision, so it includes the commit, as in
-	// 1.2.3+0123456789ab, unless the linker has set the version.
-	serverVersion string
-}
-
-func thisBuild() build {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		info = &debug.BuildInfo{}
-	}
-	return newBuild(release, revisionOf(info, archivedCommit))
-}
-
-// newBuild returns the version information for a version that the linker has set, and a revision. Both can be "".
-func newBuild(linked, revision string) build {
-	version := cmp.Or(linked, strings.TrimSpace(sourceVersion))
-	b := build{version: version, revision: revision, serverVersion: version}
-	if linked == "" && revision != "" {
-		b.serverVersion += "+" + strings.ReplaceAll(revision, "+", ".")
-	}
-	return b
-}
-
-// revisionOf returns the commit of a source archive, a clone or a downloaded module, or "". The archive comes first, because it may have
-// been unpacked inside of another repository.
-func revisionOf(info *debug.BuildInfo, archived string) string {
-	short := func(commit string) string { return commit[:min(12, len(commit))] }
-	if !strings.HasPrefix(archived, "$") {
-		return short(archived)
-	}
-	var commit, dirty string
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			commit = s.Value
-		case s.Key == "vcs.modified" && s.Value == "true":
-			dirty = "+dirty"
-		}
-	}
-	if commit != "" {
-		return short(commit) + dirty
-	}
-	if m := pseudoVersionCommit.FindStringSubmatch(info.Main.Version); m != nil {
-		return m[1]
-	}
-	return ""
-}
-
-func (b build) String() string {
-	if b.revision == "" {
-		return b.version
-	}
-	return b.version + " (" + b.revision + ")"
-}
 
 func newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "goddard %s\n%s %s/%s\nspeaks RocketMQ as version %s (%d)\n", thisBuild(),
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "goddard %s\n%s %s/%s\nspeaks RocketMQ as version %s (%d)\n", buildinfo.Current(),
 				runtime.Version(), runtime.GOOS, runtime.GOARCH, protocol.VersionName(protocol.CurrentVersion), protocol.CurrentVersion)
 			return err
 		},

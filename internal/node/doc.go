@@ -14,7 +14,7 @@
 //   - Ports and names of groups are never used for another group (broker.go, ownSettings). Reason: a consumer with an old route would
 //     commit its offsets at the wrong group.
 //   - All ports are opened before anything on disk is changed (listen.go). Reason: if a port is in use, nothing has happened.
-//   - A broker without a listen address does not start if its name server is on another machine (cli/server_settings.go). Reason: it would
+//   - A broker without a listen address does not start if its name server is on another machine (cli/servercmd/server_settings.go). Reason: it would
 //     direct the clients of that name server to 127.0.0.1, their own machine.
 //   - Profiles are served only to the same machine (http.go). Reason: they show the content of memory.
 //   - Health checks work from the beginning and report the progress of recovery (health.go). Reason: an orchestrator must distinguish slow

@@ -35,7 +35,7 @@ import (
 
 const (
 	module      = "github.com/goddard-mq/goddard"
-	versionFile = "internal/cli/version.txt"
+	versionFile = "internal/cli/buildinfo/version.txt"
 	imageUID    = 65532 // of the user in the image, as in distroless images
 )
 
@@ -142,7 +142,7 @@ func (r *release) path(suffix string) string {
 func (r *release) compile(arch, binary string) error {
 	ldflags := "-s -w"
 	if r.commit == "" {
-		ldflags += " -X " + module + "/internal/cli.release=" + r.version
+		ldflags += " -X " + module + "/internal/cli/buildinfo.release=" + r.version
 	}
 	cmd := exec.Command("go", "build", "-trimpath", "-tags", "timetzdata", "-ldflags", ldflags, "-o", binary, "./cmd/goddard")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package accesscmd
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+)
+
+func NewQuota() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "quota",
+		Short: "Limit the messages, bytes and connections of users, topics and consumer groups",
+		Long: "Limit what a user may send and read, the connections of a user, and the traffic of a topic. Each server applies the limits by\n" +
+			"itself. The name * sets the quota of each user or topic that has no own quota. Quotas of users need access control (--auth).",
+		Example: "  goddard quota set --topic orders --messages 1000 --bytes 10MiB\n  goddard quota set --user '*' --connections 100\n  goddard quota list",
+	}
+	cmd.AddCommand(newQuotaSet(), newQuotaList(), newQuotaDelete())
+	return cmd
+}
+
+// quotaFlags are the flags of the commands that change a quota.
+type quotaFlags struct {
+	command.ClusterFlags
+	user, topic, group string
+}
+
+func (f *quotaFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user, or * for each user without an own quota")
+	cmd.Flags().StringVar(&f.topic, "topic", "", "`name` of the topic, or * for each topic without an own quota")
+	cmd.Flags().StringVar(&f.group, "group", "", "`name` of the consumer group")
+	f.ClusterFlags.AddTo(cmd)
+}
+
+// change sends a change for the subject of the flags.
+func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, error) {
+	named := slices.DeleteFunc([]quota.Subject{{Kind: quota.User, Name: f.user}, {Kind: quota.Topic, Name: f.topic}, {Kind: quota.Group, Name: f.group}},
+		func(s quota.Subject) bool { return s.Name == "" })
+	if len(named) != 1 {
+		return quota.Listing{}, command.Usagef("use either --user or --topic or --group")
+	}
+	c.Subject = named[0]
+	if err := c.Check(); err != nil {
+		return quota.Listing{}, command.AsUsage(err)
+	}
+	a, done, err := f.Open()
+	if err != nil {
+		return quota.Listing{}, err
+	}
+	defer done()
+	listing, err := accessadmin.ChangeQuota(cmd.Context(), a, f.Target, c)
+	if err == nil && len(listing.Quotas) == 0 {
+		return listing, fmt.Errorf("%s has no quota: see 'goddard quota list'", c.Subject)
+	}
+	if err == nil && !c.Delete && accessadmin.LacksSubject(cmd.Context(), a, f.Target, c.Subject) {
+		cmd.PrintErrf("goddard: there is no %s: the quota has no effect until it is created\n", c.Subject)
+	}
+	return listing, f.Explain(err)
+}
+
+func newQuotaSet() *cobra.Command {
+	var f quotaFlags
+	var c quota.Change
+	cmd := &cobra.Command{
+		Use:   "set (--user NAME | --topic NAME | --group NAME)",
+		Short: "Set limits of a user, a topic or a consumer group",
+		Long: "Set limits of a user or a topic at each server. The other limits of the quota stay as they are. 0 means no limit.\n" +
+			"Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.\n\n" +
+			"A consumer group has only --messages: what it may get per second from the whole cluster. Its consumers wait instead of failing.",
+		Example: "  goddard quota set --user shop --messages 5000 --read-bytes 20MiB --connections 50\n  goddard quota set --topic logs --bytes 1MiB",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if c == (quota.Change{}) {
+				return command.Usagef("no limit: use --messages, --bytes, --read-bytes or --connections")
+			}
+			listing, err := f.change(cmd, c)
+			return errors.Join(err, printQuotas(cmd, f.Output.Value, listing))
+		},
+	}
+	f.addTo(cmd)
+	cmd.Flags().Var(limitFlag{to: &c.Messages}, "messages", "messages that may be sent per second, or with --group delivered")
+	cmd.Flags().Var(limitFlag{to: &c.Bytes, bytes: true}, "bytes", "bytes that may be sent per second")
+	cmd.Flags().Var(limitFlag{to: &c.ReadBytes, bytes: true}, "read-bytes", "bytes that consumers may read per second")
+	cmd.Flags().Var(limitFlag{to: &c.Connections}, "connections", "connections of the producers and consumers of a user")
+	return cmd
+}
+
+func newQuotaDelete() *cobra.Command {
+	var f quotaFlags
+	cmd := &cobra.Command{
+		Use:   "delete (--user NAME | --topic NAME | --group NAME)",
+		Short: "Delete the quota of a user, a topic or a consumer group",
+		Long:  "Delete the quota of a user or a topic. Then the quota * applies, if there is one.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			listing, err := f.change(cmd, quota.Change{Delete: true})
+			if err != nil {
+				return err
+			}
+			if f.Output.Value == "json" {
+				return render.PrintJSON(cmd.OutOrStdout(), listing.Quotas[0])
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "deleted the quota of %s\n", listing.Quotas[0].Subject)
+			return err
+		},
+	}
+	f.addTo(cmd)
+	return cmd
+}
+
+func newQuotaList() *cobra.Command {
+	var f command.ClusterFlags
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the quotas",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			listing, err := accessadmin.Quotas(cmd.Context(), a, f.Target)
+			if err != nil {
+				return f.Explain(err)
+			}
+			if len(listing.Quotas) == 0 {
+				render.ReportNone(cmd, f.Output.Value, "quotas")
+			}
+			return printQuotas(cmd, f.Output.Value, listing)
+		},
+	}
+	f.AddTo(cmd)
+	return cmd
+}
+
+func printQuotas(cmd *cobra.Command, format string, listing quota.Listing) error {
+	cell := func(limit int64, text string) string {
+		if limit == 0 {
+			return "-"
+		}
+		return text
+	}
+	rows, unused := render.Table{Head: []string{"KIND", "NAME", "MESSAGES/S", "BYTES/S", "READ BYTES/S", "CONNECTIONS"}}, false
+	for _, q := range listing.Quotas {
+		unused = unused || q.Kind == quota.User && !listing.Users
+		if format == "json" {
+			if err := render.PrintJSON(cmd.OutOrStdout(), q); err != nil {
+				return err
+			}
+			continue
+		}
+		rows.Add(string(q.Kind), q.Name, cell(q.Messages, strconv.FormatInt(q.Messages, 10)), cell(q.Bytes, textvalue.FormatBytes(q.Bytes)),
+			cell(q.ReadBytes, textvalue.FormatBytes(q.ReadBytes)), cell(q.Connections, strconv.FormatInt(q.Connections, 10)))
+	}
+	if unused {
+		cmd.PrintErrln("goddard: quotas of users have no effect until the servers are started with --auth")
+	}
+	return rows.Print(cmd.OutOrStdout())
+}
+
+// limitFlag is a flag for a limit, which stays nil if the flag is not used.
+type limitFlag struct {
+	to    **int64
+	bytes bool
+}
+
+func (f limitFlag) String() string { return "" }
+
+func (f limitFlag) Type() string {
+	if f.bytes {
+		return "size"
+	}
+	return "number"
+}
+
+// byteUnits has the factors of the units, in lower case.
+var byteUnits = map[string]float64{"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
+
+func (f limitFlag) Set(text string) error {
+	text = strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), "/s")
+	number := strings.TrimRight(text, "bkmgi")
+	if !f.bytes || number == text {
+		n, err := textvalue.Int(text, 64)
+		*f.to = &n
+		return err
+	}
+	x, err := textvalue.Float(number)
+	factor, known := byteUnits[text[len(number):]]
+	if err != nil || !known || x < 0 || x*factor > math.MaxInt64/2 {
+		return errors.New("want a number of bytes, or a size such as 500kB or 10MiB")
+	}
+	*f.to = new(int64(math.Ceil(x * factor)))
+	return nil
+}

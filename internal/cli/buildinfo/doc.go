@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package buildinfo reports the version of the program and the commit from which it was built.
+//
+// The version is in the file version.txt. A release build overrides it with a linker flag, see tools/package.
+package buildinfo

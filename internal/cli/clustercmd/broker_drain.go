@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func NewBrokerDrain() *cobra.Command {
+	var f command.ClusterFlags
+	var undo bool
+	var settle command.Settling
+	cmd := &cobra.Command{
+		Use:   "drain BROKER",
+		Short: "Empty a broker before it is stopped for good",
+		Long: "Take a broker out of the routes for producers, and wait until consumers have consumed everything that it has: messages,\n" +
+			"retries, delayed and timed messages, and pending transactions. Then the broker can be removed without losing a message.\n\n" +
+			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the broker remains without\n" +
+			"producers; run the command again to continue to wait. Dead letters are not counted: see 'goddard dlq list'.",
+		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			masters, err := a.Masters(cmd.Context(), admin.Target{Cluster: f.Target.Cluster, Broker: args[0]})
+			if err != nil {
+				return f.Explain(err)
+			}
+			if keyed, _ := clusteradmin.KeyedTopicsAt(cmd.Context(), a, masters[0]); len(keyed) > 0 { // the user may lack the right
+				cmd.PrintErrf("keys of these topics go to other queues: %s\n", admin.FirstOf(keyed))
+			}
+			if !undo {
+				warnOfHistory(cmd.Context(), a, masters[0])
+			}
+			err = clusteradmin.SetBrokerWritable(cmd.Context(), a, masters[0], undo)
+			if err == nil && undo {
+				return reportBroker(cmd, f.Output.Value, masters[0], "writable", "producers can write to it again")
+			}
+			if err == nil {
+				err = drain(cmd, a, masters[0], settle.Time)
+			}
+			if errors.Is(err, context.Canceled) && !undo {
+				return errors.New("interrupted: the broker remains without producers; run the command again to continue, or with --undo")
+			}
+			if err != nil {
+				return f.Explain(err)
+			}
+			return reportBroker(cmd, f.Output.Value, masters[0], "drained", "it has nothing to deliver and can be stopped")
+		},
+	}
+	f.AddWithoutBroker(cmd, "text", "json")
+	settle.AddTo(cmd)
+	cmd.Flags().BoolVar(&undo, "undo", false, "let producers write to the broker again")
+	return cmd
+}
+
+// reportBroker prints that a broker has a new state.
+func reportBroker(cmd *cobra.Command, format string, b admin.Broker, state, text string) error {
+	if format == "json" {
+		return command.ReportDone(cmd, "json", state, b.Name, []admin.Broker{b}, "")
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", b, text)
+	return err
+}
+
+// drain waits until a broker has nothing to deliver and has stored nothing for the time quiet.
+func drain(cmd *cobra.Command, a *admin.Conn, b admin.Broker, quiet time.Duration) error {
+	var d draining
+	return command.WaitWhile(cmd, "waiting for ", func() error { return d.check(cmd.Context(), a, b, quiet) })
+}
+
+// draining is what a broker had stored at the last check, and since when.
+type draining struct {
+	stored int64
+	since  time.Time
+}
+
+// check returns a waiting error until the broker is drained.
+func (d *draining) check(ctx context.Context, a *admin.Conn, b admin.Broker, quiet time.Duration) error {
+	r, err := clusteradmin.ReadRemaining(ctx, a, b)
+	if err != nil {
+		return err
+	}
+	if n := r.Other[protocol.PendingCompacted]; n > 0 {
+		return fmt.Errorf("%s has %d %s, which never expire, and remains without producers (see --undo): copy these topics with 'goddard topic export --latest', "+
+			"delete them with 'goddard topic delete --broker %s', and run the command again", b, n, protocol.PendingCompacted, b.Name)
+	}
+	if r.Stored != d.stored || d.since.IsZero() {
+		d.stored, d.since = r.Stored, time.Now()
+	}
+	switch {
+	case !r.Empty():
+		return command.WaitFor(errors.New(remainingText(r)))
+	case time.Since(d.since) < quiet:
+		return command.WaitFor(errors.New("producers to use other brokers"))
+	}
+	return nil
+}
+
+func remainingText(r *clusteradmin.Remaining) string {
+	var parts []string
+	for _, g := range slices.Sorted(maps.Keys(r.Unread)) {
+		u, note := r.Unread[g], ""
+		if u.Members == 0 {
+			note = ", but no members"
+		}
+		parts = append(parts, fmt.Sprintf("group %s (%s to consume%s)", g, render.Counted(u.Messages, "message"), note))
+	}
+	for _, p := range []struct {
+		n    int64
+		what string
+	}{{r.Delayed, "delayed message"}, {r.Timers, "timed message"}, {r.Transactions, "pending transaction"}} {
+		if p.n > 0 {
+			parts = append(parts, render.Counted(p.n, p.what))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Other)) {
+		parts = append(parts, fmt.Sprintf("%d %s", r.Other[name], name))
+	}
+	return strings.Join(parts, ", ")
+}

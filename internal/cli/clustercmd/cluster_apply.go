@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/definitions"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+)
+
+// applyFlags holds the flags of the command cluster apply.
+type applyFlags struct {
+	command.ClusterFlags
+	dryRun, force bool
+}
+
+func newClusterApply() *cobra.Command {
+	var f applyFlags
+	cmd := &cobra.Command{
+		Use:   "apply FILE",
+		Short: "Create and change topics, groups and settings as in a file",
+		Long: "Create and change topics, consumer groups and settings as in a YAML or JSON file, and print the changes. With -, the file is\n" +
+			"read from standard input. 'goddard cluster export' writes such a file.\n\n" +
+			"A key that an entry leaves out gets its default. What the file does not name stays, so nothing is deleted. If the file has a\n" +
+			"fault, nothing changes, and the error names the line. Changes that lose messages need --force: fewer queues while they have\n" +
+			"unread messages, more queues for writing than for reading, a shorter retention time of a topic, and lower limits of the storage.",
+		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := f.run(cmd, args[0])
+			if faults, ok := errors.AsType[definitions.Faults](err); ok {
+				name := args[0]
+				if name == "-" {
+					name = "standard input"
+				}
+				return errors.New(faults.In(name) + "\nnothing was changed")
+			}
+			return f.Explain(err)
+		},
+	}
+	f.AddWithoutBroker(cmd, "text", "json")
+	command.DryRunFlag(cmd, &f.dryRun)
+	cmd.Flags().BoolVar(&f.force, "force", false, "also make changes that lose messages")
+	return cmd
+}
+
+func readDefinitions(cmd *cobra.Command, path string) (*definitions.File, error) {
+	in := cmd.InOrStdin()
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		in = file
+	}
+	text, err := textfile.ReadAll(in)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return definitions.Parse(text)
+}
+
+func (f *applyFlags) run(cmd *cobra.Command, path string) error {
+	ctx := cmd.Context()
+	file, err := readDefinitions(cmd, path)
+	if err != nil {
+		return err
+	}
+	a, done, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	old, err := clusteradmin.ReadDefined(ctx, a, f.Target)
+	if err != nil {
+		return err
+	}
+	plan, err := file.Plan(old)
+	if err != nil {
+		return err
+	}
+	warnings, losses := f.check(ctx, a, old, plan)
+	if len(plan.Changes) > 0 { // with losses only to be checked: --force is no remedy for an invalid value
+		err := clusteradmin.ApplyDefinitions(ctx, a, f.Target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
+		if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
+			return plan.Refused(refused)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(losses) > 0 {
+		return losses
+	}
+	warnings.Notify(a)
+	return f.print(cmd, old, plan)
+}
+
+// check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
+func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
+	add := func(kind, name string, warnings ...safety.Warning) {
+		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention, safety.LastValues}
+		all = append(all, safety.Warnings(warnings).Without(lossy...)...)
+		w := safety.Warnings(warnings).First(lossy...)
+		if w == nil || f.force {
+			return
+		}
+		text := w.String() + ": this needs --force"
+		if w.Kind == safety.Unread {
+			text = command.RefuseLoss(warnings).Error()
+		}
+		losses = append(losses, definitions.Fault{Line: plan.Line(kind, name), Text: text})
+	}
+	for _, key := range config.StorageLimits {
+		for _, b := range old.Brokers {
+			if w := safety.StorageLimit(key, old.Running[b][key], plan.Settings[key]); w != nil && len(old.Topics) > 0 {
+				add("setting", key, *w)
+				break
+			}
+		}
+	}
+	checker := safety.NewChecker(ctx, a, f.Target)
+	checker.Settings = plan.Settings
+	for _, t := range plan.Topics {
+		name, changed := t.Config.TopicName, safety.Configs{}
+		for _, b := range t.Brokers {
+			changed[b] = t.Config
+		}
+		add("topic", name, append(safety.Readable(t.Config), checker.Topic(ctx, name, old.Topics[name], changed)...)...)
+	}
+	return all, losses
+}
+
+func (f *applyFlags) print(cmd *cobra.Command, old *clusteradmin.Defined, plan *definitions.Plan) error {
+	if f.Output.Value == "json" {
+		return render.PrintJSON(cmd.OutOrStdout(), struct {
+			DryRun    bool                 `json:"dryRun"`
+			Changes   []definitions.Change `json:"changes"`
+			Unchanged int                  `json:"unchanged"`
+		}{f.dryRun, append([]definitions.Change{}, plan.Changes...), plan.Unchanged})
+	}
+	would := ""
+	if f.dryRun {
+		would = "would be "
+	}
+	out := bufio.NewWriter(cmd.OutOrStdout()) // Flush returns its errors
+	for _, c := range plan.Changes {
+		text := c.Kind + " " + c.Name + " " + would + "changed"
+		if c.New {
+			text = c.Kind + " " + c.Name + " " + would + "created"
+		}
+		if len(c.Brokers) > 0 && !slices.Equal(c.Brokers, old.Brokers) {
+			text += " at " + strings.Join(c.Brokers, ", ")
+		}
+		if c.Text != "" {
+			text += ": " + c.Text
+		}
+		if own := old.Others[c.Name]; c.Kind == "setting" && len(own) > 0 {
+			text += "; set separately at " + strings.Join(slices.Sorted(maps.Keys(own)), ", ")
+		}
+		_, _ = fmt.Fprintln(out, text)
+	}
+	_, _ = fmt.Fprintf(out, "%s%s, %d unchanged\n", render.Counted(int64(len(plan.Changes)), "change"), map[bool]string{true: " would be made"}[f.dryRun], plan.Unchanged)
+	return out.Flush()
+}

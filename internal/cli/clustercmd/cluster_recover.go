@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/node"
+)
+
+func newClusterRecover() *cobra.Command {
+	var confirm command.Confirmation
+	var data string
+	cmd := &cobra.Command{
+		Use:   "recover --data DIRECTORY",
+		Short: "Continue with one controller if most of them are lost for good",
+		Long: "Make the controller of a stopped server the only one of its cluster. This is for a cluster whose controllers have no leader,\n" +
+			"because half of them or more are lost for good. If enough of them can be started, do that instead: servers whose\n" +
+			"addresses have changed need only the new ones in --join.\n\n" +
+			"1. Stop all servers of the cluster. One that continues could accept messages that are lost later.\n" +
+			"2. Run this command on the server that was stopped last, or that has failed last.\n" +
+			"3. Start this server. On all others, remove the subdirectory controller of the data directory, and start them with\n" +
+			"   --join and the address of this server. They keep their messages.\n\n" +
+			"Only brokers that are in sync, as far as this controller knows, can become masters. If none of them is left, see\n" +
+			"'goddard cluster elect --lossy'.",
+		Example: "  goddard cluster recover --data /var/lib/goddard",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			dir := filepath.Join(data, "controller")
+			if !node.InCluster(dir) {
+				return fmt.Errorf("%s: it contains no controller of a cluster", dir)
+			}
+			if err := command.BecomeOwner(data); err != nil {
+				return err
+			}
+			if confirm.Needed(cmd) {
+				if err := confirm.Ask(cmd, "Are all other servers stopped, and most of them lost for good?"); err != nil {
+					return err
+				}
+			}
+			var others command.Connection
+			if err := others.Use(command.NamedCluster{}); err != nil {
+				return err
+			}
+			addr, brokers, err := node.RecoverCluster(cmd.Context(), command.EnvOf(cmd.Context()), dir, others.TLS)
+			if err != nil {
+				return err
+			}
+			rows := render.Table{Head: []string{"BROKER", "ID", "ADDRESS", "IN SYNC"}}
+			for _, b := range brokers {
+				inSync := "no"
+				if b.InSync {
+					inSync = "yes"
+				}
+				rows.Add(b.Group, strconv.FormatInt(b.ID, 10), b.Addr, inSync)
+			}
+			if err := rows.Print(cmd.OutOrStdout()); err != nil {
+				return err
+			}
+			cmd.PrintErrf("\nStart this server. On the others, remove the directory controller, and start them with --join %s, or with the new address of this server if it gets one.\n", addr)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", command.DefaultData, "data `directory` of the server")
+	confirm.AddTo(cmd)
+	return cmd
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/node"
+)
+
+func NewListener() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "listener",
+		Short: "Show listeners, and change the address that they give to clients",
+		Long: "A listener is one port for everything that clients need, behind a port mapping or a load balancer.\n" +
+			"'goddard server --listener' creates a listener.",
+		Example: "  goddard listener list\n  goddard listener set outside localhost:32768 -n localhost:32768",
+	}
+	cmd.AddCommand(newListenerList(), newListenerSet())
+	return cmd
+}
+
+// listenerFlags are the flags that the listener commands share.
+type listenerFlags struct{ command.ClusterFlags }
+
+func (f *listenerFlags) addTo(cmd *cobra.Command) {
+	f.Connection.AddTo(cmd)
+	cmd.Flags().DurationVar(&f.Timeout, "timeout", 5*time.Second, "maximum time to wait for the response of a server")
+	f.Output.AddTo(cmd, "text", "json")
+}
+
+// run prints the listeners that ask returns, also if some servers have failed.
+func (f *listenerFlags) run(cmd *cobra.Command, ask func(*admin.Conn) ([]clusteradmin.Listener, error)) error {
+	a, done, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	listeners, err := ask(a)
+	if err = f.Explain(err); err != nil && len(listeners) == 0 {
+		return err
+	}
+	if f.Output.Value == "json" {
+		return errors.Join(err, render.PrintJSON(cmd.OutOrStdout(), append([]clusteradmin.Listener{}, listeners...)))
+	}
+	if len(listeners) == 0 {
+		render.ReportNone(cmd, f.Output.Value, "listeners")
+		return nil
+	}
+	t := render.Table{Head: []string{"SERVER", "NAME", "BIND", "ADVERTISED", "CONNECTIONS", "GROUP PORTS"}}
+	for _, l := range listeners {
+		var groups []string
+		for _, name := range admin.SortedKeys(l.Groups) {
+			groups = append(groups, name+"="+l.Groups[name])
+		}
+		t.Add(l.Server, l.Name, l.Bind, cmp.Or(l.Advertised, "-"), strconv.Itoa(int(l.Connections)), cmp.Or(strings.Join(groups, ","), "-"))
+	}
+	return errors.Join(err, t.Print(cmd.OutOrStdout()))
+}
+
+func newListenerList() *cobra.Command {
+	var f listenerFlags
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the listeners of all servers",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return f.run(cmd, func(a *admin.Conn) ([]clusteradmin.Listener, error) { return clusteradmin.Listeners(cmd.Context(), a) })
+		},
+	}
+	f.addTo(cmd)
+	return cmd
+}
+
+func newListenerSet() *cobra.Command {
+	var f listenerFlags
+	var server string
+	cmd := &cobra.Command{
+		Use:   "set NAME HOST:PORT",
+		Short: "Change the advertised address of a listener",
+		Long: "Change the address in the routes of a listener, at all servers that have the listener. The command also works through the\n" +
+			"listener itself while its address is wrong. A server that starts again advertises the address in its --listener.",
+		Example: "  goddard listener set outside localhost:32768 -n localhost:32768",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := new(node.ListenerConfig).CheckAdvertised(args[1]); err != nil {
+				return command.AsUsage(err)
+			}
+			return f.run(cmd, func(a *admin.Conn) ([]clusteradmin.Listener, error) {
+				return clusteradmin.SetListener(cmd.Context(), a, server, args[0], args[1])
+			})
+		},
+	}
+	f.addTo(cmd)
+	cmd.Flags().StringVar(&server, "server", "", "change only the server with this `HOST:PORT` in 'goddard listener list'")
+	return cmd
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
+)
+
+func newMigrateCheck() *cobra.Command {
+	var f command.ClusterFlags
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Show how to move each broker group, and what would not carry over",
+		Long: "Read a running RocketMQ cluster, and change nothing. For each broker group, list what would not carry over to Goddard, and print\n" +
+			"the way to move the group with its commands.\n\n" +
+			"The exit code is 1 if a group would lose something, or if a broker does not respond.",
+		Example: "  goddard migrate check -n ns1:9876",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			plans, err := clusteradmin.PlanMigration(cmd.Context(), a, f.Target)
+			faults := []error{f.Explain(err)}
+			for _, p := range plans {
+				if f.Output.Value == "json" {
+					err = render.PrintJSON(cmd.OutOrStdout(), p)
+				} else {
+					err = printMigrationPlan(cmd.OutOrStdout(), p)
+				}
+				if err != nil {
+					return err
+				}
+				if !p.Ready {
+					faults = append(faults, fmt.Errorf("%s is not ready to move: follow the steps for each loss", p.Group))
+				}
+			}
+			return errors.Join(faults...)
+		},
+	}
+	f.AddWithoutBroker(cmd, "text", "json")
+	return cmd
+}
+
+func printMigrationPlan(w io.Writer, p *migration.Plan) error {
+	lines := []string{fmt.Sprintf("%s of %s: the master %s runs %s", p.Group, p.Cluster, p.Master, p.Runs)}
+	if p.Source != nil {
+		lines = append(lines, fmt.Sprintf("way: %s (possible: %s)", p.Way, joinWays(p.Ways)))
+		for _, f := range p.Findings {
+			if f.Severity == migration.Impossible {
+				f.Steps = nil // they lead to this command
+			}
+			lines = append(lines, strings.Split(fmt.Sprintf("%s (%s) %s", f.Severity, joinWays(f.Ways), f), "\n")...)
+		}
+		if len(p.Findings.For(p.Way)) == 0 {
+			lines = append(lines, "everything carries over")
+		}
+		lines = append(lines, "commands:")
+		for _, command := range p.Commands {
+			lines = append(lines, "  "+command)
+		}
+	}
+	for i, line := range lines {
+		lines[i] = render.Readable(line)
+	}
+	_, err := fmt.Fprint(w, strings.Join(lines, "\n  "), "\n\n")
+	return err
+}
+
+func joinWays(ways []migration.Way) string {
+	names := make([]string, len(ways))
+	for i, way := range ways {
+		names[i] = string(way)
+	}
+	return strings.Join(names, ", ")
+}

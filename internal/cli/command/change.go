@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+// RefuseLoss returns an error if a change of a topic would make messages unreadable.
+func RefuseLoss(warnings safety.Warnings) error {
+	if w := warnings.First(safety.Unreadable); w != nil {
+		return fmt.Errorf("%s: --read-queues must be at least --write-queues", w)
+	}
+	if w := warnings.First(safety.LastValues); w != nil {
+		return fmt.Errorf("%s: copy them with 'goddard topic export --latest', and use --force", w)
+	}
+	if w := warnings.First(safety.Unread); w != nil {
+		return fmt.Errorf("%s: use 'goddard topic shrink', which waits until they are consumed, or --force", w)
+	}
+	return nil
+}
+
+// AddAttributes adds the values of --attribute to the changes of attributes in a request.
+func AddAttributes(changes map[string]string, texts []string, mayRemove bool) error {
+	for _, text := range texts {
+		name, value, ok := strings.Cut(text, "=")
+		switch {
+		case ok && name != "":
+			changes["+"+name] = value
+		case !ok && strings.HasPrefix(text, "-") && mayRemove:
+			changes[text] = ""
+		default:
+			return fmt.Errorf("--attribute %s: want NAME=VALUE", text)
+		}
+	}
+	return nil
+}
+
+// ReportDone prints the brokers that applied a change.
+func ReportDone(cmd *cobra.Command, output, what, name string, done []admin.Broker, details string) error {
+	for _, b := range done {
+		var err error
+		if output == "json" {
+			err = render.PrintJSON(cmd.OutOrStdout(), map[string]string{"name": name, "done": what, "cluster": b.Cluster, "broker": b.Name, "addr": b.Addr})
+		} else {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %s at %s%s\n", name, what, b, details)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// UpdateAt changes something at the brokers in configs and returns them, sorted, or with dryRun only returns them. done describes what happened.
+func UpdateAt[C any](ctx context.Context, a *admin.Conn, configs map[string]C, dryRun bool, change func() ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
+	if dryRun && len(configs) > 0 {
+		at, err = a.Masters(ctx, admin.AllClusters)
+		return slices.DeleteFunc(at, func(b admin.Broker) bool { _, has := configs[b.Name]; return !has }), "would be updated", err
+	}
+	at, err = change()
+	slices.SortFunc(at, func(a, b admin.Broker) int { return cmp.Compare(a.Name, b.Name) })
+	return at, "updated", err
+}

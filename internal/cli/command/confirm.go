@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+// errDeclined is returned if the user did not answer yes.
+var errDeclined = errors.New("nothing was changed")
+
+// Confirmation is a question to the user before a change that cannot be undone. Without a terminal, as in scripts,
+// there is no question.
+type Confirmation struct{ Yes bool }
+
+func (c *Confirmation) AddTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "change without a question; without a terminal, there is never one")
+}
+
+// DryRunFlag adds --dry-run to a command that changes something.
+func DryRunFlag(cmd *cobra.Command, dryRun *bool) {
+	cmd.Flags().BoolVar(dryRun, "dry-run", false, "only show what would change")
+}
+
+// Needed reports whether the command must ask.
+func (c *Confirmation) Needed(cmd *cobra.Command) bool {
+	return !c.Yes && render.IsTerminal(cmd.InOrStdin())
+}
+
+// Ask prints a yes-or-no question and reads the answer.
+func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
+	cmd.PrintErrf("%s [y/N] ", question)
+	answer, err := readLine(cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+		return errDeclined
+	}
+	return nil
+}
+
+// readLine reads one line byte by byte, so that the rest of the input remains for the next question.
+func readLine(in io.Reader) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); ; {
+		n, err := in.Read(b)
+		switch {
+		case n == 1 && b[0] != '\n':
+			line = append(line, b[0])
+		case n == 1, errors.Is(err, io.EOF):
+			return string(line), nil
+		case err != nil:
+			return "", err
+		}
+	}
+}
+
+// AskDespite asks a question if there are warnings, and shows them before it.
+func (c *Confirmation) AskDespite(cmd *cobra.Command, warnings safety.Warnings, question string) error {
+	if len(warnings) == 0 {
+		return nil
+	}
+	for _, w := range slices.Backward(warnings) {
+		text := w.String()
+		question = strings.ToUpper(text[:1]) + text[1:] + ". " + question
+	}
+	return c.Ask(cmd, question)
+}
+
+// Insist is ask for a change that can lose messages: without an answer, as in a script, it needs --yes.
+func (c *Confirmation) Insist(cmd *cobra.Command, question string) error {
+	if c.Yes {
+		return nil
+	}
+	if err := c.Ask(cmd, question); err != nil {
+		return fmt.Errorf("%w: answer y, or add --yes", err)
+	}
+	return nil
+}

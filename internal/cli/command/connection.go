@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package command
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
+)
+
+// DefaultNameServer is the address on which 'goddard server' listens by default.
+const DefaultNameServer = "127.0.0.1:9876"
+
+// Connection holds what client commands need to connect to a cluster.
+type Connection struct {
+	Env         environ.Env
+	NameServers []string
+	Credentials signing.Credentials
+	TLSOptions  tlsconfig.Client // from which tls is made
+	KeyFile     string           // of the cluster, from the context
+	TLS         *tls.Config      // nil: plain
+	ErrOut      func() io.Writer // for notifications; nil: none
+}
+
+// AddTo adds -n, --nameserver. See DefaultCluster for the default, and for the credentials.
+func (c *Connection) AddTo(cmd *cobra.Command) {
+	cmd.Flags().VarP((*AddrList)(&c.NameServers), "nameserver", "n", "name servers, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR)")
+	cmd.Flags().Lookup("nameserver").DefValue = DefaultNameServer
+	cmd.Flags().SetNormalizeFunc(RocketMQNames)
+	c.ErrOut = cmd.ErrOrStderr
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		c.Env = EnvOf(cmd.Context())
+		if cmd.Flags().Changed("nameserver") {
+			return c.Use(NamedCluster{NameServers: c.NameServers})
+		}
+		named, err := DefaultCluster()
+		if err == nil {
+			err = c.Use(named)
+		}
+		if err != nil {
+			return err
+		}
+		if cluster := cmd.Flags().Lookup("cluster"); cluster != nil && !cluster.Changed && named.Cluster != "" {
+			return cluster.Value.Set(named.Cluster)
+		}
+		return nil
+	}
+}
+
+// Admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
+func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
+	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
+	key, err := clusterkey.Open(clusterkey.Config{File: cmp.Or(os.Getenv(config.EnvName("cluster-key-file")), c.KeyFile), Optional: c.TLS == nil, Dialer: c.Env.Network})
+	if err != nil {
+		return nil, err
+	}
+	cfg := admin.Config{NameServers: c.NameServers, Timeout: timeout, Credentials: c.Credentials, Dial: key.Dial}
+	if c.TLS != nil && !key.Shared() {
+		cfg.Dial = tlsconfig.DialerOver(c.Env.Dial, c.TLS)
+	}
+	if c.ErrOut != nil {
+		cfg.Notice = func(text string) { _, _ = fmt.Fprintln(c.ErrOut(), "goddard: "+text) }
+	}
+	return admin.New(cfg)
+}
+
+// Option returns the option for clients that connect to the cluster.
+func (c *Connection) Option() client.Option {
+	option := client.Options(client.NameServers(c.NameServers...), client.SignWith(client.Credentials(c.Credentials)), client.TLS(c.TLS))
+	if c.Env.Network != nil {
+		return client.Options(option, client.Dialer(c.Env.Dial))
+	}
+	return option
+}
+
+// AddrList is a flag with a list of addresses. If it is given again, it replaces the list.
+type AddrList []string
+
+func (l *AddrList) String() string { return strings.Join(*l, ";") }
+
+func (l *AddrList) Type() string { return "HOST:PORT" }
+
+func (l *AddrList) Set(text string) error {
+	*l = SplitAddrs(text)
+	return nil
+}
+
+// SplitAddrs splits a list at ; (RocketMQ's separator) and at , (which needs no quotes in a shell).
+func SplitAddrs(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ';' || r == ',' || r == ' ' })
+}
+
+// RocketMQNames accepts the names of the same flags in RocketMQ's commands.
+func RocketMQNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	switch name {
+	case "namesrvAddr":
+		name = "nameserver"
+	case "proxyConfigPath":
+		name = "proxy-config"
+	case "proxyMode":
+		name = "proxy-mode"
+	case "configFile", "brokerConfigPath":
+		name = "config"
+	case "printConfigItem":
+		name = "print-config"
+	}
+	return pflag.NormalizedName(name)
+}

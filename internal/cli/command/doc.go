@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package command holds what the commands of all subjects share, apart from the formatting of output.
+//
+//   - Connection and ClusterFlags are the flags that select a cluster. They open the connection, and their Explain
+//     methods add a remedy to an error.
+//   - A context is a name under which a user has stored the address and the credentials of a cluster. See ReadContexts.
+//   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
+//   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
+//     tree.
+//   - UsageError marks an error as an invalid argument, so that the program exits with code 2.
+package command

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package command
+
+import "fmt"
+
+// UsageError is an invalid argument that a command finds when it has begun to run, but before it has done anything. The exit code is
+// 2.
+//
+// Commands that were released with exit code 1 for such an argument keep that code, because scripts may test it.
+type UsageError struct{ error }
+
+func (e UsageError) Unwrap() error { return e.error }
+
+// Usagef returns a UsageError.
+func Usagef(format string, args ...any) error { return UsageError{fmt.Errorf(format, args...)} }
+
+// AsUsage returns err as a UsageError, or nil.
+func AsUsage(err error) error {
+	if err == nil {
+		return nil
+	}
+	return UsageError{err}
+}

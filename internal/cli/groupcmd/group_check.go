@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcmd
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func newGroupCheck() *cobra.Command {
+	var f command.ClusterFlags
+	cmd := &cobra.Command{
+		Use:   "check [GROUP]",
+		Short: "Show faults of consumer groups",
+		Long: `Show the faults of one consumer group, or of all groups with members, that the last check of each broker found:
+
+  unequal_subscriptions  members subscribe to different topics, so that queues wait, or with different filters, so that
+                         messages are skipped
+  shared_client_id       two processes have the same client id, so that both receive all messages of their queues
+  blocking_message       an orderly POP, gRPC or HTTP consumer does not get past a message (stuckConsumerTimeout)
+  unconsumed_queue       a queue has messages, but no member pulls it (unconsumedQueueTimeout, 30 seconds)
+  stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
+                         its handler hangs or runs for long, it is paused, or it does not commit
+  offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
+  not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
+
+Causes are listed before their symptoms. Groups that their quota holds back are named, too, but that is no fault.
+
+Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the offsets, and only the
+first two faults are detected. The exit code is 1 if there are faults.`,
+		Example: "  goddard group check\n  goddard group check billing -o json",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			group := ""
+			if len(args) > 0 {
+				group = args[0]
+				// Looking for a misspelt name needs the right to list all groups, and the check does not.
+				if _, err := groupadmin.Group(cmd.Context(), a, f.Target, group); err != nil && !errors.Is(err, protocol.ErrNoRight) {
+					return f.Explain(err)
+				}
+			}
+			checks, err := groupadmin.CheckGroups(cmd.Context(), a, f.Target, group)
+			all := checks
+			if group != "" && f.Output.Value == "json" && err == nil { // the result for one group does not list the others
+				if all, err = groupadmin.CheckGroups(cmd.Context(), a, f.Target, ""); errors.Is(err, protocol.ErrNoRight) {
+					err = nil
+				}
+			}
+			counts := map[string]int{}
+			for broker, c := range all {
+				counts[broker] = len(c.Groups)
+			}
+			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, readDelays(cmd.Context(), a, checks)), withRights(f.Explain(err), CheckRights))
+		},
+	}
+	f.AddTo(cmd)
+	return cmd
+}
+
+// brokerCheck is the JSON form of one broker's result.
+type brokerCheck struct {
+	Broker string `json:"broker"`
+	*protocol.GroupCheck
+	Count    int            `json:"groups"` // number of groups with members; deprecated: use groupNames
+	Blocking []blockingLine `json:"blockingMessages,omitempty"`
+}
+
+// printCheck prints one line for each problem, or with json one line for each broker. If there are problems, it returns
+// an error with their number.
+func printCheck(cmd *cobra.Command, format, group string, checks map[string]*protocol.GroupCheck, counts map[string]int, delays groupDelays) error {
+	out := cmd.OutOrStdout()
+	faults, unseen := 0, []string{}
+	groups := map[string]bool{} // members are connected to all brokers
+	list := render.Table{Head: []string{"BROKER", "GROUP", "KIND", "SINCE", "WHAT"}}
+	for _, broker := range slices.Sorted(maps.Keys(checks)) {
+		c := checks[broker]
+		faults += len(c.Faults) + c.More
+		for _, name := range c.Groups {
+			groups[name] = true
+		}
+		if c.CheckedAt == 0 {
+			unseen = append(unseen, broker)
+		}
+		if format == "json" {
+			blocking := slices.DeleteFunc(slices.Clone(delays.Blocking), func(b blockingLine) bool { return b.Broker != broker })
+			if err := render.PrintJSON(out, brokerCheck{broker, c, counts[broker], blocking}); err != nil {
+				return err
+			}
+			continue
+		}
+		for _, fault := range c.Faults {
+			list.Add(broker, fault.Group, fault.Kind, render.Moment(fault.Since).String(), fault.Text)
+		}
+	}
+	if err := list.Print(out); err != nil {
+		return err
+	}
+	if format != "json" {
+		if err := delays.print(out); err != nil {
+			return err
+		}
+	}
+	switch {
+	case len(unseen) > 0:
+		return fmt.Errorf("%s: consumer groups were not checked yet, or consumerGroupCheckInterval is 0", strings.Join(unseen, ", "))
+	case faults == 1:
+		return errors.New("1 fault of consumer groups")
+	case faults > 1:
+		return fmt.Errorf("%d faults of consumer groups", faults)
+	case format == "json" || len(checks) == 0:
+		return nil
+	case group != "":
+		_, err := fmt.Fprintf(out, "no faults in group %s\n", group)
+		return err
+	}
+	_, err := fmt.Fprintf(out, "no faults in consumer groups (%d with members)\n", len(groups))
+	return err
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcmd
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Members are connected to all brokers, so each broker reports their group.
+func TestGroupsOfSeveralBrokersAreCountedOnce(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	cmd := &cobra.Command{}
+	cmd.SetOut(&out)
+	err := printCheck(cmd, "", "", map[string]*protocol.GroupCheck{
+		"broker-a": {CheckedAt: 1, Groups: []string{"billing", "orders"}},
+		"broker-b": {CheckedAt: 1, Groups: []string{"billing", "stock"}},
+	}, nil, groupDelays{})
+	if want := "no faults in consumer groups (3 with members)\n"; err != nil || out.String() != want {
+		t.Errorf("got %q and %v, want %q", out.String(), err, want)
+	}
+}

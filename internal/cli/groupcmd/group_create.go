@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func newGroupCreate() *cobra.Command {
+	var f command.ClusterFlags
+	var s groupSettings
+	var ifNotExists bool
+	cmd := &cobra.Command{
+		Use:   "create GROUP...",
+		Short: "Create consumer groups on all brokers of a cluster",
+		Long: "Create consumer groups on all brokers of a cluster.\n\n" +
+			"If this fails at some brokers, repeat it: a group with the same settings is created where it is missing.",
+		Example: "  goddard group create billing --retry-max 5",
+		RunE: func(cmd *cobra.Command, groups []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			var errs []error
+			for _, group := range groups {
+				errs = append(errs, f.Explain(createGroup(cmd, a, &f, &s, group, ifNotExists)))
+			}
+			return errors.Join(errs...)
+		},
+	}
+	f.AddTo(cmd)
+	s.addTo(cmd.Flags())
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "it is no error if the group exists")
+	return cmd
+}
+
+func createGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *groupSettings, group string, ifNotExists bool) error {
+	cfg := protocol.NewSubscriptionGroupConfig(group)
+	if err := s.apply(cmd.Flags(), cfg); err != nil {
+		return err
+	}
+	brokers, err := groupadmin.CreateGroup(cmd.Context(), a, f.Target, cfg)
+	switch _, exists := errors.AsType[*topicadmin.ExistsError](err); {
+	case !exists:
+		return errors.Join(command.ReportDone(cmd, f.Output.Value, "created", group, brokers, ": "+groupText(cfg)), err)
+	case ifNotExists:
+		return nil
+	}
+	return fmt.Errorf("%w: use 'goddard group update' to change it", err)
+}

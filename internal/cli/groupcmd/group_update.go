@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcmd
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+)
+
+func newGroupUpdate() *cobra.Command {
+	var f command.ClusterFlags
+	var s groupSettings
+	var dryRun bool
+	cmd := &cobra.Command{
+		Use:     "update GROUP",
+		Short:   "Change settings of a consumer group",
+		Long:    "Change settings of a consumer group at every broker that has it. Settings without a flag stay unchanged.",
+		Example: "  goddard group update billing --enable=false",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			return f.Explain(updateGroup(cmd, a, &f, &s, args[0], dryRun))
+		},
+	}
+	f.AddTo(cmd)
+	s.addTo(cmd.Flags())
+	command.DryRunFlag(cmd, &dryRun)
+	return cmd
+}
+
+// updateGroup changes the settings that each broker has, because they may differ.
+func updateGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *groupSettings, group string, dryRun bool) error {
+	flags := cmd.Flags()
+	if !slices.ContainsFunc(groupSettingFlags, flags.Changed) {
+		return errors.New("nothing to change: use at least one of --" + strings.Join(groupSettingFlags, ", --"))
+	}
+	configs, err := groupadmin.Group(cmd.Context(), a, f.Target, group)
+	errs := []error{err}
+	for _, broker := range slices.Sorted(maps.Keys(configs)) {
+		cfg := configs[broker].Clone()
+		if err := s.apply(flags, cfg); err != nil {
+			return err
+		}
+		configs[broker] = cfg
+	}
+	brokers, done, err := command.UpdateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return groupadmin.UpdateGroup(cmd.Context(), a, f.Target, configs) })
+	for _, b := range brokers {
+		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, group, []admin.Broker{b}, ": "+groupText(configs[b.Name])))
+	}
+	return errors.Join(append(errs, err)...)
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcmd
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+func NewOffset() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "offset",
+		Short: "Reset, skip and copy offsets of consumer groups",
+		Long: "Change where a consumer group continues. Running members continue at the new offsets; there is no need to stop them.\n" +
+			"Each command first shows how many messages are consumed again or skipped, and on a terminal asks for confirmation.\n" +
+			"'goddard group describe' shows the current offsets.",
+	}
+	cmd.AddCommand(newOffsetReset(), newOffsetSkip(), newOffsetClone())
+	return cmd
+}
+
+// offsetFlags holds the flags that all changes of offsets have.
+type offsetFlags struct {
+	command.ClusterFlags
+	confirm command.Confirmation
+	dryRun  bool
+}
+
+func (f *offsetFlags) addTo(cmd *cobra.Command) {
+	f.ClusterFlags.AddTo(cmd)
+	f.confirm.AddTo(cmd)
+	command.DryRunFlag(cmd, &f.dryRun)
+}
+
+// run shows a plan and applies it.
+func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Conn) (*groupadmin.OffsetPlan, error)) error {
+	a, done, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer done()
+	p, err := plan(a)
+	if err != nil {
+		return withRights(f.Explain(err), OffsetRights)
+	}
+	again, skipped := effectOf(p)
+	// Unless it is a preview, the effect is printed after the change, which may be refused.
+	asks := !f.dryRun && again+skipped > 0 && f.confirm.Needed(cmd)
+	if f.Output.Value == "text" {
+		if err := printOffsets(cmd, p); err != nil {
+			return err
+		}
+	}
+	if f.dryRun || asks {
+		if err := f.printEffect(cmd, p); err != nil {
+			return err
+		}
+	}
+	if !f.dryRun {
+		if asks {
+			if err := f.confirm.Ask(cmd, "Change the offsets?"); err != nil {
+				return err
+			}
+		}
+		brokers, err := groupadmin.SetOffsets(cmd.Context(), a, p)
+		if err != nil {
+			return withRights(f.Explain(err), OffsetRights)
+		}
+		if !asks {
+			if err := f.printEffect(cmd, p); err != nil {
+				return err
+			}
+		}
+		noteSkipOutcome(cmd, p, skipped)
+		if f.Output.Value == "text" {
+			return command.ReportDone(cmd, "text", "changed", "offsets of group "+p.Group, brokers, "")
+		}
+	} else if f.Output.Value == "text" {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "dry run: nothing was changed")
+		return err
+	}
+	return f.printJSON(cmd, p)
+}
+
+// effectOf returns the numbers of messages that a plan repeats and skips.
+func effectOf(p *groupadmin.OffsetPlan) (again, skipped int64) {
+	for i := range p.Changes {
+		again, skipped = again+p.Changes[i].Again(), skipped+p.Changes[i].Skipped()
+	}
+	return again, skipped
+}
+
+func (f *offsetFlags) printEffect(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
+	if f.Output.Value != "text" {
+		return nil
+	}
+	again, skipped := effectOf(p)
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Group %s: %s consumed again, %s skipped\n", p.Group, render.Counted(again, "message"), render.Counted(skipped, "message"))
+	return err
+}
+
+// offsetLine is the JSON form of a changed offset.
+type offsetLine struct {
+	Group   string `json:"group"`
+	Topic   string `json:"topic"`
+	Broker  string `json:"broker"`
+	Queue   int32  `json:"queue"`
+	From    int64  `json:"from"`
+	To      int64  `json:"to"`
+	Again   int64  `json:"again"`   // messages that are consumed again
+	Skipped int64  `json:"skipped"` // messages that are not consumed
+	Changed bool   `json:"changed"` // false with --dry-run
+}
+
+func (f *offsetFlags) printJSON(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
+	if f.Output.Value != "json" {
+		return nil
+	}
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		if err := render.PrintJSON(cmd.OutOrStdout(), offsetLine{
+			p.Group, c.Topic, c.Broker.Name, c.QueueID, c.From, c.To, c.Again(), c.Skipped(), !f.dryRun,
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printOffsets(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
+	rows := render.Table{Head: []string{"TOPIC", "QUEUE", "OFFSET", "NEW OFFSET", "AGAIN", "SKIPPED"}}
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		rows.Add(c.Topic, c.Broker.Name+":"+groupadmin.QueueText(c.QueueID), strconv.FormatInt(c.From, 10), strconv.FormatInt(c.To, 10),
+			strconv.FormatInt(c.Again(), 10), strconv.FormatInt(c.Skipped(), 10))
+	}
+	return rows.Print(cmd.OutOrStdout())
+}
+
+// parseQueueRef parses BROKER:NUMBER, "" as nil.
+func parseQueueRef(topic, text string) (*groupadmin.QueueRef, error) {
+	if text == "" {
+		return nil, nil
+	}
+	i := strings.LastIndexByte(text, ':')
+	n, err := strconv.ParseInt(text[i+1:], 10, 32)
+	if i <= 0 || err != nil || n < 0 {
+		return nil, fmt.Errorf("--queue %s: want BROKER:NUMBER, see 'goddard topic describe %s'", text, topic)
+	}
+	return &groupadmin.QueueRef{Broker: text[:i], ID: int32(n)}, nil
+}

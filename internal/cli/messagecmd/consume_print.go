@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messagecmd
+
+import (
+	"bufio"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+// printer prints messages. If limited is set, left is the number of messages still to print.
+type printer struct {
+	out     *bufio.Writer
+	format  string
+	left    int
+	limited bool
+	printed int
+}
+
+// print prints one message. more is false if it was the last one to print.
+func (p *printer) print(m *client.Received) (more bool, err error) {
+	switch p.format {
+	case "json":
+		err = render.PrintJSON(p.out, MessageLine(m))
+	case "body":
+		if _, err = p.out.Write(m.Body); err == nil {
+			err = p.out.WriteByte('\n')
+		}
+	default:
+		_, err = p.out.WriteString(messageText(m))
+	}
+	p.left--
+	p.printed++
+	return !p.limited || p.left > 0, err
+}
+
+// messageText formats a message as one line: position, store time, tag, keys, properties, body.
+func messageText(m *client.Received) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s:%d@%d  %s", m.Queue.Broker, m.Queue.ID, m.Offset, m.StoredAt.Format("2006-01-02 15:04:05.000"))
+	if m.Tag != "" {
+		fmt.Fprintf(&text, "  tag=%s", render.Readable(m.Tag))
+	}
+	if keys := m.Keys(); len(keys) > 0 {
+		fmt.Fprintf(&text, "  keys=%s", render.Readable(strings.Join(keys, ",")))
+	}
+	properties := m.Properties()
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		fmt.Fprintf(&text, "  %s=%s", render.Readable(name), render.Readable(properties[name]))
+	}
+	if m.Attempt > 1 {
+		fmt.Fprintf(&text, "  attempt=%d", m.Attempt)
+	}
+	fmt.Fprintf(&text, "  | %s\n", render.Readable(string(m.Body)))
+	return text.String()
+}
+
+// ReceivedLine is the JSON form of a message. A body that is not UTF-8 is encoded as base64.
+type ReceivedLine struct {
+	Topic      string            `json:"topic"`
+	Broker     string            `json:"broker"`
+	Queue      int               `json:"queue"`
+	Offset     int64             `json:"offset"`
+	ID         string            `json:"id"`
+	OffsetID   string            `json:"offsetId"`
+	Tag        string            `json:"tag,omitempty"`
+	Keys       []string          `json:"keys,omitempty"`
+	Properties map[string]string `json:"properties,omitempty"`
+	Attempts   int               `json:"attempts,omitempty"`
+	BornAt     string            `json:"bornAt"`
+	StoredAt   string            `json:"storedAt"`
+	BornHost   string            `json:"bornHost,omitempty"`
+	Body       *string           `json:"body,omitempty"`
+	BodyBase64 []byte            `json:"bodyBase64,omitempty"`
+}
+
+func MessageLine(m *client.Received) ReceivedLine {
+	line := ReceivedLine{
+		Topic: m.Topic, Broker: m.Queue.Broker, Queue: m.Queue.ID, Offset: m.Offset, ID: m.ID, OffsetID: m.OffsetID(),
+		Tag: m.Tag, Keys: m.Keys(), Properties: m.Properties(), Attempts: m.Attempt - 1,
+		BornAt: render.JSONTime(m.BornAt), StoredAt: render.JSONTime(m.StoredAt), BornHost: render.HostText(m.BornHost),
+	}
+	if utf8.Valid(m.Body) {
+		body := string(m.Body)
+		line.Body = &body
+	} else {
+		line.BodyBase64 = m.Body
+	}
+	return line
+}

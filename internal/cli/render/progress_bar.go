@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package render
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+)
+
+// progressBar shows a Progress on standard error: on a terminal as a bar that changes in place, elsewhere as a line from time to time.
+type progressBar struct {
+	backup.Progress
+	what     string
+	began    time.Time
+	out      io.Writer
+	terminal io.Writer // nil: out is none
+	Stop     func()    // erases the bar
+
+	mu sync.Mutex // held while something is written
+}
+
+func StartProgress(cmd *cobra.Command, what string) *progressBar {
+	out := cmd.ErrOrStderr()
+	if e, ok := out.(escaper); ok {
+		if file, ok := e.w.(*os.File); ok && IsTerminal(file) {
+			return startProgressAt(what, out, file, 200*time.Millisecond)
+		}
+	}
+	return startProgressAt(what, out, nil, 10*time.Second)
+}
+
+func startProgressAt(what string, out, terminal io.Writer, interval time.Duration) *progressBar {
+	p := &progressBar{what: what, began: time.Now(), out: out, terminal: terminal}
+	var running sync.WaitGroup
+	stopped := make(chan struct{})
+	p.Stop = func() {
+		close(stopped)
+		running.Wait()
+		p.erase()
+	}
+	running.Go(func() {
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(interval):
+				p.show()
+			}
+		}
+	})
+	return p
+}
+
+func (p *progressBar) show() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	line := progressText(p.what, p.Done.Load(), p.Total.Load(), float64(p.Copied.Load())/time.Since(p.began).Seconds())
+	if p.terminal != nil {
+		_, _ = fmt.Fprintf(p.terminal, "\r%s\x1b[K", line)
+	} else {
+		_, _ = fmt.Fprintln(p.out, line)
+	}
+}
+
+// progressText returns a line of less than 80 characters. rate is in bytes per second.
+func progressText(what string, done, total int64, rate float64) string {
+	const width = 20
+	part := min(max(float64(done)/float64(max(total, 1)), 0), 1)
+	return fmt.Sprintf("%s [%-*s] %3d%%  %s of %s  %s/s", what, width, strings.Repeat("#", int(part*width)), int(100*part),
+		textvalue.FormatBytes(done), textvalue.FormatBytes(total), textvalue.FormatBytes(int64(rate)))
+}
+
+func (p *progressBar) erase() {
+	if p.terminal != nil {
+		_, _ = io.WriteString(p.terminal, "\r\x1b[K")
+	}
+}
+
+// Notice prints a line above the bar.
+func (p *progressBar) Notice(text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	_, _ = fmt.Fprintln(p.out, "goddard: "+text)
+}

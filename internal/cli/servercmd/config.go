@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import "github.com/spf13/cobra"
+
+func NewConfig() *cobra.Command {
+	cmd := &cobra.Command{Use: "config", Short: "Show, explain, change and convert settings"}
+	cmd.AddCommand(newConfigGet(), newConfigSet(), newConfigDescribe(), newConfigConvert())
+	return cmd
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/config"
+)
+
+func newConfigSet() *cobra.Command {
+	var f settingsFlags
+	var confirm command.Confirmation
+	cmd := &cobra.Command{
+		Use:   "set KEY=VALUE...",
+		Short: "Change settings of running servers",
+		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The servers store the change, and it\n" +
+			"overrides their configuration files. The command reports settings that need a restart. On a terminal, it asks for confirmation if a\n" +
+			"lower limit makes brokers delete messages. After a restart, the flags and environment variables of a server override the change.\n\n" +
+			"In a cluster that was started with --join, the controllers store the change, and brokers that do not run or join later get it, too.\n" +
+			"--broker NAME changes one broker group, and --broker HOST:PORT one broker. Both override the value of the cluster until it is set again.\n" +
+			"Without --join, brokers that do not run are not changed.",
+		Example: "  goddard config set fileReservedTime=48\n  goddard config set brokerPermission=4 --broker broker-b",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			values := map[string]string{}
+			for _, text := range args {
+				key, value, ok := strings.Cut(text, "=")
+				if !ok || key == "" || hasSecretValue(key) {
+					return fmt.Errorf("%s: want KEY=VALUE", config.ShownText(text))
+				}
+				values[key] = value
+			}
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			if !f.nameServer && confirm.Needed(cmd) {
+				if err := confirmLimits(cmd, a, &f, &confirm, values); err != nil {
+					return f.Explain(err)
+				}
+			}
+			var changes []clusteradmin.SettingsChange
+			if f.nameServer {
+				changes, err = clusteradmin.SetNameServerSettings(cmd.Context(), a, values)
+			} else {
+				changes, err = clusteradmin.SetBrokerSettings(cmd.Context(), a, f.Target, true, values)
+			}
+			return errors.Join(printSettingsChanges(cmd, f.Output.Value, values, changes), f.Explain(err))
+		},
+	}
+	f.addTo(cmd)
+	confirm.AddTo(cmd)
+	return cmd
+}
+
+// hasSecretValue reports whether the text before an = has a part of a secret, as in keyPassword:abc=.
+func hasSecretValue(key string) bool {
+	key = strings.TrimSpace(key)
+	return strings.ContainsAny(key, ": ") && config.ShownText(key) != key
+}
+
+// confirmLimits requires a confirmation before brokers store fewer messages.
+func confirmLimits(cmd *cobra.Command, a *admin.Conn, f *settingsFlags, c *command.Confirmation, values map[string]string) error {
+	warnings, err := safety.Settings(cmd.Context(), a, f.Target, values)
+	if err != nil {
+		return err
+	}
+	return c.AskDespite(cmd, warnings, "Change it?")
+}
+
+func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {
+	for _, c := range changes {
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			var err error
+			if format == "json" {
+				err = render.PrintJSON(cmd.OutOrStdout(), map[string]any{"server": c.Server, "key": key, "old": c.Old[key], "new": values[key], "restart": c.Restart})
+			} else {
+				restart := ""
+				if c.Restart {
+					restart = " (takes effect after a restart)"
+				}
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s=%s, was %s%s\n", c.Server, key, config.Shown(key, values[key]), config.Shown(key, c.Old[key]), restart)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

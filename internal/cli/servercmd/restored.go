@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/config"
+)
+
+// restoredLayer returns the settings that a restore has left in a data directory. They replace the defaults of the broker.
+func restoredLayer(s *settings) (config.Layer, error) {
+	if staging, _ := filepath.Glob(filepath.Join(s.data, backup.StagingPrefix+"[0-9]*")); len(staging) > 0 {
+		return config.Layer{}, fmt.Errorf("%s is being restored, or the restore was interrupted: let 'goddard backup restore' finish, or remove %s", s.data, backup.Leftovers(staging[0]))
+	}
+	if s.node.Broker == nil || !isRestored(s.data) {
+		return config.Layer{}, nil
+	}
+	layer, err := config.File(filepath.Join(s.data, backup.SettingsFile))
+	layer.Source, layer.Only = config.FromDefault, s.node.Broker
+	return layer, err
+}
+
+// checkRestoredAccess keeps the restored copy of a secured cluster from serving everybody by mistake. It is called if --auth is not given.
+func (s *settings) checkRestoredAccess() {
+	if s.node.Access != nil || s.node.Broker == nil {
+		return
+	}
+	const remedy = "start with --auth, or with --auth=off to serve everybody"
+	switch backup.RestoredAccess(s.data) {
+	case backup.AccessOn:
+		s.accessFault = cmp.Or(s.accessFault, fmt.Errorf("%s was restored from a cluster with access control: %s", s.data, remedy))
+	case backup.AccessUnknown:
+		s.warnings = append(s.warnings, s.data+" was restored from a backup with users, and access control is off: "+remedy)
+	}
+}
+
+func isRestored(data string) bool {
+	_, err := os.Stat(filepath.Join(data, backup.SettingsFile))
+	return err == nil
+}
+
+// restoredWithGroups reports whether a data directory was restored with several broker groups. Only a cluster runs them, so a single server
+// becomes a cluster of its own.
+func restoredWithGroups(data string) bool {
+	entries, _ := os.ReadDir(data)
+	return isRestored(data) && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.IsDir() && strings.HasPrefix(e.Name(), "store-") })
+}

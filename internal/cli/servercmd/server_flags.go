@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/environ"
+)
+
+// serverFlags are the flags of the commands that start servers.
+type serverFlags struct {
+	env environ.Env // see WithEnv
+
+	data             string
+	console          bool
+	configFile       string
+	listen           string
+	advertise        string
+	listeners        []string
+	nameServers      []string
+	nameServerListen string
+	brokerListen     string
+	haListen         string
+	controllerListen string
+	join             []string
+	keyFile          string
+	keyOptional      bool
+	groups           int
+	replicas         int
+	rack             string
+	mirror           mirrorFlags
+	httpListen       string
+	grpc             grpcFlags
+	set              []string
+	printConfig      bool
+	asScript         bool // see asScriptFlag
+	allowUnsupported bool
+	ignored          []string
+	auth             authMode
+	firstKeyFile     string
+	remotePprof      bool
+	logLevel         string
+	logFormat        string
+	logFile          string
+	memory           memoryFlag
+	logFileSize      uint32
+	logFiles         uint
+
+	loading  sync.Mutex      // held by load
+	byEnv    map[string]bool // flags that an environment variable set
+	envNames []string        // of the variables for flags
+}
+
+// Where servers listen by default: RocketMQ's ports, on the host of defaultHost.
+const (
+	defaultNameServerListen = ":9876"
+	defaultBrokerListen     = ":10911"
+	defaultHTTPListen       = ":8080"
+	defaultControllerListen = ":9878"
+)
+
+func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.SetNormalizeFunc(command.RocketMQNames)
+	if r.hasData() {
+		flags.StringVar(&f.data, "data", command.DefaultData, "data `directory`; brokers use its subdirectory store, name servers namesrv, controllers controller, the console console")
+	} else {
+		flags.StringVar(&f.data, "data", command.DefaultData, "data `directory` of the broker in local mode")
+	}
+	flags.StringVar(&f.listen, "listen", "", "`HOST` on which all ports listen; 0.0.0.0: reachable from the network (default 127.0.0.1, with -c 0.0.0.0)")
+	if r.broker || r.controller {
+		flags.StringVar(&f.advertise, "advertise", "", "`HOST` that clients connect to, an address or a name (default: the address on which the broker listens, or one of this machine)")
+	}
+	if r.nameServer {
+		flags.StringVar(&f.nameServerListen, "nameserver-listen", defaultNameServerListen, "`HOST:PORT` on which the name server listens; HOST defaults to --listen; port 0: any free port")
+	}
+	if r.broker {
+		flags.StringVar(&f.brokerListen, "broker-listen", defaultBrokerListen, "`HOST:PORT` on which the broker listens; old clients also use the port number minus 2")
+		flags.StringVar(&f.haListen, "ha-listen", "", "`HOST:PORT` on which a master accepts slaves; HOST defaults to that of the broker (default port: broker port + 1)")
+	}
+	if r.canJoin() {
+		flags.Var((*command.AddrList)(&f.join), "join", "servers of the cluster as `HOST[:PORT],...`, with this one or without it. PORT is that of the name server (default 9876)."+
+			" Keep the flag: a server that has lost its disk joins again with it. On the first start of a cluster, use the same list on all servers")
+	}
+	if r.nameServer || r.broker || r.controller {
+		flags.StringVar(&f.keyFile, "cluster-key-file", "", "`file` with the key that all servers of the cluster share; others can neither join nor copy messages")
+		flags.BoolVar(&f.keyOptional, "cluster-key-optional", false, "also accept servers without the key, while you give one to a running cluster")
+	}
+	f.addAuth(flags, r)
+	if r.nameServer && r.broker {
+		flags.IntVar(&f.groups, "groups", 0, "number of broker groups in the cluster, each with a broker on every server unless it has --replicas (default: as the cluster has; a new one: 3, with --replicas one for each server)")
+		flags.IntVar(&f.replicas, "replicas", 0, "number of servers that have each broker group, if this start creates the cluster; 3 is recommended (default: all servers)")
+		flags.StringVar(&f.rack, "rack", "", "`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a group are placed in different ones")
+		f.mirror.addTo(flags)
+	}
+	if r.controller {
+		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen, "`HOST:PORT` on which the controller listens; HOST defaults to --listen")
+	}
+	if r.proxy || r.broker {
+		f.grpc.addTo(flags, r)
+		flags.StringArrayVar(&f.listeners, "listener", nil, listenerUsage)
+	}
+	flags.StringVar(&f.httpListen, "http-listen", defaultHTTPListen, "`HOST:PORT` for "+map[bool]string{true: "the web console, "}[r.console]+"/healthz, /readyz, /metrics and /debug/pprof; empty: disabled")
+	f.console = r.console
+	if r.console && r.broker {
+		flags.BoolVar(&f.console, "console", true, "serve the web console")
+	}
+	flags.BoolVar(&f.remotePprof, "remote-pprof", false, "allow other machines to use /debug/pprof")
+	if r.broker {
+		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n", "name servers that the broker registers with, separated by ; or ,"+r.nameServerDefault())
+	}
+	if (r.console || r.proxy) && !r.broker {
+		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n", "name servers of the cluster, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR; default: "+command.DefaultNameServer+")")
+	}
+	if r.nameServer || r.broker || r.controller || r.proxy {
+		flags.StringVarP(&f.configFile, "config", "c", "", "`file` of settings in RocketMQ's properties format")
+		flags.StringArrayVar(&f.set, "set", nil, "setting as `KEY=VALUE`, with the keys of the configuration file; can be repeated")
+		flags.StringSliceVar(&f.ignored, "ignore-setting", nil, "ignore the setting with this `KEY`, also if it asks for protection; can be repeated")
+		if r.hasData() {
+			flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false, "deprecated, use --ignore-setting: start without the protection that settings ask for; access control only logs")
+		}
+		flags.BoolVarP(&f.printConfig, "print-config", "p", false, "print all settings with their sources, and exit")
+	} else {
+		flags.StringArrayVar(&f.set, "set", nil, "setting for TLS as `KEY=VALUE`, such as tls.server.mode=enforcing; can be repeated")
+	}
+	flags.Var(&f.memory, "memory", "`SIZE` of the memory that this process may use, such as 512MiB (default: the smallest of GOMEMLIMIT, the container and the machine)")
+	flags.StringVar(&f.logLevel, "log-level", "info", "`level`: debug, info, warn or error")
+	flags.StringVar(&f.logFormat, "log-format", "text", "`format`: text or json")
+	flags.StringVar(&f.logFile, "log-file", "", "log to this `file` instead of standard error; a full file is renamed to FILE.1")
+	flags.Uint32Var(&f.logFileSize, "log-file-size", 100, "size, `MiB`, from which a log file is full")
+	flags.UintVar(&f.logFiles, "log-files", 10, "`number` of full log files to keep")
+	if r.hasScript() {
+		f.addScriptFlags(flags, r)
+	}
+}
+
+// canJoin reports whether the roles include a controller, or can include one.
+func (r roles) canJoin() bool { return r.nameServer || r.controller }
+
+// hasData reports whether the roles store anything.
+func (r roles) hasData() bool { return r != roles{proxy: true} }
+
+func (r roles) nameServerDefault() string {
+	if r.nameServer {
+		return " (default: the one in this process)"
+	}
+	return ""
+}
+
+// fromEnvironment sets flags that are not on the command line from the variables GODDARD_<FLAG>. It returns the names
+// of these variables, which are not settings.
+func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
+	if f.byEnv != nil { // settings are loaded again
+		return f.envNames, nil
+	}
+	f.byEnv = map[string]bool{}
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Name == "help" || flag.Name == "set" || flag.Hidden || err != nil {
+			return
+		}
+		name := config.EnvName(flag.Name)
+		names = append(names, name)
+		i := slices.IndexFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
+		if i < 0 || flag.Changed {
+			return
+		}
+		if fault := flags.Set(flag.Name, strings.TrimPrefix(environ[i], name+"=")); fault != nil {
+			err = fmt.Errorf("%s: %w", name, fault)
+		}
+		f.byEnv[flag.Name] = true
+	})
+	f.envNames = names
+	return names, err
+}
+
+// named returns the settings of the named flags: those set by the environment, or those on the command line.
+func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.Layer, error) {
+	layer := config.Layer{Source: config.FromFlag}
+	if byEnv {
+		layer.Source = config.FromEnvironment
+	}
+	given := func(name string) (where string, ok bool) {
+		if flags.Lookup(name) == nil || !flags.Changed(name) || f.byEnv[name] != byEnv {
+			return "", false
+		}
+		if byEnv {
+			return config.EnvName(name), true
+		}
+		return "--" + name, true
+	}
+	// bindAddress and listenPort apply to the broker if there is one.
+	listen, addr := "broker-listen", f.brokerListen
+	if !r.broker {
+		listen, addr = "nameserver-listen", f.nameServerListen
+	}
+	if r.controller {
+		return layer, nil // no flag stands for one of its settings
+	}
+	if where, ok := given(listen); ok {
+		if err := listenSettings(&layer, where, addr); err != nil {
+			return layer, err
+		}
+	}
+	if where, ok := given("advertise"); ok {
+		if ip, err := netip.ParseAddr(f.advertise); f.advertise == "" || err == nil && ip.IsUnspecified() {
+			return layer, fmt.Errorf("%s=%s: want the address or name of one host", where, f.advertise)
+		}
+		layer.Add(where, "brokerIP1", f.advertise)
+	}
+	if where, ok := given("ha-listen"); ok && f.haListen != "" {
+		host, port, err := splitListen(where, f.haListen)
+		if err != nil {
+			return layer, err
+		}
+		layer.Add(where, "haListenPort", port)
+		if host != "" {
+			layer.Add(where, "haBindAddress", host)
+		}
+		if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() {
+			layer.Add(where, "brokerIP2", host)
+		}
+	}
+	if where, ok := given("nameserver"); ok && r.broker {
+		layer.Add(where, "namesrvAddr", strings.Join(f.nameServers, ";"))
+	}
+	return layer, nil
+}
+
+// ParseSetFlags returns the settings in the values of --set, which have the form KEY=VALUE.
+func ParseSetFlags(values []string) (config.Layer, error) {
+	layer := config.Layer{Source: config.FromFlag}
+	for _, text := range values {
+		key, value, ok := strings.Cut(text, "=")
+		if !ok || strings.TrimSpace(key) == "" || hasSecretValue(key) {
+			return layer, fmt.Errorf("--set %s: want KEY=VALUE", config.ShownText(text))
+		}
+		layer.Add("--set", strings.TrimSpace(key), value)
+	}
+	return layer, nil
+}
+
+// listenLayer returns the settings of --listen. Settings of a single server override it.
+func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
+	layer, where := config.Layer{Source: config.FromFlag}, "--listen"
+	if f.byEnv["listen"] {
+		layer.Source, where = config.FromEnvironment, config.EnvName("listen")
+	}
+	if !flags.Changed("listen") {
+		return layer, nil
+	}
+	host := strings.TrimSuffix(strings.TrimPrefix(f.listen, "["), "]")
+	if _, err := netip.ParseAddr(host); err != nil && (host == "" || strings.ContainsAny(host, ":;,/ ")) {
+		return layer, fmt.Errorf("%s=%s: want one address or host name without a port, or 0.0.0.0 for all addresses of this machine", where, f.listen)
+	}
+	f.listen = host
+	layer.Add(where, "bindAddress", host)
+	return layer, nil
+}
+
+// defaultHost returns the host on which ports listen without a setting. Access control is off by default, so ports are
+// not open to the network by default. With a configuration file or a script's name they are, as in RocketMQ, and in a cluster of several machines.
+func (f *serverFlags) defaultHost() string {
+	if f.asScript || f.configFile != "" || f.grpc.file != "" || slices.ContainsFunc(f.join, func(addr string) bool {
+		host, _, err := net.SplitHostPort(addr)
+		return err == nil && !isLocal(host)
+	}) {
+		return "0.0.0.0"
+	}
+	return "127.0.0.1"
+}
+
+// listenSettings adds HOST:PORT to the layer of a server.
+func listenSettings(layer *config.Layer, where, addr string) error {
+	host, port, err := splitListen(where, addr)
+	if err != nil {
+		return err
+	}
+	if host != "" {
+		layer.Add(where, "bindAddress", host)
+	}
+	layer.Add(where, "listenPort", port)
+	return nil
+}
+
+// splitListen splits HOST:PORT. The host may be empty.
+func splitListen(where, addr string) (host, port string, err error) {
+	host, port, err = net.SplitHostPort(addr)
+	if err != nil {
+		return "", "", fmt.Errorf("%s=%s: want HOST:PORT", where, addr)
+	}
+	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
+		return "", "", fmt.Errorf("%s=%s: want HOST:PORT with a port from 0 to 65535", where, addr)
+	}
+	return host, port, nil
+}

@@ -1,0 +1,393 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+)
+
+// roles selects the roles that a command starts.
+type roles struct {
+	nameServer, broker, controller, console, proxy bool
+}
+
+// settings holds the combined settings of a process.
+type settings struct {
+	node      node.Config
+	extras    extras
+	proxyFile proxyFile
+	targets   []config.Target // of the roles, then the extras
+	loaded    *config.Loaded
+	warnings  []string
+	data      string // absolute
+
+	firstKey    bool  // the server creates an administrator if there is none
+	accessFault error // why access control cannot be enforced; it stops a start, but no reload
+
+	bootLines    bool // the banner ends with the lines of RocketMQ's servers
+	findsAddress bool // no setting says where clients connect
+}
+
+// load combines defaults, file, changes made at run time, environment and flags; later sources override earlier ones. own overrides all
+// of them: the settings in which the broker of a further group differs.
+func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
+	f.loading.Lock()
+	defer f.loading.Unlock()
+	flagNames, err := f.fromEnvironment(flags, environ)
+	if err != nil {
+		return nil, err
+	}
+	r, proxyFile, err := f.loadProxyFile(r, environ)
+	if err != nil {
+		return nil, err
+	}
+	s = &settings{node: node.Defaults(r.nameServer, r.broker), proxyFile: proxyFile}
+	s.node.Env = f.env
+	s.node.LoadFurther = func(own []config.KV) (node.Config, error) {
+		further, err := f.load(flags, r, environ, own...)
+		if err != nil {
+			return node.Config{}, err
+		}
+		return further.node, nil
+	}
+	if !r.hasData() {
+		return s, cmp.Or(f.loadProxy(s, flags, environ), f.setListeners(s))
+	}
+	if f.data == "" {
+		return nil, errors.New("--data is empty: want a directory")
+	}
+	if s.data, err = filepath.Abs(f.data); err != nil {
+		return nil, fmt.Errorf("--data %s: %w", f.data, err)
+	}
+	if r.console && f.console {
+		s.node.Console = &node.ConsoleConfig{Dir: filepath.Join(s.data, "console")}
+	}
+	if r.console && !r.broker {
+		s.node.AuditDir = s.node.Console.Dir
+		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata") // a server may use the same data directory
+		return s, f.loadConsole(s, flags, environ)
+	}
+	if err := f.loadServer(s, flags, r, environ, flagNames, own); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// loadServer completes the settings of a process that runs a name server, a broker or a controller.
+func (f *serverFlags) loadServer(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) error {
+	if err := f.checkJoin(r); err != nil {
+		return err
+	}
+	f.setRoleDefaults(s, r)
+	below, above, err := f.layers(s, flags, r, environ, flagNames, own)
+	if err != nil {
+		return err
+	}
+	if err := f.setHTTP(s, flags); err != nil {
+		return err
+	}
+	s.node.RemotePprof = f.remotePprof
+	s.node.ClusterKey = clusterkey.Config{File: f.keyFile, Optional: f.keyOptional}
+	if err := f.applyLayers(s, flags, below, above); err != nil {
+		return err
+	}
+	if err := f.completeNode(s, flags, r, environ); err != nil {
+		return err
+	}
+	f.warnOfCombinations(s, flags, r)
+	return nil
+}
+
+// setRoleDefaults sets the defaults that depend on flags, and the targets to which the layers apply.
+func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
+	if s.node.NameServer != nil {
+		s.node.NameServer.Listen.Bind = f.defaultHost()
+	}
+	s.node.ControllerDir = filepath.Join(s.data, "controller")
+	if s.node.Broker != nil {
+		s.node.Broker.Identity.Bind = f.defaultHost()
+		s.node.Broker.Replication.Controller = f.inCluster(s, r)
+	}
+	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
+}
+
+// layers returns the layers below and above the changes made at run time. own is the highest layer.
+func (f *serverFlags) layers(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) (below, above []config.Layer, err error) {
+	below, err = f.layersBelow(s, r, environ)
+	if err != nil {
+		return nil, nil, err
+	}
+	above, err = f.layersAbove(s, flags, r, environ, flagNames)
+	if err != nil {
+		return nil, nil, err
+	}
+	below, above = f.prepared(s, below), f.prepared(s, above)
+	if len(own) > 0 {
+		layer := config.Layer{Source: config.FromDefault, Only: s.node.Broker}
+		for _, kv := range own {
+			layer.Add("", kv.Key, kv.Value)
+		}
+		above = append(above, layer)
+	}
+	return below, above, nil
+}
+
+// applyLayers loads the layers into the targets, with the changes made at run time between below and above.
+func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
+	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
+		return err
+	}
+	if err := f.controllerOfFile(s, flags); err != nil {
+		return err
+	}
+	// The file with changes made at run time is a setting itself.
+	kept, err := s.node.Kept()
+	if err != nil {
+		return err
+	}
+	return s.loaded.Lay(append(kept, above...)...)
+}
+
+// completeNode sets what depends on the loaded settings: paths, TLS, cluster, mirror, gRPC, listeners and access control.
+func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, environ []string) (err error) {
+	if s.node.Broker != nil {
+		s.completeBroker()
+	}
+	s.node.Exporter, s.node.AuditDir, s.node.EventsFile = s.exporterAddr(f), s.auditDir(), s.eventsFile()
+	if err := f.completeTLS(s); err != nil {
+		return err
+	}
+	s.node.Remote.Credentials = command.CredentialsInEnvironment()
+	s.warnings = slices.Concat(s.warnings, s.loaded.Warnings, s.loaded.Unused())
+	if err := f.setCluster(s, r); err != nil {
+		return err
+	}
+	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {
+		return err
+	}
+	if r.proxy {
+		if err := f.addProxy(s, flags, environ); err != nil {
+			return err
+		}
+	} else if flags.Changed("grpc-listen") || flags.Changed("grpc-cert-file") {
+		s.warnings = append(s.warnings, "the flags for gRPC have no effect without --enable-proxy")
+	}
+	if err := f.setListeners(s); err != nil {
+		return err
+	}
+	f.setAccess(s, environ)
+	return nil
+}
+
+// completeBroker records where the loaded settings of the broker came from, and sets what depends on them.
+func (s *settings) completeBroker() {
+	b := s.node.Broker
+	s.extras.exporter.Type = b.Metrics.Exporter // a request may have changed it
+	for _, kv := range config.List(b) {
+		if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
+			s.node.Pinned = append(s.node.Pinned, kv.Key)
+		} else if source == config.FromFile {
+			s.node.InFile = append(s.node.InFile, kv.Key)
+		}
+	}
+	if source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost"); source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
+		b.Identity.MappedHost = "" // --advertise overrides a request for brokerIP1
+	}
+	s.node.MetadataDir = filepath.Join(s.data, "metadata")
+	if b.Store.Root != filepath.Join(s.data, "store") { // several brokers may have the same data directory
+		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
+	}
+}
+
+// warnOfCombinations adds warnings for combinations of settings that are valid, but probably not intended.
+func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r roles) {
+	s.warnings = append(s.warnings, s.proxyFile.unusedAccess(&s.node)...)
+	if r.nameServer && r.broker && isLocal(s.node.NameServer.Listen.Bind) && !isLocal(s.node.Broker.Identity.Bind) {
+		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, which listens on "+
+			s.node.NameServer.Listen.Bind+"; --listen opens both")
+	}
+	if f.configFile != "" && !flags.Changed("data") {
+		s.warnings = append(s.warnings, s.otherStore()...)
+	}
+}
+
+// auditDir returns the directory of the audit log. The console had its log in its own directory before other entry points had one.
+// Processes with different roles may have the same data directory.
+func (s *settings) auditDir() string {
+	switch {
+	case s.node.Console != nil:
+		return s.node.Console.Dir
+	case s.node.Broker != nil:
+		return filepath.Join(filepath.Dir(s.node.MetadataDir), "audit")
+	case s.node.NameServer != nil:
+		return filepath.Join(s.data, "audit", "namesrv")
+	}
+	return filepath.Join(s.data, "audit", "controller")
+}
+
+// eventsFile returns the file for the events of a process. Processes with different roles may have the same data directory.
+func (s *settings) eventsFile() string {
+	switch {
+	case s.node.Broker != nil:
+		return filepath.Join(filepath.Dir(s.node.MetadataDir), "events", "server.json")
+	case s.node.NameServer != nil:
+		return filepath.Join(s.data, "events", "namesrv.json")
+	}
+	return filepath.Join(s.data, "events", "controller.json")
+}
+
+// loadConsole completes the settings of a process that runs only the console.
+func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []string) (err error) {
+	s.targets = []config.Target{s.tlsTarget()}
+	if s.node.Console.NameServers, err = f.loadWithoutSettings(s, flags, environ); err == nil && s.node.HTTP == "" {
+		return errors.New("--http-listen is empty: the console needs a port")
+	}
+	return err
+}
+
+// otherStore returns a warning if the broker would begin with an empty store although there is one in RocketMQ's default directory.
+// Without storePathRootDir in its file, a Java broker uses that one.
+func (s *settings) otherStore() []string {
+	b := s.node.Broker
+	home, err := os.UserHomeDir()
+	if b == nil || err != nil {
+		return nil
+	}
+	if source, _ := s.loaded.Source(config.Target{Config: b}, "storePathRootDir"); source != config.FromDefault {
+		return nil
+	}
+	exists := func(root string) bool {
+		_, err := os.Stat(filepath.Join(root, "commitlog"))
+		return err == nil
+	}
+	other := filepath.Join(home, "store")
+	if exists(b.Store.Root) || !exists(other) {
+		return nil
+	}
+	return []string{"the broker starts without messages, in " + b.Store.Root + ": the file does not set storePathRootDir; " +
+		"to continue with the store that RocketMQ uses by default, add --set storePathRootDir=" + other}
+}
+
+// layersBelow returns the layers that changes made at run time override.
+func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]config.Layer, error) {
+	restored, err := restoredLayer(s)
+	if err != nil {
+		return nil, err
+	}
+	layers := []config.Layer{s.node.Layout(s.data), restored, nameServersOf(environ, r), s.proxyFile.Layer}
+	if f.configFile == "" {
+		return layers, nil
+	}
+	file, err := config.File(f.configFile)
+	return append(layers, file, s.proxyFile.protection()), err
+}
+
+// layersAbove returns the layers that override changes made at run time.
+func (f *serverFlags) layersAbove(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string) ([]config.Layer, error) {
+	listen, err := f.listenLayer(flags)
+	if err != nil {
+		return nil, err
+	}
+	if r.controller { // its port has an own flag
+		listen.Settings = nil
+	}
+	env, warnings := config.Environment(environ, s.targets, slices.Concat(flagNames, command.TLSVariables, []string{command.ContextVariable, command.AccessKeyVariable, command.SecretKeyVariable, mirrorSecretVariable}))
+	s.warnings = append(s.warnings, warnings...)
+	namedByEnv, err := f.named(flags, r, true)
+	if err != nil {
+		return nil, err
+	}
+	set, err := ParseSetFlags(f.set)
+	if err != nil {
+		return nil, err
+	}
+	named, err := f.named(flags, r, false)
+	if err != nil {
+		return nil, err
+	}
+	layers := []config.Layer{listen, env, namedByEnv, set, named}
+	if r.nameServer && r.broker {
+		// bindAddress and listenPort apply to the broker; the name server has its own flag.
+		listen.Only = s.node.NameServer
+		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
+		if flags.Changed("nameserver-listen") {
+			nameServer.Source = config.FromFlag
+		}
+		if err := listenSettings(&nameServer, "--nameserver-listen", f.nameServerListen); err != nil {
+			return nil, err
+		}
+		layers = append(layers, listen, nameServer)
+	}
+	return layers, nil
+}
+
+// setHTTP sets the port for the console, health and metrics. If the user has not asked for the port, the process also runs without it: several
+// servers may share a machine, and 8080 is the port of many applications.
+func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
+	asked := flags.Changed("http-listen") || s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
+	if f.httpListen == "" || f.asScript && !asked {
+		return nil
+	}
+	host, port, err := splitListen("--http-listen", f.httpListen)
+	s.node.HTTP, s.node.HTTPOptional = net.JoinHostPort(cmp.Or(host, f.listen, f.defaultHost()), port), !asked
+	return err
+}
+
+// nameServersOf returns the name servers in NAMESRV_ADDR. As in RocketMQ, the configuration file overrides this
+// variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: a variable for client commands must not
+// connect the broker to another cluster.
+func nameServersOf(environ []string, r roles) config.Layer {
+	const name = "NAMESRV_ADDR"
+	layer := config.Layer{Source: config.FromEnvironment}
+	i := slices.IndexFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
+	if i >= 0 && r.broker && !r.nameServer {
+		layer.Add(name, "namesrvAddr", strings.Join(command.SplitAddrs(strings.TrimPrefix(environ[i], name+"=")), ";"))
+	}
+	return layer
+}
+
+// checkReach returns an error if the broker listens on loopback by default, but its name server is on another machine:
+// clients would be sent to 127.0.0.1, their own machine.
+func (s *settings) checkReach() error {
+	b := s.node.Broker
+	if b == nil || b.Identity.IP != "" || !isLocal(b.Identity.Bind) {
+		return nil
+	}
+	target := config.Target{Config: b}
+	if _, chosen := s.loaded.Source(target, "bindAddress"); chosen != "" {
+		return nil
+	}
+	source, where := s.loaded.Source(target, "namesrvAddr")
+	if source == config.FromRequest { // a change by request must not keep a server from starting again
+		return nil
+	}
+	for _, addr := range b.Names.Addrs {
+		if host, _, err := net.SplitHostPort(addr); err == nil && !isLocal(host) {
+			return fmt.Errorf("%s=%s: this name server would send clients to 127.0.0.1, where the broker listens by default; "+
+				"--listen 0.0.0.0 opens the broker to the network, --listen 127.0.0.1 starts it for clients on this machine alone", where, addr)
+		}
+	}
+	return nil
+}
+
+// isLocal reports whether a host is a loopback address or "localhost".
+func isLocal(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+}

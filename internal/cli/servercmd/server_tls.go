@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
+)
+
+// tlsTarget returns the settings tls.* of the process.
+func (s *settings) tlsTarget() config.Target {
+	return config.Target{Config: &s.extras.tls, Extra: true}
+}
+
+// completeTLS applies the file in tls.config.file, which overrides the main file, and passes the settings to the node.
+func (f *serverFlags) completeTLS(s *settings) error {
+	if name := s.extras.tls.File; name != "" {
+		err := s.layTLSFile(name)
+		if err != nil && !f.allowUnsupported {
+			return fmt.Errorf("tls.config.file: %w", err)
+		}
+		if err != nil {
+			s.warnings = append(s.warnings, "ignored: tls.config.file: "+err.Error())
+		}
+	}
+	s.node.TLS = tlsconfig.Config{Settings: s.extras.tls, LogOnly: f.allowUnsupported}
+	s.node.Notices = append(s.node.Notices, s.node.TLS.Unenforced()...)
+	return nil
+}
+
+func (s *settings) layTLSFile(name string) error {
+	layer, err := config.File(name)
+	if err != nil {
+		return err
+	}
+	layer.Only = &s.extras.tls
+	layer.Settings = slices.DeleteFunc(layer.Settings, func(set config.Setting) bool {
+		source, _ := s.loaded.Source(s.tlsTarget(), set.Key)
+		return source == config.FromEnvironment || source == config.FromFlag
+	})
+	return s.loaded.Lay(layer)
+}
+
+// loadExtras fills s.targets of the console or the proxy when they run alone: from rmq-proxy.json, the environment and --set.
+func (f *serverFlags) loadExtras(s *settings, environ []string) (err error) {
+	env, _ := config.Environment(environ, s.targets, nil)
+	// Variables for the servers on the same machine are no mistake.
+	env.Settings = slices.DeleteFunc(env.Settings, func(set config.Setting) bool {
+		own := strings.HasPrefix(set.Key, "tls.")
+		if !own && s.extras.proxy != nil {
+			_, own = config.Get(s.extras.proxy, set.Key)
+		}
+		return !own
+	})
+	set, err := ParseSetFlags(f.set)
+	if err != nil {
+		return err
+	}
+	if s.loaded, err = config.Load(s.targets, f.prepared(s, []config.Layer{s.proxyFile.Layer, env, set})...); err != nil {
+		return err
+	}
+	err = f.completeTLS(s)
+	s.warnings = append(s.warnings, s.loaded.Warnings...)
+	return err
+}

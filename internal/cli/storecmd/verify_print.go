@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package storecmd
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/cli/inspect"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+// printReport writes a report as text: a summary, and the findings by severity.
+func printReport(w io.Writer, r *inspect.Report) error {
+	out := bufio.NewWriter(w)
+	state := "clean shutdown"
+	if !r.Clean {
+		state = "no clean shutdown: the next start runs recovery"
+	}
+	if r.ByJava {
+		state += "; last used by a Java broker"
+	}
+	fmt.Fprintf(out, "%s: %s\n", r.Store, state)
+	fmt.Fprintf(out, "  log    %d files, physical offsets %d to %d, %d messages", r.LogFiles, r.LogBegin, r.LogEnd, r.Messages)
+	if r.Unqueued+r.Deleted > 0 {
+		fmt.Fprintf(out, " (%d without queue, %d of deleted queues)", r.Unqueued, r.Deleted)
+	}
+	fmt.Fprintf(out, "\n  queues %d with %d entries, %d correct", r.Queues, r.Units, r.Queued)
+	if r.Extended > 0 {
+		fmt.Fprintf(out, " (%d with an entry in consumequeue_ext)", r.Extended)
+	}
+	fmt.Fprintf(out, "\n  index  %d files with %d entries, %d correct\n", r.IndexFiles, r.Entries, r.Matched)
+	if r.LogBegin > 0 && (r.Queued < r.Units || r.Matched < r.Entries) {
+		fmt.Fprintln(out, "  entries of expired messages do not count as correct, and are no faults")
+	}
+	if len(r.NotChecked) > 0 {
+		fmt.Fprintf(out, "  not verified: %s\n", strings.Join(r.NotChecked, ", "))
+	}
+	if len(r.Findings) > 0 {
+		fmt.Fprintln(out)
+	}
+	for i := range r.Findings {
+		fmt.Fprintln(out, findingText(r.Store, &r.Findings[i]))
+	}
+	if r.Left > 0 {
+		fmt.Fprintf(out, "and %d more\n", r.Left)
+	}
+	fmt.Fprintf(out, "\n%s\n", countsText(r.Counts))
+	return out.Flush()
+}
+
+// findingText formats a finding on two lines: position and fault, and the remedy.
+func findingText(root string, f *inspect.Finding) string {
+	var text strings.Builder
+	file := f.File
+	if rel, err := filepath.Rel(root, file); err == nil && !strings.HasPrefix(rel, "..") {
+		file = rel
+	}
+	fmt.Fprintf(&text, "%-8s %s, byte %d", f.Severity, file, f.Offset)
+	if f.Topic != "" && f.Part != inspect.PartLog {
+		fmt.Fprintf(&text, " (topic %s, queue %d", f.Topic, *f.Queue)
+		switch {
+		case f.QueueOffset != nil && f.Count > 1:
+			fmt.Fprintf(&text, ", offsets %d to %d", *f.QueueOffset, *f.QueueOffset+f.Count-1)
+		case f.QueueOffset != nil:
+			fmt.Fprintf(&text, ", offset %d", *f.QueueOffset)
+		}
+		text.WriteString(")")
+	}
+	if f.Physical != nil && f.Part == inspect.PartLog {
+		fmt.Fprintf(&text, " (physical %d)", *f.Physical)
+	}
+	fmt.Fprintf(&text, ": %s", f.What)
+	if f.Count > 1 {
+		fmt.Fprintf(&text, " (%d)", f.Count)
+	}
+	if f.Remedy != "" {
+		fmt.Fprintf(&text, "\n         -> %s", f.Remedy)
+	}
+	return text.String()
+}
+
+func countsText(c inspect.Counts) string {
+	if c.Wrong() == 0 {
+		if c.Notes > 0 {
+			return fmt.Sprintf("no faults, %d notes", c.Notes)
+		}
+		return "no faults"
+	}
+	return fmt.Sprintf("%d damaged, %d derived, %d notes", c.Damaged, c.Derived, c.Notes)
+}
+
+// FindingLine is the JSON output for a finding.
+type FindingLine struct {
+	Kind string `json:"kind"`
+	inspect.Finding
+}
+
+// summaryLine is the JSON output for the report without findings.
+type summaryLine struct {
+	Kind string `json:"kind"`
+	*inspect.Report
+}
+
+func printReportJSON(w io.Writer, r *inspect.Report) error {
+	for _, f := range r.Findings {
+		if err := render.PrintJSON(w, FindingLine{"finding", f}); err != nil {
+			return err
+		}
+	}
+	return render.PrintJSON(w, summaryLine{"summary", r})
+}

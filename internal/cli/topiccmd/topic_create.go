@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topiccmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func newTopicCreate() *cobra.Command {
+	var f command.ClusterFlags
+	var s topicSettings
+	var ifNotExists bool
+	cmd := &cobra.Command{
+		Use:   "create TOPIC...",
+		Short: "Create topics on all brokers of a cluster",
+		Long: "Create topics on all brokers of a cluster.\n\n" +
+			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is created where it is missing.\n" +
+			"For a topic with messages, use 'goddard topic expand'.\n\n" +
+			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers repeat a send at another group\n" +
+			"if the topic has one, and each group has its own window.",
+		Example: "  goddard topic create orders --queues 16\n" +
+			"  goddard topic create payments --dedup-window 10m --dedup-by key\n" +
+			"  goddard topic create prices --attribute cleanup.policy=COMPACTION\n" +
+			"  goddard topic create jobs --attribute message.type=FIFO --cluster DefaultCluster",
+		RunE: func(cmd *cobra.Command, topics []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			var errs []error
+			for _, topic := range topics {
+				errs = append(errs, f.Explain(createTopic(cmd, a, &f, &s, topic, ifNotExists)))
+			}
+			return errors.Join(errs...)
+		},
+	}
+	f.AddTo(cmd)
+	s.addTo(cmd.Flags())
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "it is no error if the topic exists")
+	return cmd
+}
+
+func createTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string, ifNotExists bool) error {
+	cfg := protocol.NewTopicConfig(topic)
+	if err := s.apply(cmd.Flags(), cfg, true); err != nil {
+		return err
+	}
+	warnings := safety.TopicCreation(cmd.Context(), a, f.Target, cfg)
+	if warnings.First(safety.Unreadable) != nil {
+		return command.RefuseLoss(warnings)
+	}
+	brokers, err := topicadmin.CreateTopic(cmd.Context(), a, f.Target, cfg)
+	exists, ok := errors.AsType[*topicadmin.ExistsError](err)
+	switch {
+	case !ok:
+		if len(brokers) > 0 {
+			warnings.Notify(a)
+		}
+		return errors.Join(command.ReportDone(cmd, f.Output.Value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
+	case ifNotExists:
+		return nil
+	case len(exists.Missing) > 0:
+		return fmt.Errorf("%w: use 'goddard topic update' to change it, or 'goddard topic expand' to add it to %s", err, strings.Join(exists.Missing, ", "))
+	}
+	return fmt.Errorf("%w: use 'goddard topic update' to change it", err)
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topiccmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+)
+
+func newTopicShrink() *cobra.Command {
+	var f queuesFlags
+	var settle command.Settling
+	cmd := &cobra.Command{
+		Use:   "shrink TOPIC --queues NUMBER",
+		Short: "Remove queues from a topic when they are consumed",
+		Long: "Reduce the number of queues that a topic has at each broker, in two phases. First, producers stop writing to the queues with the\n" +
+			"highest numbers. The command waits until every consumer group has consumed them, and then removes them.\n\n" +
+			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer used, delete it, or let\n" +
+			"it skip the messages with 'goddard offset skip'.",
+		Example: "  goddard topic shrink orders --queues 4",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			ctx, topic := cmd.Context(), args[0]
+			changes, warnings, err := clusteradmin.PlanShrink(ctx, a, f.Target, topic, f.queues)
+			if err != nil {
+				return f.Explain(err)
+			}
+			warnings.Notify(a)
+			if f.dryRun {
+				return f.report(cmd, "would be shrunk", topic, changes)
+			}
+			if err := clusteradmin.StopWrites(ctx, a, topic, changes); err != nil {
+				return f.Explain(err)
+			}
+			stopped := time.Now()
+			err = command.WaitWhile(cmd, "waiting, because ", func() error {
+				if time.Since(stopped) < settle.Time { // their sends to a removed queue would fail
+					return command.WaitFor(errors.New("producers may not know the change yet"))
+				}
+				err := clusteradmin.RemoveQueues(ctx, a, topic, changes, settle.Time)
+				if notYet := (*clusteradmin.NotEmptyError)(nil); errors.As(err, &notYet) {
+					return command.WaitFor(notYet)
+				}
+				return err
+			})
+			if errors.Is(err, context.Canceled) {
+				return errors.New("interrupted: producers no longer write to the queues, which remain readable; to continue, run the command again")
+			}
+			if _, partial := errors.AsType[*admin.PartialError](err); partial {
+				return fmt.Errorf("%w\nProducers no longer write to the queues. To complete their removal, run the command again", f.Explain(err))
+			}
+			if err != nil {
+				return f.Explain(err)
+			}
+			return f.report(cmd, "shrunk", topic, changes)
+		},
+	}
+	f.addTo(cmd, "new number of queues per broker")
+	settle.AddTo(cmd)
+	return cmd
+}

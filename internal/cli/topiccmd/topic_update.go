@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topiccmd
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func newTopicUpdate() *cobra.Command {
+	var f command.ClusterFlags
+	var s topicSettings
+	var force, dryRun bool
+	cmd := &cobra.Command{
+		Use:   "update TOPIC",
+		Short: "Change settings of a topic",
+		Long: "Change settings of a topic at every broker that has it. Settings without a flag stay unchanged.\n" +
+			"--attribute=-NAME removes an attribute.\n\n" +
+			"To change the number of queues of a topic in use, prefer 'goddard topic expand' and 'goddard topic shrink', which lose no\n" +
+			"messages. This command refuses to remove queues with unread messages, unless --force is given.",
+		Example: "  goddard topic update orders --queues 32\n  goddard topic update orders --perm r\n" +
+			"  goddard topic update orders --attribute reserve.time=24",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			return f.Explain(updateTopic(cmd, a, &f, &s, args[0], force, dryRun))
+		},
+	}
+	f.AddTo(cmd)
+	s.addTo(cmd.Flags())
+	command.DryRunFlag(cmd, &dryRun)
+	cmd.Flags().BoolVar(&force, "force", false, "remove queues even if they have unread messages")
+	return cmd
+}
+
+// updateTopic changes the settings that each broker has, because they may differ.
+func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
+	flags := cmd.Flags()
+	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
+		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --attribute, --dedup-window or --dedup-by")
+	}
+	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
+	errs := []error{err}
+	texts := map[string]string{}
+	for broker, old := range configs {
+		cfg := old.Clone()
+		if err := s.apply(flags, cfg, false); err != nil {
+			return err
+		}
+		configs[broker], texts[broker] = cfg, topicText(cfg, old.Attributes)
+	}
+	warnings := safety.TopicUpdate(cmd.Context(), a, f.Target, topic, configs)
+	if err := command.RefuseLoss(warnings); err != nil && !force {
+		return err
+	}
+	warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues).Notify(a) // --force has accepted these
+	for _, cfg := range configs {
+		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
+	}
+	brokers, done, err := command.UpdateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return topicadmin.UpdateTopic(cmd.Context(), a, f.Target, configs) })
+	for _, b := range brokers {
+		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, topic, []admin.Broker{b}, ": "+texts[b.Name]))
+	}
+	return errors.Join(append(errs, err)...)
+}
