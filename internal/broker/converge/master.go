@@ -24,54 +24,72 @@ import (
 
 // Deps holds the dependencies of a Master.
 type Deps struct {
-	Logger         *slog.Logger
-	Store          *metadata.Store
-	Cluster, Group string // names of the broker
-	Controlled     bool   // controllers elect the master of the group. Otherwise, a Master does nothing
+	Logger *slog.Logger
+	Store  *metadata.Store
+	// Cluster and Group are the cluster name and the broker name of this broker.
+	Cluster, Group string
+	// Controlled is true if controllers elect the master of the broker group. Otherwise a Master does nothing.
+	Controlled bool
 
 	Topics     *topic.Table
 	Groups     *group.Table
 	Agreements *Agreements
 	Log        Log
 
-	Record func(change []byte) // writes a state record of Agreements. It does not block
-	Save   func() error        // blocks until all changes of the three tables survive a failure
+	// Record writes a change of Agreements to the log as a state record. It does not block.
+	Record func(change []byte)
+	// Save blocks until all changes of Topics, Groups and Agreements would survive a failure of this broker.
+	Save func() error
 
 	RemoveTopics func(names []string) error
 	RemoveGroup  func(name string, offsets bool) error
 
-	// Import is called until it succeeds when the broker group imports, see Settings.Import.
+	// Import passes the settings of this broker group to new controllers, see Settings.Import. It is called again until
+	// it succeeds.
 	Import func(ctx context.Context, first bool) error
 }
 
-// Master compares the tables of a master with the definitions. Run does this. The other methods may be called at any time.
+// Master compares the topics and consumer groups of a master with their definitions in the cluster's metadata. Run does
+// this in rounds. The other methods may be called at any time.
 type Master struct {
-	d       Deps
-	wake    chan struct{}
-	started atomic.Bool // Run collects changes
-	ready   atomic.Bool // its last round has succeeded
-	fresh   freshness
+	d    Deps
+	wake chan struct{}
+	// started is true once Run has begun to collect changes.
+	started atomic.Bool
+	// ready is true if the last round has succeeded.
+	ready atomic.Bool
+	fresh freshness
 
-	rounds vsync.Mutex // held from a comparison until the tables have its result, and by Remove; before mu
+	// rounds is held from the start of a comparison until its result is in the tables. Remove holds it, too. It is
+	// locked before mu.
+	rounds vsync.Mutex
 
-	mu      vsync.Mutex
-	pending map[item]struct{} // to be compared
-	waiting []chan<- error    // for the end of the next round
+	mu vsync.Mutex
+	// pending holds the topics and groups that the next round has to compare.
+	pending map[item]struct{}
+	// waiting holds the channels of the callers that wait for the end of the next round.
+	waiting []chan<- error
 }
 
-// NewMaster returns a Master.
+// NewMaster returns a Master. It compares nothing until Run is called.
 func NewMaster(d Deps) *Master {
 	d.Agreements.hideIn(d.Log)
-	return &Master{d: d, fresh: freshness{wake: make(chan struct{}, 1)}, wake: make(chan struct{}, 1), pending: map[item]struct{}{}}
+	return &Master{
+		d:       d,
+		fresh:   freshness{wake: make(chan struct{}, 1)},
+		wake:    make(chan struct{}, 1),
+		pending: map[item]struct{}{},
+	}
 }
 
 // Controlled returns Deps.Controlled.
 func (m *Master) Controlled() bool { return m.d.Controlled }
 
-// Active reports whether this broker follows the metadata while it is the master.
+// Active reports whether this broker follows the cluster's metadata whenever it is the master.
 func (m *Master) Active() bool { return m.d.Controlled && m.d.Store.Shared() }
 
-// Changed is called after topics or groups of the broker were created, changed or deleted. It does not block.
+// Changed must be called after topics or consumer groups of the broker were created, changed or deleted. It does not
+// block.
 func (m *Master) Changed(kind metadata.Kind, names ...string) {
 	if !m.started.Load() {
 		return
@@ -86,12 +104,14 @@ func (m *Master) Changed(kind metadata.Kind, names ...string) {
 	}
 }
 
-// Remove deletes a topic or group at this broker by calling remove. It records first that an administrator wants this: otherwise the master
-// would create it again.
+// Remove deletes a topic or consumer group at this broker, by calling remove. It first records that an administrator
+// has asked for the deletion. Otherwise the master would create the topic or group again from its definition.
 func (m *Master) Remove(kind metadata.Kind, name string, remove func() error) error {
 	i := item{kind, name}
 	e, defined := m.d.Store.Get(kind, name)
-	if defined && !m.d.Controlled { // from a backup. It would be created again when the server becomes a cluster
+	// Without controllers, a definition can only come from a backup. If it stayed, the topic or group would be created
+	// again when the server becomes a cluster.
+	if defined && !m.d.Controlled {
 		if _, err := m.d.Store.Change(context.Background(), metadata.Drop(kind, name)); err != nil {
 			return err
 		}
@@ -111,7 +131,8 @@ func (m *Master) Remove(kind metadata.Kind, name string, remove func() error) er
 		err = remove()
 	}
 	if c, unknown := m.compare(i); err != nil && unknown == nil && c.local != nil {
-		// Otherwise a deletion for the whole cluster would count as applied, and the next round would report the item as created again.
+		// The deletion has failed, so the old agreement is restored. Otherwise a deletion for the whole cluster would
+		// count as applied, and the next round would report the topic or group as created again.
 		m.setAgreement(i.key(), before)
 	}
 	m.rounds.Unlock()
@@ -119,20 +140,22 @@ func (m *Master) Remove(kind metadata.Kind, name string, remove func() error) er
 	return err
 }
 
-// reportWait limits how long the response to an administrator waits for the controllers.
+// reportWait is the longest time that the response to an administrator waits for the controllers.
 const reportWait = time.Second
 
-// Report waits a moment until the controllers have the changes of this broker, so that the next change for the whole cluster builds on them.
-// It returns at once while they do not answer.
+// Report waits up to reportWait until the controllers have the changes of this broker, so that the next change for the
+// whole cluster builds on them. It returns at once if the last round has failed, for example because the controllers do
+// not answer.
 func (m *Master) Report(ctx context.Context) {
 	if m.ready.Load() {
 		ctx, cancel := context.WithTimeout(ctx, reportWait)
 		defer cancel()
-		_ = m.nextRound(ctx) // the change is reported later
+		_ = m.nextRound(ctx) // After an error, a later round reports the change.
 	}
 }
 
-// Await blocks until the tables have the decisions up to a position, and the slaves have them too.
+// Await blocks until the tables of the master and of its slaves reflect all changes of the metadata up to the position
+// p.
 func (m *Master) Await(ctx context.Context, p metadata.Position) error {
 	if err := m.d.Store.WaitFor(ctx, p); err != nil {
 		return err
@@ -140,7 +163,7 @@ func (m *Master) Await(ctx context.Context, p metadata.Position) error {
 	return m.nextRound(ctx)
 }
 
-// nextRound blocks until a round that begins after the call has ended, and returns its error.
+// nextRound starts a new round, blocks until that round has ended, and returns its error.
 func (m *Master) nextRound(ctx context.Context) error {
 	done := make(chan error, 1)
 	m.mu.Lock()
@@ -158,13 +181,14 @@ func (m *Master) nextRound(ctx context.Context) error {
 	}
 }
 
-// Pauses after a round has failed.
+// These constants are the pauses after a round has failed.
 const (
-	retryPause   = time.Second
-	refusedPause = 30 * time.Second // the metadata is full
+	retryPause = time.Second
+	// refusedPause applies if the controllers have refused the change, usually because the metadata is full.
+	refusedPause = 30 * time.Second
 )
 
-// Run compares until ctx ends. It runs while the broker is the master.
+// Run compares the tables with the metadata until ctx ends. It must run while the broker is the master.
 func (m *Master) Run(ctx context.Context) error {
 	if !m.d.Controlled {
 		return nil
@@ -172,6 +196,7 @@ func (m *Master) Run(ctx context.Context) error {
 	return background.RunAll(ctx, m.runRounds, m.confirm)
 }
 
+// runRounds runs a round whenever the metadata or the tables have changed, and repeats a round that has failed.
 func (m *Master) runRounds(ctx context.Context) error {
 	watcher := m.d.Store.Watch(metadata.Topics, metadata.Groups)
 	defer watcher.Close()
@@ -186,7 +211,8 @@ func (m *Master) runRounds(ctx context.Context) error {
 		case <-m.wake:
 		case <-retry:
 		}
-		if retry = nil; !m.d.Store.Shared() {
+		retry = nil
+		if !m.d.Store.Shared() {
 			continue
 		}
 		m.mu.Lock()
@@ -205,17 +231,20 @@ func (m *Master) runRounds(ctx context.Context) error {
 			}
 			fault.Resolved(m.d.Logger, "topics and groups agree with the cluster's metadata again")
 		case ctx.Err() == nil:
-			fault.FailedBecause(m.d.Logger, slog.LevelWarn, "topics and groups of this broker may differ from the cluster's metadata, retrying", err)
+			fault.FailedBecause(m.d.Logger, slog.LevelWarn,
+				"topics and groups of this broker may differ from the cluster's metadata, retrying", err)
 			m.postponeChanges()
-			if retry = time.After(retryPause); errors.Is(err, metadata.ErrInvalid) {
+			retry = time.After(retryPause)
+			if errors.Is(err, metadata.ErrInvalid) {
 				retry = time.After(refusedPause)
 			}
 		}
 	}
 }
 
-// postponeChanges leaves what has changed during a failed round to the retry, unless a request waits. The round itself may have changed a
-// table, and would otherwise be repeated without a pause.
+// postponeChanges drops the wakeup for changes that were made during a failed round, so that they wait for the retry.
+// It keeps the wakeup if a request is waiting. The failed round may itself have changed a table, and would otherwise be
+// repeated without a pause.
 func (m *Master) postponeChanges() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -227,7 +256,7 @@ func (m *Master) postponeChanges() {
 	}
 }
 
-// start makes everything pending.
+// start marks all topics, consumer groups and agreements as pending, so that the first round compares everything.
 func (m *Master) start() {
 	m.started.Store(true)
 	_, topics := m.d.Topics.All()
@@ -244,9 +273,10 @@ func (m *Master) start() {
 	}
 }
 
-// round compares what is pending. After an error, it stays pending.
+// round compares the pending topics and groups with their definitions. After an error, they stay pending.
 func (m *Master) round(ctx context.Context, watcher *metadata.Watcher) (err error) {
-	// The copy of this server may be older than what the last master has applied, or have a deletion without the creation that has followed.
+	// This server's copy of the metadata may be older than what the last master has applied. It may also have a
+	// deletion, but not yet the creation that has followed. So the copy is brought up to date first.
 	if !m.started.Load() || m.stale() {
 		if err := m.d.Store.Sync(ctx); err != nil {
 			return err
@@ -260,7 +290,9 @@ func (m *Master) round(ctx context.Context, watcher *metadata.Watcher) (err erro
 		m.Changed(e.Kind, e.Key)
 	}
 	m.mu.Lock()
-	items := slices.SortedFunc(maps.Keys(m.pending), func(a, b item) int { return cmp.Or(cmp.Compare(b.kind, a.kind), cmp.Compare(a.name, b.name)) })
+	items := slices.SortedFunc(maps.Keys(m.pending), func(a, b item) int {
+		return cmp.Or(cmp.Compare(b.kind, a.kind), cmp.Compare(a.name, b.name))
+	})
 	m.pending = map[item]struct{}{}
 	m.mu.Unlock()
 	defer func() {
@@ -275,10 +307,12 @@ func (m *Master) round(ctx context.Context, watcher *metadata.Watcher) (err erro
 	toReport, err := m.follow(items)
 	for part := range slices.Chunk(toReport, perReport) {
 		for err == nil && len(part) > 0 {
-			if err = m.report(ctx, part); !errors.Is(err, metadata.ErrConflict) {
+			err = m.report(ctx, part)
+			if !errors.Is(err, metadata.ErrConflict) {
 				break
 			}
-			background.Wait(ctx, rand.N(10*time.Millisecond), nil) // other masters report the same topics
+			// Other masters report the same topics. A random pause makes another conflict less likely.
+			background.Wait(ctx, rand.N(10*time.Millisecond), nil)
 			part, err = m.follow(itemsOf(part))
 		}
 	}
@@ -298,7 +332,7 @@ func itemsOf(list []*compared) []item {
 	return items
 }
 
-// sort compares items, and returns them by action.
+// sort compares each item with its definition, and groups the results by the action that they require.
 func (m *Master) sort(items []item) map[action][]*compared {
 	by := map[action][]*compared{}
 	for _, i := range items {
@@ -313,7 +347,8 @@ func (m *Master) sort(items []item) map[action][]*compared {
 	return by
 }
 
-// follow changes the tables as the definitions of items demand, and returns the items that have to be reported.
+// follow changes the tables as the definitions of the items require. It returns the items whose local state has to be
+// reported to the controllers instead.
 func (m *Master) follow(items []item) (toReport []*compared, err error) {
 	m.rounds.Lock()
 	defer m.rounds.Unlock()
@@ -335,41 +370,54 @@ func (m *Master) follow(items []item) (toReport []*compared, err error) {
 		if err := m.take(taken); err != nil {
 			return nil, err
 		}
-		m.d.Logger.Info("topics and groups were created or changed as in the cluster's metadata", "count", len(taken), "first", taken[0].key())
+		m.d.Logger.Info("topics and groups were created or changed as in the cluster's metadata", "count", len(taken),
+			"first", taken[0].key())
 		for _, c := range taken {
 			if now := m.d.Topics.Get(c.name); c.kind == metadata.Topics && now != nil {
 				c.since = now.Since
 			}
-			m.Changed(c.kind, c.name) // if the table has kept its settings, they are reported
+			// Compare the item again. If the table has kept other settings than those of the definition, they are then
+			// reported.
+			m.Changed(c.kind, c.name)
 		}
 	}
 	m.agree(slices.Concat(by[take], by[agree], by[forget]), func(c *compared) []byte { return c.desired })
 	return slices.Concat(by[report], by[reportRemoval]), nil
 }
 
-// agree stores agreements on the results of settings. nil drops the agreement.
+// agree stores a new agreement for each item in list. The function settings returns the agreed settings of an item, or
+// nil to drop its agreement.
 func (m *Master) agree(list []*compared, settings func(*compared) []byte) {
-	keys, byKey := make([]string, len(list)), make(map[string]*compared, len(list))
+	keys := make([]string, len(list))
+	byKey := make(map[string]*compared, len(list))
 	for i, c := range list {
-		keys[i], byKey[c.key()] = c.key(), c
+		keys[i] = c.key()
+		byKey[c.key()] = c
 	}
 	source := m.source()
 	m.d.Agreements.update(keys, func(key string, old *agreement) *agreement {
 		c := byKey[key]
 		switch agreed := settings(c); {
-		case old != c.agreed: // see Remove
+		case old != c.agreed: // Remove has changed the agreement since the comparison.
 			return old
 		case agreed != nil:
-			return &agreement{Hash: hashOf(agreed), DeletedAt: c.deletedAt, Since: c.since, Source: source, Revision: c.revision}
+			return &agreement{
+				Hash:      hashOf(agreed),
+				DeletedAt: c.deletedAt,
+				Since:     c.since,
+				Source:    source,
+				Revision:  c.revision,
+			}
 		}
 		return nil
 	}, m.d.Record)
 }
 
-// perReport is the number of items in one change of the metadata. A conflict repeats all of them.
+// perReport is the number of items in one change of the metadata. After a conflict, all of these items are compared
+// again.
 const perReport = 500
 
-// report changes the definitions of items to what this broker has.
+// report changes the definitions of the listed items, so that they match what this broker has.
 func (m *Master) report(ctx context.Context, list []*compared) error {
 	all, uniform := m.brokerGroups()
 	var ops []metadata.Op
@@ -385,10 +433,12 @@ func (m *Master) report(ctx context.Context, list []*compared) error {
 			op = put(c.item, d, all, uniform)
 		}
 		if len(op.Value) > metadata.MaxValue {
-			m.d.Logger.Warn("settings are too large for the cluster's metadata, and stay at this broker", "name", c.key(), "bytes", len(op.Value))
+			m.d.Logger.Warn("settings are too large for the cluster's metadata, and stay at this broker", "name",
+				c.key(), "bytes", len(op.Value))
 			continue
 		}
-		if size += len(op.Value); size > metadata.MaxChange/2 {
+		size += len(op.Value)
+		if size > metadata.MaxChange/2 {
 			return cmp.Or(m.report(ctx, list[:n]), m.report(ctx, list[n:]))
 		}
 		if c.agreed == nil && c.local != nil && len(d.Except) > 0 {
@@ -400,23 +450,27 @@ func (m *Master) report(ctx context.Context, list []*compared) error {
 		return err
 	}
 	if len(differing) > 0 {
-		m.d.Logger.Warn("topics or groups have different settings on different brokers, and keep them: 'goddard cluster export' shows them",
+		m.d.Logger.Warn("topics or groups have different settings on different brokers, and keep them: "+
+			"'goddard cluster export' shows them",
 			"count", len(differing), "first", differing[:min(len(differing), 20)])
 	}
 	m.agree(list, func(c *compared) []byte { return c.local })
 	return nil
 }
 
-// put returns the Op that stores a definition. A consumer group that all broker groups have is also meant for later ones. A topic is not:
-// further queues would change the order of its messages.
+// put returns the Op that stores a definition. If all broker groups have a consumer group, its definition also applies
+// to broker groups that are added later. This is not done for a topic, because more queues would change the order of
+// its messages.
 func put(i item, d *metadata.Definition, all []string, uniform bool) metadata.Op {
-	if i.kind == metadata.Groups && uniform && !slices.ContainsFunc(all, func(g string) bool { return d.On(g) == nil }) {
+	if i.kind == metadata.Groups && uniform &&
+		!slices.ContainsFunc(all, func(g string) bool { return d.On(g) == nil }) {
 		d.Groups = nil
 	}
 	return metadata.Put(i.kind, i.name, d)
 }
 
-// brokerGroups returns the broker groups that follow the metadata, and whether all of them have the cluster name of this broker.
+// brokerGroups returns the names of the broker groups that follow the metadata. uniform is true if all of them have the
+// same cluster name as this broker.
 func (m *Master) brokerGroups() (names []string, uniform bool) {
 	return brokerGroups(m.d.Store, m.d.Cluster, m.d.Group)
 }
@@ -424,5 +478,8 @@ func (m *Master) brokerGroups() (names []string, uniform bool) {
 func brokerGroups(s *metadata.Store, cluster, own string) (names []string, uniform bool) {
 	clusters := s.BrokerGroups()
 	clusters[own] = cluster
-	return slices.Sorted(maps.Keys(clusters)), !slices.ContainsFunc(slices.Collect(maps.Values(clusters)), func(other string) bool { return other != cluster })
+	uniform = !slices.ContainsFunc(slices.Collect(maps.Values(clusters)), func(other string) bool {
+		return other != cluster
+	})
+	return slices.Sorted(maps.Keys(clusters)), uniform
 }

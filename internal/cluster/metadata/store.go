@@ -20,48 +20,60 @@ import (
 
 // Options configures a Store.
 type Options struct {
-	Dir    string           // of its files, which are created with the first change; "": none are kept
-	FS     vfs.FS           // nil: vfs.Private
-	Logger *slog.Logger     // nil: none
-	Now    func() time.Time // the time of day; nil: time.Now
-	// InCluster is set if Follow will be called soon. Until then, changes wait.
+	// Dir is the directory for the files of the Store, which are created at the first change. If it is "", the Store
+	// keeps no files.
+	Dir string
+	// FS is the file system. If it is nil, vfs.Private is used.
+	FS vfs.FS
+	// Logger receives the log. If it is nil, nothing is logged.
+	Logger *slog.Logger
+	// Now returns the time of day. If it is nil, time.Now is used.
+	Now func() time.Time
+	// InCluster is true if the caller will call Follow soon. Changes wait until then.
 	InCluster bool
-	// Restoring lets all kinds use the Reserved room, as the table in a backup may have done.
+	// Restoring lets entries of all kinds use the room that is Reserved for users, because the table in a backup may
+	// have used that room.
 	Restoring bool
 }
 
-// ownSource begins the source of a table that no controller has.
+// ownSource is the prefix of the source of a table that a server has created by itself, without controllers.
 const ownSource = "own-"
 
-// Store is the metadata as a server knows it. All methods may be called concurrently. Only Change, Sync and WaitCurrent block.
+// Store is one server's copy of the metadata. All methods may be called concurrently. Only Change, Sync and WaitCurrent
+// block.
 type Store struct {
-	now       func() time.Time
-	log       *slog.Logger
-	changes   atomic.Int64 // see Revision
-	restoring bool         // see Options
+	now func() time.Time
+	log *slog.Logger
+	// changes is the result of Revision.
+	changes atomic.Int64
+	// restoring is Options.Restoring.
+	restoring bool
 
-	writing vsync.Mutex // held from the decision on an update until it is applied; before mu
+	// writing is held from the moment an update is decided until it is applied. It is locked before mu.
+	writing vsync.Mutex
 	file    file
 
-	mu       vsync.RWMutex
-	table    Table
-	source   string
-	cluster  Cluster // nil: none
+	mu     vsync.RWMutex
+	table  Table
+	source string
+	// cluster leads to the controllers. It is nil if the server has none.
+	cluster  Cluster
 	standing standing
-	changed  chan struct{} // closed and replaced when table or standing change
+	// changed is closed, and replaced by a new channel, whenever table or standing changes.
+	changed  chan struct{}
 	watchers map[*Watcher]struct{}
 }
 
-// standing is who decides the changes of a Store.
+// standing says who decides the changes of a Store.
 type standing int
 
 const (
-	alone     standing = iota // the Store itself
-	undecided                 // not known yet
-	following                 // the controllers
+	alone     standing = iota // The Store itself decides.
+	undecided                 // It is not known yet who decides.
+	following                 // The controllers decide.
 )
 
-// Open reads the files of a Store. The caller closes it.
+// Open reads the files of a Store. The caller must close the Store.
 func Open(o Options) (*Store, error) {
 	s := InMemory()
 	s.log = cmp.Or(o.Logger, s.log)
@@ -85,10 +97,15 @@ func Open(o Options) (*Store, error) {
 
 // InMemory returns an empty Store without files.
 func InMemory() *Store {
-	return &Store{now: time.Now, log: slog.New(slog.DiscardHandler), changed: make(chan struct{}), watchers: map[*Watcher]struct{}{}}
+	return &Store{
+		now:      time.Now,
+		log:      slog.New(slog.DiscardHandler),
+		changed:  make(chan struct{}),
+		watchers: map[*Watcher]struct{}{},
+	}
 }
 
-// Now returns the time of day with which changes are dated.
+// Now returns the time of day that the Store uses for the timestamps of changes.
 func (s *Store) Now() time.Time { return s.now() }
 
 // Close closes the files.
@@ -98,21 +115,22 @@ func (s *Store) Close() error {
 	return s.file.close()
 }
 
-// Revision returns a number that increases whenever an entry changes. It takes no lock. It is not comparable with Entry.Revision.
+// Revision returns a number that increases whenever an entry changes. It takes no lock. The number cannot be compared
+// with Entry.Revision.
 func (s *Store) Revision() int64 { return s.changes.Load() }
 
-// Shared reports whether the controllers decide the changes. It is false for a server without a controller, and until all servers of a
-// cluster have a version that knows the metadata.
+// Shared reports whether the controllers decide the changes. It returns false for a server without a controller. In a
+// cluster, it returns false until all servers run a version that knows the metadata.
 func (s *Store) Shared() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.standing == following || s.standing == undecided && s.isCopyLocked()
+	return s.standing == following || (s.standing == undecided && s.isCopyLocked())
 }
 
-// isCopyLocked reports whether the table came from controllers.
+// isCopyLocked reports whether the table is a copy of a table that controllers keep.
 func (s *Store) isCopyLocked() bool { return s.source != "" && !strings.HasPrefix(s.source, ownSource) }
 
-// Get returns an entry, and whether it exists. For a recorded deletion it returns this entry and false.
+// Get returns an entry, and whether it exists. For a deleted entry, it returns the record of the deletion and false.
 func (s *Store) Get(kind Kind, key string) (Entry, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -122,10 +140,10 @@ func (s *Store) Get(kind Kind, key string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// List returns the entries of a kind without deletions, sorted by key.
+// List returns the entries of a kind, sorted by key. It leaves out recorded deletions.
 func (s *Store) List(kind Kind) []Entry { return s.ListPrefix(kind, "") }
 
-// ListPrefix is like List for the keys that begin with a prefix.
+// ListPrefix is like List, but returns only the entries whose key begins with prefix.
 func (s *Store) ListPrefix(kind Kind, prefix string) (list []Entry) {
 	s.mu.RLock()
 	for key, e := range s.table.index.byKind[kind] {
@@ -138,7 +156,7 @@ func (s *Store) ListPrefix(kind Kind, prefix string) (list []Entry) {
 	return list
 }
 
-// Dump returns all entries, with secrets and recorded deletions, sorted by kind and key.
+// Dump returns all entries, including secrets and recorded deletions, sorted by kind and key.
 func (s *Store) Dump() []Entry {
 	s.mu.RLock()
 	list := s.table.Since(0).Entries
@@ -147,11 +165,12 @@ func (s *Store) Dump() []Entry {
 	return list
 }
 
-// changeTimeout limits Change and Sync if their context has no deadline.
+// changeTimeout is the timeout of Change and Sync if their context has no deadline.
 const changeTimeout = 10 * time.Second
 
-// Change makes all of ops or none, and returns the revision of the table. Then the change is durable, and this Store has it. Other servers
-// have it some milliseconds later. See ErrConflict, ErrInvalid and ErrUnavailable.
+// Change applies either all of ops or none of them, and returns the revision of the table. When it returns without an
+// error, the change is durable and visible in this Store. Other servers see the change a few milliseconds later. The
+// error may wrap ErrConflict, ErrInvalid or ErrUnavailable.
 func (s *Store) Change(ctx context.Context, ops ...Op) (revision int64, err error) {
 	for _, op := range ops {
 		if op.err != nil {
@@ -188,19 +207,20 @@ func (s *Store) Change(ctx context.Context, ops ...Op) (revision int64, err erro
 
 type requestKey struct{}
 
-// WithRequest returns a context for the change that the request of a tool causes. Of the changes with the same id, the controllers make only the
-// first. A tool that gets no response asks another server, and the first server may read the request much later.
+// WithRequest returns a context for the change that a tool has requested. id identifies the tool's request. Of all
+// changes with the same id, the controllers make only the first. This is needed because a tool that gets no response
+// asks another server, while the first server may still read the request much later.
 func WithRequest(ctx context.Context, id uint64) context.Context {
 	return context.WithValue(ctx, requestKey{}, id)
 }
 
-// Sync returns when this Store has all changes that were made anywhere before the call.
+// Sync blocks until this Store has all changes that any server has made before the call.
 func (s *Store) Sync(ctx context.Context) error {
 	_, err := s.Change(ctx)
 	return err
 }
 
-// changeAlone makes a change without controllers. The caller holds writing.
+// changeAlone makes a change without controllers. The caller holds s.writing.
 func (s *Store) changeAlone(c *Change) (int64, error) {
 	if _, err := s.table.Admit(c, 0); err != nil && !s.restoring {
 		return s.table.revision, err
@@ -220,14 +240,14 @@ func (s *Store) changeAlone(c *Change) (int64, error) {
 	return u.Revision, nil
 }
 
-// whole returns the whole table. The caller holds writing.
+// whole returns an update that holds the whole table. The caller holds s.writing.
 func (s *Store) whole() Update {
 	u := s.table.Since(0)
 	u.Source = s.source
 	return u
 }
 
-// apply changes the table in memory and notifies the watchers. The caller holds writing.
+// apply changes the table in memory, and notifies the watchers. The caller holds s.writing.
 func (s *Store) apply(u *Update) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -241,7 +261,8 @@ func (s *Store) apply(u *Update) {
 		}
 		if u.Whole {
 			for n := range before {
-				if s.table.entries[n] == nil { // the record of its deletion is forgotten
+				// The entry was deleted, and the controllers have already dropped the record of that deletion.
+				if s.table.entries[n] == nil {
 					w.add(Entry{Kind: n.kind, Key: n.key, Revision: u.Revision, Deleted: true})
 				}
 			}
@@ -255,17 +276,18 @@ func (s *Store) notifyLocked() {
 	s.changed = make(chan struct{})
 }
 
-// WaitCurrent blocks until it is known who decides changes, and the Store has what the controller of this server has. The error wraps
-// ErrUnavailable.
+// WaitCurrent blocks until it is known who decides changes, and the Store has caught up with the controller of this
+// server. If ctx ends first, the error wraps ErrUnavailable.
 func (s *Store) WaitCurrent(ctx context.Context) error {
 	return s.wait(ctx, func() bool { return s.standing != undecided })
 }
 
-// wait blocks until done returns true. done is called with mu held.
+// wait blocks until done returns true, or ctx ends. It calls done while it holds mu for reading.
 func (s *Store) wait(ctx context.Context, done func() bool) error {
 	for {
 		s.mu.RLock()
-		ok, changed := done(), s.changed
+		ok := done()
+		changed := s.changed
 		s.mu.RUnlock()
 		if ok {
 			return nil
