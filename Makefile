@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart bench compare test-compare
+.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -67,6 +67,14 @@ fuzz: ## run each fuzz target for FUZZTIME
 			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" </dev/null || exit 1; \
 		done; \
 	done
+
+mutants: ## plant mistakes in PACKAGES, and list those that the package's tests miss; FILES=names, MUTANTS=flags, see tools/README.md
+	@test "$(origin PACKAGES)" != file || { echo "name the packages, such as PACKAGES=./internal/access/router" >&2; exit 1; }
+	@$(GO) build -C tools -o $(CURDIR)/bin/mutants ./mutants
+	@bin/mutants -files "$(FILES)" $(MUTANTS) $(PACKAGES)
+
+test-mutants: ## test the program behind make mutants
+	cd tools && $(GO) vet ./mutants && $(GO) test ./mutants
 
 e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 ./test/e2e/...
