@@ -27,15 +27,17 @@ import (
 // rig has two servers, the topic T with two queues, and the group G with two retries.
 type rig struct {
 	*testing.T
-	a, b    *Service
-	broker  admin.Broker
-	servers client.Option
+	a, b       *Service
+	broker     admin.Broker
+	servers    client.Option
+	nameServer string
 }
 
 func start(t *testing.T, orderly bool) *rig {
 	c := testcluster.Start(t, testcluster.Config{})
 	r := &rig{T: t, broker: admin.Broker{Name: "broker-a", Addr: c.Brokers[0].Addr},
 		servers: client.Options(client.NameServers(c.NameServerText()), client.Dialer(testport.Dialer(t)))}
+	r.nameServer = c.NameServerText()
 	for _, s := range []**Service{&r.a, &r.b} {
 		conn, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}, Dial: testport.Dialer(t)})
 		r.must(err)
