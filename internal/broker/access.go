@@ -3,8 +3,8 @@
 
 package broker
 
-// Access control: where each request names the topics and groups that its route declares. A request that is missing here needs the right to
-// all topics or groups.
+// This file tells access control where each request names its topics and groups. If a request is not listed here, its
+// caller needs the right to all topics or all groups.
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// requestRights returns the rights of requests by their codes.
+// requestRights returns, for each request code, how to find the topics and groups to which the caller needs rights.
 func requestRights() map[int32]router.Rights {
 	all := map[int32]router.Rights{}
 	set := func(r router.Rights, codes ...int32) {
@@ -29,12 +29,12 @@ func requestRights() map[int32]router.Rights {
 	}
 	topic, group, consumerGroup := []string{"topic"}, []string{"group"}, []string{"consumerGroup"}
 
-	// Producers. The routes of sends have their rights already, see needSend.
+	// Requests of producers. The routes of sends set their own rights, see needSend.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
 	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
 
-	// Consumers.
+	// Requests of consumers.
 	set(router.Rights{Find: needAsMember, Lasts: true}, protocol.PullMessage, protocol.LitePullMessage)
 	set(router.Rights{Find: needPop, Lasts: true}, protocol.PopMessage)
 	set(router.Rights{Topic: topic, Group: consumerGroup, Lasts: true}, protocol.Notification, protocol.PopLiteMessage)
@@ -61,7 +61,7 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Topic: topic, Or: auth.Get},
 		protocol.GetMaxOffset, protocol.GetMinOffset, protocol.SearchOffsetByTimestamp, protocol.GetEarliestMsgStoreTime)
 
-	// Tools.
+	// Requests of administration tools.
 	set(router.Rights{Topic: topic},
 		protocol.GetTopicDefinition, protocol.AddResends,
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho, protocol.ListTransactions, protocol.ListTimers,
@@ -86,7 +86,8 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// needs requires actions on resources. An empty name stands for all.
+// needs adds requirements to an access check: the caller must be allowed the actions on each named topic or group. An
+// empty name stands for all topics or all groups.
 type needs struct {
 	check   *auth.Check
 	actions auth.Actions
@@ -95,14 +96,15 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both is for requests that return no messages.
+// both requires the actions on a topic and on a consumer group. Use it only for requests that return no messages.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
 	n.group(group)
 }
 
-// inBody returns the router.Rights.Find of a request whose names are in its body. It decodes the body as the handler does.
+// inBody returns a router.Rights.Find function for a request that names its topics and groups in its body. The function
+// decodes the body in the same way as the handler, and passes it to find.
 func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoting.Command) {
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 		body, n := new(T), needs{k, actions}
@@ -114,7 +116,8 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 	}
 }
 
-// needSend returns the Find of a send with the given names of fields. A message can name light queues that also receive it.
+// needSend returns the router.Rights.Find function for a send whose header fields have the given names. A message can
+// list light message queues (LMQ) that also receive it, and the sender needs the right to those, too.
 func needSend(topics *topic.Table, topicField, propertiesField, batchField string) func(*auth.Check, auth.Actions, *remoting.Command) {
 	dispatch := []byte(message.PropMultiDispatch)
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
@@ -138,7 +141,8 @@ func needSend(topics *topic.Table, topicField, propertiesField, batchField strin
 	}
 }
 
-// needAck requires the rights to the subscription of a popped message, which may be stored in the retry topic of POP.
+// needAck requires the rights to the group and the topic from which a message was popped. If the request names a POP
+// retry topic, the right to the original topic is required instead.
 func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 	topic, _ := req.Fields.Get("topic")
 	group, _ := req.Fields.Get("consumerGroup")

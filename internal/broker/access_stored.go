@@ -3,8 +3,9 @@
 
 package broker
 
-// Access control of requests that refer to a stored message by its physical offset. The right follows the message, whichever topic the
-// request names. The gate cannot read the disk, so this check runs with the handler.
+// This file has the access control for requests that refer to a stored message by its physical offset. The caller needs
+// the right to the topic of the stored message, whichever topic the request names. The gate must not read the disk, so
+// this check runs just before the handler.
 
 import (
 	"errors"
@@ -19,13 +20,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// storedAccess says how a request refers to a message.
+// storedAccess describes how a request refers to a stored message.
 type storedAccess struct {
-	actions auth.Actions                       // with Sub, the request returns or copies the record
-	offset  func(header.Fields) (int64, error) // decodes as the handler does
+	// actions are the rights that the caller needs. Sub means that the request returns or copies the message.
+	actions auth.Actions
+	// offset returns the physical offset of the message. It decodes the request in the same way as the handler.
+	offset func(header.Fields) (int64, error)
 }
 
-// storedAccesses has the requests with router.Rights.Stored, except for QUERY_ALL_TOPICS, whose handler selects the topics.
+// storedAccesses lists the requests whose router.Rights.Stored is set, by request code. QUERY_ALL_TOPICS is not listed,
+// because its handler selects the allowed topics itself.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
 		var h protocol.ViewRequest
@@ -53,7 +57,8 @@ var storedAccesses = map[int32]storedAccess{
 	}},
 }
 
-// withRights completes routes for access control.
+// withRights sets the Rights of the routes, and wraps the handlers of requests that refer to a stored message in a
+// storedCheck.
 func (b *Broker) withRights(routes []router.Route) []router.Route {
 	rights := requestRights()
 	for i := range routes {
@@ -76,12 +81,12 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 	return routes
 }
 
-// storedCheck checks the requests with one code.
+// storedCheck checks the caller's right to the stored message, for all requests with one request code.
 type storedCheck struct {
 	storedAccess
 	gate    router.Gate
 	store   *store.Store
-	locate  func(physicalOffset int64) int64 // finds a half message that was moved
+	locate  func(physicalOffset int64) int64 // returns the current offset of a half message that was moved
 	request string
 }
 
@@ -96,8 +101,9 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard, caller := c.gate.Guard, auth.Caller(c.gate.Caller(x))
-	// The body of a message can look like a record that extends over the following messages. The gRPC endpoint asks as a server, so no caller
-	// gets such a record.
+	// A message body can be made to look like a record that extends over the following messages, which may belong to
+	// other topics. So a request that returns or copies a record must point at a real one, which its queue refers to.
+	// This also holds for unrestricted callers, because the gRPC endpoint calls as a server on behalf of its clients.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -110,7 +116,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	logBegin, _ := c.store.LogRange() // the tiered store has the records before it, and only real ones
+	// Records before logBegin come from the tiered store, which returns only real records.
+	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
 	if err == nil {
@@ -122,16 +129,17 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		k.Message(c.actions, &record)
 		return k.End()
 	case err != nil && guard.May(caller, c.actions, auth.Topic, ""):
-		return nil // the handler has the better error
-	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage): // it can name the archive, or another topic
+		return nil // the caller may use all topics, so let the handler report the exact error
+	// Do not return err, whose text may name the archive or another topic.
+	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage):
 		return protocol.Errorf(protocol.SystemError, "cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
-	// The handler must not run: a message of any topic could be there by then.
+	// Do not run the handler: by the time it reads, a message of any topic could be at this offset.
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
-// withRightToParent refuses a request about a lite group unless the caller may see the group's parent topic: the response has the names of
-// its lite topics.
+// withRightToParent wraps the handler of a request about a lite group. The wrapper refuses the request unless the
+// caller may see the group's parent topic, because the response contains the names of that topic's lite topics.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader
@@ -145,11 +153,12 @@ func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc
 	}
 }
 
-// mayCheck reports whether a producer may get the half messages of a topic. Any user can join any producer group.
+// mayCheck reports whether a producer may receive transaction checks for a topic. The test is needed because a check
+// contains the half message, and any user can join any producer group.
 func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	p, remote := producer.(connPeer)
 	return !remote || b.gate.Guard.MayReceive(p.Conn, auth.Pub, topic)
 }
 
-// Routes returns the routes of the main port, for the documentation.
+// Routes returns the routes of the main port. The reference documentation is generated from them.
 func (b *Broker) Routes() []router.Route { return b.ports.main.Routes() }

@@ -65,63 +65,91 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Deps holds the dependencies of a broker. All are optional.
+// Deps holds the dependencies of a broker. All fields are optional.
 type Deps struct {
 	Logger  *slog.Logger
 	Metrics prometheus.Registerer
-	// Recovering is called at intervals while New recovers the log, with the current offset and the end of the log. It must not
-	// block.
+	// Recovering reports the progress of the log recovery. New calls it at intervals with the current physical offset
+	// and the end of the log. It must not block.
 	Recovering func(offset, end int64)
-	Clock      store.Clock   // the time of day for all parts; nil: the machine's clock
-	FS         vfs.FS        // of the data directory; nil: vfs.OS
-	Boot       *environ.Boot // for leases, and to notice a power loss; nil: of the real machine
-	// Slaves is the port to which the slaves of a master connect. Run serves and closes it. nil: there can be no slaves.
+	// Clock provides the time of day to all parts of the broker. If it is nil, they use the machine's clock.
+	Clock store.Clock
+	// FS is the file system of the data directory. If it is nil, the broker uses vfs.OS.
+	FS vfs.FS
+	// Boot describes the current boot of the machine. The broker needs it for leases, and to notice a power loss. If it
+	// is nil, the broker asks the operating system.
+	Boot *environ.Boot
+	// Slaves is the port to which slaves connect while this broker is the master. Run serves and closes it. If it is
+	// nil, the broker cannot have slaves.
 	Slaves net.Listener
-	// Server is the id of the server, see protocol.RegisterReplicaRequest. Groups is the number of broker
-	// groups that each server of the cluster shall have, at least.
+	// Server is the id of this server, see protocol.RegisterReplicaRequest. Groups is the minimum number of broker
+	// groups that each server of the cluster should have.
 	Server string
 	Groups int
-	// ClockOffset, if set, returns how far the clock of the machine is ahead of most other servers.
+	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers.
 	ClockOffset func() time.Duration
-	// Copying, if set, reports whether the group moves to this server, and by how many bytes per second the broker may catch up; 0: any number.
+	// Copying, if set, reports whether the broker group is being moved to this server. rate is the number of bytes per
+	// second that the broker may copy to catch up, or 0 for no limit.
 	Copying func() (moving bool, rate int64)
-	Key     *clusterkey.Key // of the cluster; nil: none
-	Memory  *budget.Budget  // of all servers of the process; nil: each port has its own
+	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
+	Key *clusterkey.Key
+	// Memory is the memory budget that all roles of the process share. If it is nil, each port gets its own budget.
+	Memory *budget.Budget
 
-	Metadata *metadata.Store // of the server; nil: an empty one in memory
-	Pinned   []string        // keys of the settings in flags and environment. Values for the whole cluster do not replace them
-	InFile   []string        // keys of the settings in the configuration file. They are not inherited from a master
+	// Metadata is this server's copy of the cluster metadata. If it is nil, the broker uses an empty store in memory.
+	Metadata *metadata.Store
+	// Pinned holds the keys of the settings that were given as flags or environment variables. Cluster-wide values do
+	// not override these settings.
+	Pinned []string
+	// InFile holds the keys of the settings in the configuration file. A slave does not inherit these settings from its
+	// master.
+	InFile []string
 
-	Gate    router.Gate      // access control; the broker sets its Key
-	Quotas  *quota.Limiter   // for the rates of consumer groups
-	Users   *auth.Directory  // needed with Gate.Guard
-	Archive *archive.Archive // of tiered topics; nil: the one at tieredStoreURL
-	Mirror  *mirror.Site     // nil: the group was never mirrored. Needs controllers
-	Routes  []router.Route   // of the process, which the broker serves, too
+	// Gate performs the access control for requests. The broker sets Gate.Key.
+	Gate router.Gate
+	// Quotas provides the rate limits of consumer groups.
+	Quotas *quota.Limiter
+	// Users holds the users of the cluster. It is required if Gate.Guard is set.
+	Users *auth.Directory
+	// Archive stores the messages of tiered topics. If it is nil, the broker opens the archive at tieredStoreURL.
+	Archive *archive.Archive
+	// Mirror is the state of mirroring at this site. It is nil if the broker group was never mirrored. Mirroring
+	// requires controllers.
+	Mirror *mirror.Site
+	// Routes holds additional request handlers of the process, which the broker serves on its ports.
+	Routes []router.Route
 
-	KeyValues func() map[string]map[string]string // see mirror.Provider
+	// KeyValues returns the key-value settings of the name server in this process, so that mirrors can copy them.
+	KeyValues func() map[string]map[string]string
 
-	Version string       // of the binary, for the runtime info
-	Timings role.Timings // zero: role.DefaultTimings
+	// Version is the version of the binary, which the broker reports in its runtime information.
+	Version string
+	// Timings holds the intervals and timeouts of failover. The zero value means role.DefaultTimings.
+	Timings role.Timings
 
-	inventory *inventory.Inventory // wraps FS while the broker is opened
-	unused    bool                 // the directory had no topics when the broker was opened
-	reopened  *role.ReopenError    // why the broker is opened again; nil: it is not
-	started   time.Time            // when its Server was opened; zero: it has none
+	// inventory wraps FS, and keeps the list of the state files. New sets it while it opens the broker.
+	inventory *inventory.Inventory
+	// unused is true if the data directory had no topics when the broker was opened.
+	unused bool
+	// reopened is the reason why the broker is opened again. It is nil at the first start.
+	reopened *role.ReopenError
+	// started is the time at which the Server of this broker was opened. It is zero for a broker without a Server.
+	started time.Time
 }
 
 func (d *Deps) timings() role.Timings { return cmp.Or(d.Timings, role.DefaultTimings) }
 
-// Broker stores messages and delivers them to consumers. Use New, then Serve and Run concurrently, then Shutdown.
+// Broker stores messages and delivers them to consumers. Create a Broker with New, call Serve and Run concurrently, and
+// stop it with Shutdown.
 type Broker struct {
 	shares *shares
 
 	cfg     *config.Live[Config]
 	log     *slog.Logger
 	metrics *metrics
-	ip      netip.Addr // advertised to clients, part of message ids
+	ip      netip.Addr // the address that clients are told; it is also part of message ids
 
-	// Files in the data directory, see storage.go.
+	// The following parts keep files in the data directory. storage.go opens and closes them.
 	lock         io.Closer
 	format       *dataformat.Gate
 	topics       *topic.Table
@@ -138,12 +166,12 @@ type Broker struct {
 	state        *state.State
 
 	role    *role.Role
-	mirror  *mirror.Follower // nil without Deps.Mirror
+	mirror  *mirror.Follower // nil unless Deps.Mirror is set
 	cutover *cutover.Table
 	upgrade *upgrade.Upgrade
 	gate    router.Gate
 
-	// Connected clients.
+	// The following parts hold the state of connected clients.
 	members      *group.Members
 	relays       relays
 	lite         *lite.Service
@@ -153,8 +181,9 @@ type Broker struct {
 	rates        *grouprate.Limiter
 	pop          *pop.Service
 
-	// Connections to name servers, controllers and other brokers. Registrations have their own, because they take a second with many topics: a
-	// server that is also a controller would answer the heartbeats behind them too late.
+	// The following parts connect to name servers, controllers and other brokers. Registrations use separate
+	// connections, because a registration with many topics takes a second. On a shared connection, a server that is
+	// both name server and controller would answer the broker's heartbeats too late.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -177,11 +206,11 @@ type Broker struct {
 	background *background.Group
 	stall      stallWatch
 	stopping   vsync.Once
-	stopped    error // result of Shutdown
+	stopped    error // the result of the first call of Shutdown
 }
 
-// New opens the data directory and recovers the log. After a crash that may take minutes; it stops with an error when ctx ends. The
-// caller must call Shutdown if New succeeds.
+// New opens the data directory and recovers the log. After a crash, recovery may take minutes. If ctx ends first, New
+// stops and returns an error. If New succeeds, the caller must call Shutdown.
 func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	d.Logger = cmp.Or(d.Logger, slog.New(slog.DiscardHandler))
 	d.FS = cmp.Or(d.FS, vfs.OS)
@@ -197,7 +226,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if b.ip, warning, err = cfg.Identity.advertise(d.Key, thisMachine); err != nil {
 		return nil, err
 	}
-	if cfg.Replication.Controller { // until the controller decides
+	if cfg.Replication.Controller { // the broker is a slave until the controller assigns a role
 		cfg.Identity.Role, cfg.Identity.ID = Slave, role.UnknownID
 	}
 	for _, warning := range []string{warning, cfg.Identity.masterID()} {
@@ -208,7 +237,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 { // servers of a cluster know them only now
+	// Validate cannot check this, because a server of a cluster learns the controller addresses after its validation.
+	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
 	b.cfg = config.NewLive(cfg)
@@ -217,13 +247,13 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	}
 	b.shares = newShares(b.cfg, d.Memory)
 	for _, step := range []func(context.Context, *Deps) error{
-		b.lockDirectory, // before anything in it is read: another broker may be using it
+		b.lockDirectory, // first, because another broker may be using the directory
 		b.openFormat,
 		b.followSettings,
 		b.inheritSettings,
 		b.createClientTables,
 		b.openInventory,
-		b.openTables, // before the store: recovery needs to know which topics exist
+		b.openTables, // before the store, because recovery needs to know which topics exist
 		b.createRegistrar,
 		b.addLocalTables,
 		b.openTier,
@@ -237,13 +267,14 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openAgreements,
 		b.openPop,
 		b.createLite,
-		b.startRole, // after all tables were added
+		b.startRole, // after all steps that add tables to b.state
 		b.createParts,
 		b.createServers,
 	} {
 		if err := step(ctx, &d); err != nil {
 			if closeErr := b.close(); closeErr != nil {
-				return nil, fmt.Errorf("%v; %w", err, closeErr) // err may be only that ctx ended
+				// Only closeErr is wrapped, because err may just say that ctx has ended.
+				return nil, fmt.Errorf("%v; %w", err, closeErr)
 			}
 			return nil, err
 		}
@@ -251,7 +282,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	return b, nil
 }
 
-// createClientTables creates the tables of connected clients, which are in memory only.
+// createClientTables creates the tables that describe connected clients. These tables exist only in memory.
 func (b *Broker) createClientTables(context.Context, *Deps) error {
 	b.members = group.NewMembers(group.MembersOptions{
 		Logger:   b.log,
@@ -263,22 +294,25 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 	b.pendingPulls = longpoll.New(longpoll.Config{
 		Capacity:    func() int { return b.cfg.Load().Lanes.PullCapacity },
 		Workers:     b.cfg.Load().Lanes.PullWorkers,
-		SlowWorkers: max(runtime.GOMAXPROCS(0)/2, 1), // CPU-bound
+		SlowWorkers: max(runtime.GOMAXPROCS(0)/2, 1), // slow pulls evaluate filters, so they are CPU-bound
 	})
 	return nil
 }
 
-// resizeStore adjusts the store to the memory shares of the broker, which may have changed during the recovery.
+// resizeStore adjusts the store to the broker's current share of memory. The share may have changed during the
+// recovery.
 func (b *Broker) resizeStore(context.Context, *Deps) error {
 	b.shares.setStore(b.store)
 	return b.shares.configureStore()
 }
 
-// createRegistrar creates the clients for name servers, controllers and other brokers.
+// createRegistrar creates the clients that connect to name servers, controllers and other brokers, and the registrar
+// that registers this broker with the name servers.
 func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger, rc.Sign = b.log, router.Signer(b.gate.Guard.Credentials())
-	rc.Language = remoting.LanguageGo // see remoting.Server.Shutdown
+	// A server that stops asks clients of this language to close their connections, see remoting.Server.Shutdown.
+	rc.Language = remoting.LanguageGo
 	b.client, b.registrations = remoting.NewClient(nil, d.Key.Dial, rc), remoting.NewClient(nil, d.Key.Dial, rc)
 	b.nameServers = route.NewNameServers(route.Addresses{Fixed: b.cfg.Load().Names.Addrs}, route.AsServer(b.client), routeTimeout)
 	id := &b.cfg.Load().Identity
@@ -293,7 +327,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// createRole creates the role, and adds what it needs to the dependencies of the store.
+// createRole creates the part that decides whether the broker is the master. It also adds the callbacks of that part to
+// forStore, the dependencies of the store.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
 		Memory: d.Memory,
@@ -315,7 +350,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	return err
 }
 
-// createParts creates everything that works on the open tables and the store.
+// createParts creates the parts that need the open tables and the open store.
 func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.view = &groupview.View{
 		Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store, Pop: b.pop, Lite: b.lite,
@@ -341,30 +376,30 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// storeHost returns the address of the broker in stored messages and their ids.
+// storeHost returns the address of this broker as it appears in stored messages and in message ids.
 func (b *Broker) storeHost() netip.AddrPort {
 	return netip.AddrPortFrom(b.ip, uint16(b.cfg.Load().Identity.Port))
 }
 
-// topicsChanged is called after topics were created, changed or deleted.
+// topicsChanged informs the other parts of the broker that topics were created, changed or deleted.
 func (b *Broker) topicsChanged(names []string) {
 	b.registrar.TopicsChanged(names)
 	b.sharing.changed(metadata.Topics, names...)
 	for _, name := range names {
 		b.windows.Changed(name)
 		if b.topics.Get(name) == nil {
-			b.wakeConsumers(name) // the response is that the topic does not exist
+			b.wakeConsumers(name) // waiting consumers get the error that the topic does not exist
 		}
 	}
 }
 
-// storeTotals returns the totals from which the rates in the statistics are computed.
+// storeTotals returns the counters of the store from which the statistics compute their rates.
 func (b *Broker) storeTotals() stats.Totals {
 	i := b.store.Info()
 	return stats.Totals{Put: i.Appended, Found: i.GetsFound, Miss: i.GetsMiss, Transferred: i.Transferred}
 }
 
-// createServers creates the handlers, their routes, and a server for each port.
+// createServers creates the request handlers, the routes that lead to them, and a server for each port.
 func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	b.lanes = newLanes(&b.cfg.Load().Lanes)
 	if err := b.metrics.registerGauges(b); err != nil {
@@ -380,8 +415,12 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 }
 
 const (
-	maxEventLoops  = 16 // more would only reduce the number of requests that are handled together
-	eventLoopsFrom = 16 // connections; with fewer, event loops are not faster
+	// maxEventLoops limits the number of event loops. More loops would only reduce the number of requests that each
+	// loop handles in one batch.
+	maxEventLoops = 16
+	// eventLoopsFrom is the number of connections from which event loops are used. With fewer connections, event loops
+	// are not faster than a goroutine for each connection.
+	eventLoopsFrom = 16
 )
 
 func (b *Broker) connectionConfig(d *Deps) remoting.Config {
@@ -395,13 +434,15 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 		b.members.Disconnect(connPeer{conn})
 		b.relays.disconnect(conn, b.members)
 	}
-	c.ProxyProtocolFrom, _ = remoting.ParseAddresses(b.cfg.Load().Clients.ProxyProtocol) // checked by Config.Validate
+	// Config.Validate has already checked the addresses, so there is no error.
+	c.ProxyProtocolFrom, _ = remoting.ParseAddresses(b.cfg.Load().Clients.ProxyProtocol)
 	return c
 }
 
-// Config returns the current settings. They must not be modified.
+// Config returns the current settings. The caller must not modify them.
 func (b *Broker) Config() *Config { return b.cfg.Load() }
 
-// Serve accepts connections on the main port and on the fast port, which may be nil. The fast port accepts all requests except
-// pulls; clients before 4.5 send to it. Serve returns nil after Shutdown.
+// Serve accepts connections on the main port and on the fast port, which may be nil. The fast port is RocketMQ's VIP
+// channel: it accepts all requests except pulls, and clients before 4.5 send their messages to it. Serve returns nil
+// after Shutdown.
 func (b *Broker) Serve(main, fast net.Listener) error { return b.ports.serve(main, fast) }

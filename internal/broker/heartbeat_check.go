@@ -3,8 +3,8 @@
 
 package broker
 
-// The broker sends the contents of heartbeats to other members of a group and to tools, which fail on unknown values. It therefore
-// limits their size and replaces invalid values before it stores them.
+// The broker passes the contents of heartbeats on to other members of a group and to tools, which fail on unknown
+// values. So the broker limits the size of a heartbeat, and replaces invalid values before it stores them.
 
 import (
 	"cmp"
@@ -16,14 +16,20 @@ import (
 )
 
 const (
-	maxHeartbeatGroups   = 10_000    // producer and consumer groups of one client
-	maxClientID          = 1 << 10   // bytes
-	maxProducerGroup     = 1 << 10   // bytes; clients allow 255, and add to them for their trace producers
-	maxSubscriptionBytes = 1 << 20   // of one consumer group, including an overhead for each topic and tag
-	maxMembersSize       = 256 << 20 // bytes in memory of the groups and subscriptions of all clients
+	maxHeartbeatGroups = 10_000  // the most producer and consumer groups that one client may be in
+	maxClientID        = 1 << 10 // the longest client id, in bytes
+	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow 255 bytes, but make the name
+	// longer for their trace producers.
+	maxProducerGroup = 1 << 10
+	// maxSubscriptionBytes limits the subscriptions of one consumer group, including an overhead for each topic and
+	// tag.
+	maxSubscriptionBytes = 1 << 20
+	// maxMembersSize limits the memory, in bytes, for the groups and subscriptions of all clients together.
+	maxMembersSize = 256 << 20
 )
 
-// checkHeartbeat returns an error if the contents of a heartbeat are too large for the responses that contain them.
+// checkHeartbeat returns an error if a heartbeat has no client id, or if its contents are too large for the responses
+// that will repeat them.
 func checkHeartbeat(hb *protocol.HeartbeatData) error {
 	switch n := len(hb.ConsumerDataSet) + len(hb.ProducerDataSet); {
 	case hb.ClientID == "":
@@ -63,7 +69,8 @@ func subscriptionBytes(subs []*protocol.SubscriptionData) int {
 	return n
 }
 
-// clientOf returns the sender of a heartbeat. Java tools use the version as an array index and fail if it is negative.
+// clientOf returns the client that sent a heartbeat. It replaces a negative version by 0, because Java tools use the
+// version as an array index.
 func clientOf(x *remoting.Exchange, id string) group.Client {
 	language := x.Request.Language
 	if language == remoting.LanguageUnknown {
@@ -72,8 +79,8 @@ func clientOf(x *remoting.Exchange, id string) group.Client {
 	return group.Client{Conn: connPeer{x.Conn}, ID: id, Language: language.String(), Version: max(x.Request.Version, 0)}
 }
 
-// membershipOf returns the client's membership in one consumer group. Missing and unknown values are replaced by RocketMQ's
-// defaults.
+// membershipOf returns the client's membership in one consumer group. Missing and unknown values are replaced by
+// RocketMQ's defaults.
 func membershipOf(hb *protocol.HeartbeatData, c *protocol.ConsumerData) group.Membership {
 	m := group.Membership{
 		Group:         c.GroupName,

@@ -15,14 +15,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// InProcess makes the requests of the gRPC endpoint in the same process, without a connection. The endpoint has checked the rights of its
-// client, so they pass the gate as those of a server.
+// InProcess lets the gRPC endpoint call a broker in the same process, without a connection. The endpoint has already
+// checked the rights of its client, so the gate treats these calls as requests of a server.
 //
-// Except for Pop, its methods ignore the context of the caller, and wait until the store answers or the broker has stopped.
+// All methods except Pop ignore the context of the caller. They wait until the store answers or the broker has stopped.
 type InProcess struct{ b *Broker }
 
-// Master returns the broker for requests in this process. ok is false while it is not the master, is fenced, or stops: then a request must go
-// over the network, where it is forwarded.
+// Master returns the broker for calls within this process. ok is false if the broker is not the master, refuses writes
+// because of a cut-over to a mirror, or is stopping. The caller must then send its request over the network, where it
+// is forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
 	return InProcess{b}, b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
@@ -33,7 +34,8 @@ var (
 	popAccess  = router.Sub.On(router.Topic | router.Group).AtSettledMaster()
 )
 
-// begin admits a request. Unless there is an error, the caller must call background.Done.
+// begin checks the access for a call, and registers the call so that Shutdown waits for it. If begin returns nil, the
+// caller must call background.Done.
 func (p InProcess) begin(from netip.AddrPort, access router.Access, what string) error {
 	if err := p.b.Gate().Check(router.Caller{Addr: from, User: auth.ServerUser}, access, what); err != nil {
 		return err
@@ -62,7 +64,8 @@ func (p InProcess) Send(_ context.Context, from netip.AddrPort, req *protocol.Se
 	return r.Header, err
 }
 
-// Pop takes messages, or waits for them. If ctx ends, it stops waiting; messages that are taken by then are still returned.
+// Pop leases messages to the caller, and waits for them if there are none. If ctx ends, Pop stops waiting, but still
+// returns the messages that were leased by then.
 func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	if err := p.begin(from, popAccess, "pop"); err != nil {
 		return nil, err
@@ -71,8 +74,9 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 	return p.b.popHere(ctx, req)
 }
 
-// popHere is pop.Service.Pop, but also returns when the broker has stopped: leases may wait for slaves until the store is closed.
-// It adds the messages to the budget.Reservation of ctx, if there is one.
+// popHere is like pop.Service.Pop, but also returns when the broker has stopped. That is necessary because a lease may
+// wait for the slaves until the store is closed. If ctx carries a budget.Reservation, popHere adds the bytes of the
+// messages to it.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult
@@ -80,7 +84,8 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	memory := callers.Account().Reservation() // the pop may outlast this call
+	// The pop gets its own reservation, because it may still run after this call has returned.
+	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) { done <- outcome{r, err} })
 	for gone := ctx.Done(); ; gone = nil {
 		select {
@@ -99,7 +104,7 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 }
 
-// callerHere is the pop.Peer of a caller that is gone when the channel is closed.
+// callerHere implements pop.Peer for a caller in this process. The caller counts as gone when the channel is closed.
 type callerHere <-chan struct{}
 
 func (callerHere) String() string { return "this process" }

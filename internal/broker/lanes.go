@@ -9,26 +9,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 )
 
-// lanes limit the number of concurrent requests of each kind. Requests that do not block, such as most sends and pulls, do not run on
-// a lane but on the goroutine that reads the connection.
+// lanes holds the lanes of a broker. A lane is a queue with a limited number of goroutines for one kind of request that
+// may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
+// reads the connection.
 type lanes struct {
-	send        *router.Lane // sends that create a topic, send-backs
-	pull        *router.Lane // pulls that read from disk
-	transaction *router.Lane // ends of transactions whose message is not in memory
+	send        *router.Lane // runs sends that create a topic, and send-backs
+	pull        *router.Lane // runs pulls that read from disk
+	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
-	query       *router.Lane // queries by key and by message id
+	query       *router.Lane // runs queries by key and by message id
 	admin       *router.Lane
-	stats       *router.Lane // admin requests that read many queues; separate from admin, so that they do not delay changes
-	heartbeat   *router.Lane // heartbeats that create a group
-	offset      *router.Lane // searches for offsets
-	backup      *router.Lane
-	mirror      *router.Lane // reads of mirrors
-	takeover    *router.Lane // comparisons with the master
-	rebalance   *router.Lane // queue assignment, which may request a route
+	// stats runs admin requests that read many queues. It is separate from the admin lane, so that these requests do
+	// not delay changes.
+	stats     *router.Lane
+	heartbeat *router.Lane // runs heartbeats that create a consumer group
+	offset    *router.Lane // runs searches for offsets by time
+	backup    *router.Lane
+	mirror    *router.Lane // runs the requests with which a mirror reads this broker
+	takeover  *router.Lane // runs the checks whether this replica can take over from the master
+	rebalance *router.Lane // runs queue assignments, which may ask a name server for a route
 }
 
-// heartbeatWorkers is the number of heartbeats that wait for the disk at the same time. Concurrent ones share an fsync: with as few
-// as RocketMQ has threads for heartbeats (heartbeatThreadPoolNums), 20,000 new groups would take 10,000 fsync calls.
+// heartbeatWorkers is the number of heartbeats that may wait for the disk at the same time. The number is large because
+// concurrent heartbeats share one fsync. With as few workers as RocketMQ has (heartbeatThreadPoolNums), 20,000 new
+// groups would need 10,000 fsync calls.
 const heartbeatWorkers = 1024
 
 func newLanes(c *LaneConfig) *lanes {

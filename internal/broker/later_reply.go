@@ -13,11 +13,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// laterReply sends a result of package produce or consume as the response to a request. It is reused, so that a request allocates nothing:
-// it returns to the pool when the response is written, or by release if it was not taken.
+// laterReply sends a result of package produce or consume as the response to a request. The values are pooled, so that
+// a request allocates nothing. Flush and Answer return the laterReply to the pool. If the request fails before either
+// can be called, the handler calls release.
 type laterReply struct {
 	to      remoting.ReplyTo
-	inline  bool // the request is handled on the goroutine that read it
+	inline  bool // true if the request is handled on the goroutine that read it
 	command remoting.Command
 }
 
@@ -39,19 +40,19 @@ func (r *laterReply) release() {
 	laterReplies.Put(r)
 }
 
-// Queue encodes a response without fields (redelivery.Reply).
+// Queue implements redelivery.Reply. It queues a response without header fields at the connection.
 func (r *laterReply) Queue(code int32, remark string) {
 	r.command = remoting.Command{Code: code, Remark: remark}
 	r.to.Queue(&r.command)
 }
 
-// Flush writes the connection (redelivery.Reply).
+// Flush implements redelivery.Reply. It writes the queued response to the connection.
 func (r *laterReply) Flush(many bool) {
 	flush(r.to, many)
 	r.release()
 }
 
-// Answer sends the response to a pull (consume.Reply).
+// Answer implements consume.Reply. It sends the response to a pull.
 func (r *laterReply) Answer(a *consume.Result) {
 	r.command = remoting.Command{Code: a.Code, Remark: a.Remark, Header: &a.Header, EmptyFields: a.Header.Refused, Body: a.Body}
 	if a.InPlace != nil {
@@ -68,7 +69,8 @@ func (r *laterReply) Answer(a *consume.Result) {
 	r.release()
 }
 
-// flush writes the connection of a request that was answered with ReplyTo.Queue.
+// flush writes a response that was queued with ReplyTo.Queue to its connection. If many is true, the caller has many
+// responses to write, so another goroutine does the write.
 func flush(reply remoting.ReplyTo, many bool) {
 	c := reply.Conn()
 	switch {
@@ -80,7 +82,8 @@ func flush(reply remoting.ReplyTo, many bool) {
 	}
 }
 
-// routerError returns an error of package produce or consume as the router expects it.
+// routerError translates the ErrWouldBlock of package produce or consume to router.ErrWouldBlock. It returns other
+// errors unchanged.
 func routerError(err error) error {
 	if err == produce.ErrWouldBlock || err == consume.ErrWouldBlock {
 		return router.ErrWouldBlock

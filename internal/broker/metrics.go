@@ -3,9 +3,9 @@
 
 package broker
 
-// Metrics with names that begin with rocketmq_ have the names, labels and meanings of RocketMQ 5 (BrokerMetricsManager).
-// docs/reference/metrics.md lists all metrics. Most are read from the state of the broker when they are scraped, so that messages cost
-// nothing more.
+// Metrics whose names begin with rocketmq_ have the same names, labels and meanings as in RocketMQ 5
+// (BrokerMetricsManager). docs/reference/metrics.md lists all metrics. Most metrics are read from the state of the
+// broker during a scrape, so they add no cost to a message.
 
 import (
 	"cmp"
@@ -20,14 +20,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// metrics are the broker's Prometheus metrics that are counted when something happens.
+// metrics holds the Prometheus metrics that the broker updates when an event happens, not during a scrape.
 type metrics struct {
 	registry       prometheus.Registerer
 	requests       *requestMetrics
 	deadLetters    prometheus.Counter
 	filterFaults   prometheus.Counter
 	droppedDelayed prometheus.Counter
-	unconsumed     *prometheus.CounterVec // by group and topic
+	unconsumed     *prometheus.CounterVec // messages deleted before they were consumed, by group and topic
 	timers         *timerMetrics
 	committed      prometheus.Counter
 	rolledBack     prometheus.Counter
@@ -130,9 +130,9 @@ func (m *metrics) transactionEnded(d transaction.Decision) {
 	}
 }
 
-// scraped is a prometheus.Collector for metrics that are read when they are scraped.
+// scraped is a prometheus.Collector for metrics whose values are read during a scrape.
 type scraped struct {
-	constant prometheus.Labels // of all its metrics
+	constant prometheus.Labels // labels that are added to all metrics of this collector
 	descs    []*prometheus.Desc
 	collect  func(out chan<- prometheus.Metric)
 }
@@ -145,7 +145,7 @@ func (s *scraped) Describe(out chan<- *prometheus.Desc) {
 
 func (s *scraped) Collect(out chan<- prometheus.Metric) { s.collect(out) }
 
-// describe returns the description of a metric of s.
+// describe adds a metric to the collector, and returns its description.
 func (s *scraped) describe(name, help string, labels ...string) *prometheus.Desc {
 	d := prometheus.NewDesc(name, help, labels, s.constant)
 	s.descs = append(s.descs, d)
@@ -160,15 +160,16 @@ func counterOf[V int | int64 | uint64](d *prometheus.Desc, v V, labels ...string
 	return prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 }
 
-// seriesLimit limits the topics, and the pairs of topic and consumer group, that a metric has series for. A scrape with 50,000 topics
-// would need 60 MiB, and ten times as much memory.
+// seriesLimit limits the number of topics, or pairs of topic and consumer group, for which a metric has series. Without
+// the limit, a scrape with 50,000 topics would return 60 MiB, and need ten times as much memory.
 type seriesLimit struct {
-	max      func() int // metricsOtelCardinalityLimit
+	max      func() int // returns the setting metricsOtelCardinalityLimit
 	log      *slog.Logger
 	exceeded faultlog.Fault
 }
 
-// atMost returns the first elements in the order of topicRank and their names, as many as l allows. So the same ones stay, whatever is added.
+// atMost returns as many elements of all as l allows. If there are too many, it sorts them by topicRank and name, and
+// keeps the first. So each scrape selects the same series. name returns the topic and the group of an element.
 func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {
 	limit := l.max()
 	if len(all) <= limit {
@@ -182,7 +183,7 @@ func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {
 	return all[:limit]
 }
 
-// topicRank is lowest for the topics whose series matter most.
+// topicRank returns the priority of a topic in metrics. The series of topics with a lower rank are kept first.
 func topicRank(topic string) int {
 	switch {
 	case protocol.IsDeadLetterTopic(topic):
@@ -191,7 +192,7 @@ func topicRank(topic string) int {
 		return 2
 	case protocol.IsSystemTopic(topic):
 		return 3
-	case protocol.IsLMQ(topic): // there can be millions
+	case protocol.IsLMQ(topic): // last, because there can be millions of LMQ topics
 		return 4
 	}
 	return 0

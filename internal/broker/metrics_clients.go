@@ -15,19 +15,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// clientKind are the labels of a connected client.
+// clientKind holds the label values that describe a connected client.
 type clientKind struct{ group, language, version, mode string }
 
 func kindOf(c *group.Client) clientKind {
 	return clientKind{language: strings.ToLower(c.Language), version: strings.ToLower(protocol.VersionName(c.Version))}
 }
 
-// consumeModes are the values of the label consume_mode.
+// consumeModes maps each consume type to its value of the label consume_mode.
 var consumeModes = map[protocol.ConsumeType]string{
 	protocol.ConsumeActively: "pull", protocol.ConsumePassively: "push", protocol.ConsumePop: "pop",
 }
 
-// connectionMetrics returns the numbers of connected producers and consumers.
+// connectionMetrics returns a collector for the numbers of connected producers and consumers.
 func (b *Broker) connectionMetrics(limit *seriesLimit) prometheus.Collector {
 	s := new(scraped)
 	producers := s.describe("rocketmq_producer_connections", "Connected producers.", "language", "version", "protocol_type")
@@ -61,7 +61,8 @@ func (b *Broker) connectionMetrics(limit *seriesLimit) prometheus.Collector {
 	return s
 }
 
-// stuckMetrics returns the queues in which a group with members makes no progress, as the last check of the groups found them.
+// stuckMetrics returns a collector for the number of queues in which a consumer group has members but makes no
+// progress. The numbers come from the most recent group check.
 func (b *Broker) stuckMetrics() prometheus.Collector {
 	s := new(scraped)
 	stuck := s.describe("goddard_broker_stuck_queues",
@@ -71,7 +72,8 @@ func (b *Broker) stuckMetrics() prometheus.Collector {
 		queues := map[place]int{}
 		for _, f := range b.checker.Faults("").Faults {
 			if f.Kind == protocol.FaultStuckMember || f.Kind == protocol.FaultUnconsumedQueue || f.Kind == protocol.FaultBlockingMessage {
-				queues[place{f.Group, f.Topic, f.Kind}] += cmp.Or(len(f.Queues), len(f.Blocking)) // lite topics have no queue ids
+				// Lite topics have no queue ids, so their blocking messages are counted instead.
+				queues[place{f.Group, f.Topic, f.Kind}] += cmp.Or(len(f.Queues), len(f.Blocking))
 			}
 		}
 		for p, n := range queues {
@@ -81,7 +83,8 @@ func (b *Broker) stuckMetrics() prometheus.Collector {
 	return s
 }
 
-// replicationMetrics returns how far the slaves of a master are behind or, at a slave, whether it copies the log.
+// replicationMetrics returns a collector for the state of replication. A master reports the lag of its slaves. A slave
+// reports whether it is connected to its master.
 func (b *Broker) replicationMetrics() prometheus.Collector {
 	s := new(scraped)
 	behind := s.describe("goddard_broker_replica_lag_bytes", "Bytes of the log that a connected slave does not have yet.", "replica")
@@ -98,7 +101,7 @@ func (b *Broker) replicationMetrics() prometheus.Collector {
 			return
 		}
 		inSync := map[bool]int{true: 0, false: 0}
-		lags := map[string]int64{} // by host: the port changes with each connection
+		lags := map[string]int64{} // keyed by host, because the port changes with each connection
 		for _, r := range status.Connections {
 			host, _, _ := net.SplitHostPort(r.Addr)
 			lags[host] = max(lags[host], r.Behind, 0)

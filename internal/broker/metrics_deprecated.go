@@ -13,7 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// deprecatedMetrics returns the metrics that an earlier release had, with their labels and meanings.
+// deprecatedMetrics returns a collector for the metrics that have been replaced. They keep the labels and meanings that
+// they had in earlier releases.
 func (b *Broker) deprecatedMetrics() prometheus.Collector {
 	s := new(scraped)
 	requests := s.describe("goddard_broker_requests_total",
@@ -37,7 +38,8 @@ func (b *Broker) deprecatedMetrics() prometheus.Collector {
 	return s
 }
 
-// byResponse returns the numbers of responses to a request code by the label response_code of goddard_broker_requests_total.
+// byResponse returns the number of responses to one request code. The key is the value of the label response_code in
+// goddard_broker_requests_total.
 func (r *routeMetrics) byResponse(request int32) map[string]int64 {
 	isSend := request == protocol.SendMessage || request == protocol.SendMessageV2 || request == protocol.SendBatchMessage
 	counts := map[string]int64{}

@@ -16,9 +16,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// lagMetrics computes how far consumer groups are behind. It is a prometheus.Collector.
+// lagMetrics is a prometheus.Collector that computes the lag of consumer groups.
 //
-// Only masters have these metrics. RocketMQ shows groups with members only. Here a group stays visible when its last member is gone, which is when its lag grows.
+// Only masters report these metrics. RocketMQ reports only groups that have members. Here a group stays visible after
+// its last member has left, because that is when its lag grows.
 type lagMetrics struct {
 	scraped
 	limit                                        *seriesLimit
@@ -26,22 +27,24 @@ type lagMetrics struct {
 	messages, latency, inflight, queueing, ready *prometheus.Desc
 	matching                                     *prometheus.Desc
 
-	mu    vsync.Mutex
-	times map[position]int64 // store times, ms, of messages at which groups stand
+	mu vsync.Mutex
+	// times caches the store times, in milliseconds, of the messages at which groups stood in the previous scrape.
+	times map[position]int64
 }
 
-// position is a message in a queue.
+// position identifies a message in a queue.
 type position struct {
 	topic  string
-	since  int64 // tells a topic from an earlier one of the same name
+	since  int64 // topic.Config.Since, which distinguishes a re-created topic from the deleted one
 	queue  int32
 	offset int64
 }
 
-// lagTime limits how long a scrape reads store times, which may be on disk. The next scrape continues.
+// lagTime limits how long one scrape spends reading store times, which may be on disk. The next scrape reads the rest.
 const lagTime = time.Second
 
-// estimateTime limits how long a scrape or a request estimates which unread messages filters select. Further estimates are left out.
+// estimateTime limits how long one scrape or request spends estimating how many unread messages match a filter. The
+// remaining estimates are omitted.
 const estimateTime = time.Second
 
 func (b *Broker) lagMetrics(limit *seriesLimit) prometheus.Collector {
@@ -58,12 +61,12 @@ func (b *Broker) lagMetrics(limit *seriesLimit) prometheus.Collector {
 	return m
 }
 
-// consumed is a topic and a group that consumes it.
+// consumed is a pair of a topic and a group that consumes the topic.
 type consumed struct{ topic, group string }
 
 func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	if !m.b.role.IsMaster() {
-		return // sums over all brokers would count the messages twice
+		return // if slaves reported too, a sum over all brokers would count messages twice
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,7 +93,7 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	m.times = r.seen
 }
 
-// age returns the milliseconds since a store time; 0 means that there is no message.
+// age returns the number of milliseconds since the store time ms. If ms is 0, there is no message, and the result is 0.
 func age(now time.Time, ms int64) int64 {
 	if ms == 0 {
 		return 0
@@ -98,17 +101,17 @@ func age(now time.Time, ms int64) int64 {
 	return max(now.UnixMilli()-ms, 0)
 }
 
-// consumed returns the topics of all groups whose progress this broker stores.
+// consumed returns all pairs of topic and group for which this broker stores offsets.
 func (m *lagMetrics) consumed() []consumed {
 	var all []consumed
 	_, groups := m.b.groups.All()
 	for _, g := range groups {
 		members := m.b.members.Consumers(g.GroupName)
 		if members != nil && members.Model == protocol.Broadcasting || isBrokerGroup(g.GroupName) {
-			continue // the progress is not stored, or it is the broker's own
+			continue // broadcasting clients store their own offsets, and the broker's own group has no lag
 		}
 		topics := m.b.view.TopicsOf(g.GroupName, true)
-		if members != nil { // each subscription has a series from the start
+		if members != nil { // a subscribed topic gets a series even before its first commit
 			topics = slices.AppendSeq(topics, maps.Keys(members.Subscriptions))
 			slices.Sort(topics)
 		}
@@ -119,11 +122,13 @@ func (m *lagMetrics) consumed() []consumed {
 	return all
 }
 
-// lag is how far a group is behind in a topic.
+// lag describes how far a consumer group is behind in a topic.
 type lag struct {
-	messages, ready           int64
-	consumedTo, pulledTo      int64 // store times, ms, of the oldest messages that are not consumed, and not pulled; 0: none
-	matching                  int64 // estimate of the messages that the filter of the group selects
+	messages, ready int64
+	// consumedTo is the store time of the oldest unconsumed message, and pulledTo that of the oldest message that was
+	// not pulled. Both are in milliseconds, and 0 if there is no such message.
+	consumedTo, pulledTo      int64
+	matching                  int64 // the estimated number of unconsumed messages that match the group's filter
 	timesKnown, matchingKnown bool
 }
 
@@ -131,14 +136,16 @@ type lag struct {
 type lagReader struct {
 	*lagMetrics
 	now  time.Time
-	seen map[position]int64 // times that the next scrape may need
+	seen map[position]int64 // the store times used in this scrape, which become the next scrape's cache
 
 	estimator  backlog.Estimator
-	estimating time.Duration // so far
-	summing    time.Duration // so far, for lite groups, which must not use up the time of the others
+	estimating time.Duration // the time spent so far on estimates for filters
+	// summing is the time spent so far on lite groups. It is counted separately, so that lite groups do not use up the
+	// time for other groups.
+	summing time.Duration
 }
 
-// lag returns false if the topic does not exist.
+// lag returns the lag of a group in a topic. ok is false if the topic does not exist.
 func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	t := r.b.topics.Get(c.topic)
 	if t == nil {
@@ -174,7 +181,8 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	return l, true
 }
 
-// oldest lowers *ms to the store time of the message at a position, if the queue has one there.
+// oldest lowers *ms to the store time of the message at a position, if that message exists and is older. If the scrape
+// has no time left to read the store time, oldest clears l.timesKnown.
 func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	if at.offset >= end {
 		return

@@ -19,18 +19,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// latencyBounds are RocketMQ's buckets, and three below a millisecond.
+// latencyBounds holds the buckets of the latency histogram: RocketMQ's buckets, and three more below one millisecond.
 var latencyBounds = histogram.Bounds{
 	int64(100 * time.Microsecond), int64(250 * time.Microsecond), int64(500 * time.Microsecond),
 	int64(time.Millisecond), int64(3 * time.Millisecond), int64(5 * time.Millisecond), int64(7 * time.Millisecond), int64(10 * time.Millisecond),
 	int64(100 * time.Millisecond), int64(time.Second), int64(2 * time.Second), int64(3 * time.Second),
 }
 
-// requestMetrics counts and times the responses to requests. It is a router.Observer and a prometheus.Collector.
+// requestMetrics counts the responses to requests and measures their latency. It implements router.Observer and
+// prometheus.Collector.
 type requestMetrics struct {
 	scraped
 	latency, refused *prometheus.Desc
-	routes           map[int32]*routeMetrics // by request code; complete before the first request
+	// routes holds the counters by request code. The map is complete before the first request, so it needs no lock.
+	routes map[int32]*routeMetrics
 }
 
 func newRequestMetrics() *requestMetrics {
@@ -46,7 +48,7 @@ func newRequestMetrics() *requestMetrics {
 
 var _ router.Observer = (*requestMetrics)(nil)
 
-// Route returns the counters of a request code (router.Observer). Both ports of the broker share them.
+// Route implements router.Observer. It returns the counters of a request code, which both ports of the broker share.
 func (m *requestMetrics) Route(code int32, _, _ string) remoting.Observer {
 	if m.routes[code] == nil {
 		m.routes[code] = &routeMetrics{request: strings.ToLower(protocol.CodeName(code))}
@@ -57,25 +59,29 @@ func (m *requestMetrics) Route(code int32, _, _ string) remoting.Observer {
 // routeMetrics counts the responses to one kind of request.
 type routeMetrics struct {
 	request string
-	success histogram.Histogram // the usual response: successful, neither held nor oneway
-	others  sync.Map            // response: *histogram.Histogram
-	refused sync.Map            // reason: *atomic.Int64
+	// success counts the usual responses, which are successful and neither held nor one-way.
+	success histogram.Histogram
+	// others maps every other kind of response to its *histogram.Histogram.
+	others sync.Map
+	// refused maps the reason of a refusal to its *atomic.Int64 counter.
+	refused sync.Map
 }
 
-// otherCode stands for all response codes that RocketMQ does not have.
+// otherCode is the code under which all response codes that RocketMQ does not define are counted.
 const otherCode = math.MinInt32
 
-// response is a kind of response.
+// response is the key under which responses of the same kind are counted.
 type response struct {
 	code         int32
 	held, oneway bool
 }
 
-// Answered counts a response (remoting.Observer).
+// Answered implements remoting.Observer. It counts a response.
 func (r *routeMetrics) Answered(resp *remoting.Command, a remoting.Answer) {
 	kind, h := response{resp.Code, a.Held, a.Oneway}, &r.success
 	if kind != (response{}) {
-		if !protocol.IsResponseCode(kind.code) { // some requests return the response of a client, which may contain any number
+		// Some requests pass on the response of a client, which may contain any code.
+		if !protocol.IsResponseCode(kind.code) {
 			kind.code = otherCode
 		}
 		h = loadOrNew[histogram.Histogram](&r.others, kind)
@@ -86,7 +92,7 @@ func (r *routeMetrics) Answered(resp *remoting.Command, a remoting.Answer) {
 	}
 }
 
-// loadOrNew returns the value of a key, which it creates if there is none.
+// loadOrNew returns the value of a key in m. If the key is missing, it stores and returns a new zero value.
 func loadOrNew[V any](m *sync.Map, key any) *V {
 	v, ok := m.Load(key)
 	if !ok {
@@ -95,7 +101,8 @@ func loadOrNew[V any](m *sync.Map, key any) *V {
 	return v.(*V)
 }
 
-// isRefusal reports whether a response code means that the broker could handle the request at another time, or for another client.
+// isRefusal reports whether a response code means that the broker could handle the request at another time, or for
+// another client.
 func isRefusal(code int32) bool {
 	switch code {
 	case protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.NoPermission, protocol.MessageIllegal, protocol.GoAway:
@@ -104,10 +111,11 @@ func isRefusal(code int32) bool {
 	return false
 }
 
-// reasons are the words with which remarks begin, in brackets, as in RocketMQ.
+// reasons lists the words that stand in brackets at the start of RocketMQ's refusal remarks, such as "[OVERLOAD]".
 var reasons = []string{"OVERLOAD", "TIMEOUT_CLEAN_QUEUE", "REJECTREQUEST", "PC_SYNCHRONIZED"}
 
-// refusalReason returns the value of the label reason. There are few, whatever remarks contain.
+// refusalReason returns the value of the label "reason" for a refusal. The set of values is small, whatever text the
+// remark contains.
 func refusalReason(resp *remoting.Command) string {
 	for _, word := range reasons {
 		if strings.HasPrefix(resp.Remark, "["+word+"]") {
@@ -117,7 +125,7 @@ func refusalReason(resp *remoting.Command) string {
 	return strings.ToLower(protocol.ResponseName(resp.Code))
 }
 
-// sends returns the number of successful sends.
+// sends returns the number of successful sends since the broker was opened.
 func (m *requestMetrics) sends() (n int64) {
 	for _, code := range []int32{protocol.SendMessage, protocol.SendMessageV2, protocol.SendBatchMessage} {
 		n += m.routes[code].success.Count(latencyBounds)

@@ -12,8 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// trafficMetrics returns the metrics of stored and delivered messages, by topic and group. They are read from the statistics, which
-// forget topics and groups without messages for a day.
+// trafficMetrics returns a collector for the numbers and sizes of stored and delivered messages, by topic and group.
+// The values come from the broker's statistics, which drop a topic or group after a day without messages.
 func (b *Broker) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 	s := new(scraped)
 	in := []string{"topic", "message_type", "is_system"}
@@ -47,7 +47,7 @@ func (b *Broker) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 	return s
 }
 
-// transactionMetrics returns the metrics of transactions by topic.
+// transactionMetrics returns a collector for the metrics of transactions, by topic.
 func (b *Broker) transactionMetrics(limit *seriesLimit) prometheus.Collector {
 	s := new(scraped)
 	commits := s.describe("rocketmq_commit_messages_total", "Committed transactions.", "topic")

@@ -3,11 +3,12 @@
 
 package broker
 
-// Progress of groups and bounds of queues: QUERY_CONSUMER_OFFSET (14), UPDATE_CONSUMER_OFFSET (15),
-// SEARCH_OFFSET_BY_TIMESTAMP (29), GET_MAX_OFFSET (30), GET_MIN_OFFSET (31), GET_EARLIEST_MSG_STORETIME (32),
-// GET_ALL_CONSUMER_OFFSET (43). Resets and copies of progress are in offset_reset.go.
+// This file handles the requests for consumer offsets and for the bounds of queues: QUERY_CONSUMER_OFFSET (14),
+// UPDATE_CONSUMER_OFFSET (15), SEARCH_OFFSET_BY_TIMESTAMP (29), GET_MAX_OFFSET (30), GET_MIN_OFFSET (31),
+// GET_EARLIEST_MSG_STORETIME (32) and GET_ALL_CONSUMER_OFFSET (43). offset_reset.go handles the requests that reset or
+// copy offsets.
 //
-// Not done: static topics.
+// Not supported: static topics.
 
 import (
 	"context"
@@ -27,8 +28,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// offsetHandler serves the requests listed above. 14, 15, 30 and 31 never block; 29, 32 and 43 may read from disk or take
-// long.
+// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods query, update and
+// bounds never block. The methods search, earliest and all may read from disk or take long.
 type offsetHandler struct {
 	cfg     *config.Live[Config]
 	topics  *topic.Table
@@ -40,8 +41,9 @@ type offsetHandler struct {
 	role    *role.Role
 }
 
-// query returns the next offset of a group. A group without committed offsets starts at 0 if the start of the queue still
-// counts as recent: messages that were sent just before the first consumer connected are not missed.
+// query returns the offset at which a consumer group continues in a queue. A group without a committed offset starts at
+// 0 if the first message of the queue is still recent. So the group does not miss messages that were sent just before
+// its first consumer connected.
 func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
@@ -52,14 +54,17 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 		return offsetAnswer(offset), nil
 	}
 	if h.role.LacksTables() {
-		return nil, role.ErrFollower // the group would start at the end of the queue, and miss messages
+		// This broker has not copied the offsets yet. After "not found", the group would start at the end of the queue
+		// and miss messages.
+		return nil, role.ErrFollower
 	}
 	if !req.SetZeroIfNotFound {
 		return refusal(protocol.QueryNotFound, "Not found, do not set to zero, maybe this group boot first"), nil
 	}
 	name := string(req.Topic)
 	first, end := h.store.QueueRange(name, req.QueueID)
-	// RocketMQ 4 answers 0 for an empty queue. The MQTT gateway relies on that: otherwise it asks for the end later, and skips the first message.
+	// RocketMQ 4 answers 0 for an empty queue, and the MQTT gateway relies on that. After "not found", the gateway
+	// would ask for the end of the queue later, and so skip the first message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
 	if emptyLight || first <= 0 && h.store.Recent(name, req.QueueID, 0) {
 		return offsetAnswer(0), nil
@@ -71,11 +76,12 @@ func offsetAnswer(offset int64) *remoting.Command {
 	return &remoting.Command{Code: protocol.Success, Header: protocol.OffsetResponse{Offset: offset}}
 }
 
-// resetPending is the response to a commit that is ignored because a reset is pending.
+// resetPending is the response to a commit that is ignored because the consumer has not yet received an offset reset.
 var resetPending = &remoting.Command{Code: protocol.Success, Remark: "Offset has been previously reset", EmptyFields: true}
 
-// isBrokerGroup reports whether the broker itself commits the offsets of a group. Transactions of half messages before the offset count
-// as ended at the next start, so nobody else may change it.
+// isBrokerGroup reports whether the broker itself commits the offsets of a consumer group. That is the group that
+// tracks transactions. At the next start, all transactions before its offset count as ended, so nobody else may change
+// the offset.
 func isBrokerGroup[T string | []byte](group T) bool { return string(group) == protocol.GroupSysTrans }
 
 var errBrokerGroup = protocol.Errorf(protocol.NoPermission,
@@ -120,7 +126,8 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	return h.whenCommitted(x), nil
 }
 
-// hasAmbiguousKey reports whether the key of an offset in RocketMQ's file also stands for another pair of names.
+// hasAmbiguousKey reports whether the key "topic@group", under which RocketMQ's file stores an offset, would be read
+// back as another topic and group.
 func hasAmbiguousKey(topic string, group []byte) bool {
 	if !strings.Contains(topic, "@") {
 		return false
@@ -129,7 +136,8 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted answers a commit when the slaves have it. It returns the response if there is nothing to wait for, else nil.
+// whenCommitted arranges for a commit to be answered when the slaves have it, and returns nil. If there is nothing to
+// wait for, it returns the response instead.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {
 		return okEmpty

@@ -3,11 +3,12 @@
 
 package broker
 
-// PULL_MESSAGE (11), LITE_PULL_MESSAGE (361): all versions.
+// This file handles PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361), for all client versions.
 //
-// A pull runs on the goroutine that read the request if its messages are in memory or there are none. Otherwise it runs on the
-// pull lane, so that the other requests of the connection do not wait for the disk. A pull that finds no message is held in
-// longpoll.PendingPulls and answered from there. So is a pull whose SQL92 expression is slow to evaluate.
+// A pull runs on the goroutine that read the request if its messages are in memory, or if there are no messages.
+// Otherwise it runs on the pull lane, so that the other requests of the connection do not wait for the disk. A pull
+// that finds no message waits in longpoll.PendingPulls, and is answered from there. A pull whose SQL92 expression is
+// slow to evaluate is also passed to longpoll.PendingPulls.
 //
 // Not supported: cold-data control, static topics, filter servers.
 
@@ -25,7 +26,7 @@ func (b *Broker) newPullHandler() *pullHandler {
 	})}
 }
 
-// newReadFilters returns what builds the filters of reads from subscriptions.
+// newReadFilters returns the part that turns subscriptions into message filters for reads.
 func (b *Broker) newReadFilters() *consume.Filters {
 	return consume.NewFilters(consume.FilterDeps{
 		Settings: derived(b.cfg, pullSettings), Registered: b.filters, Expressions: b.expressions, Logger: b.log, Fault: b.metrics.filterFaults.Inc,
@@ -70,8 +71,8 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	return nil, nil
 }
 
-// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts: 0 if the first message of the queue is
-// recent, else the end of the queue.
+// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts. That is 0 if the queue
+// still has its first message and the message is recent (see store.Store.Recent). Otherwise it is the end of the queue.
 func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	first, end := b.store.QueueRange(topic, queue)
 	if first <= 0 && b.store.Recent(topic, queue, 0) {
@@ -80,7 +81,7 @@ func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	return max(end, 0)
 }
 
-// isMemberID reports whether a client is connected as a member of a group.
+// isMemberID reports whether the client with the given id is a connected member of a consumer group.
 func (b *Broker) isMemberID(group, client string) bool {
 	c := b.members.Consumers(group)
 	if c == nil {

@@ -22,36 +22,37 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// reopening describes how a broker is closed and opened again.
+// reopening is a request to close the broker and open it again.
 type reopening struct {
 	cause  *role.ReopenError
-	pause  time.Duration // before it is opened again
+	pause  time.Duration // how long to wait between the close and the open
 	change func(*Config)
 }
 
-// Server runs a Broker. It closes the broker and opens it again in the same process when it joins a group with a controller, when its log
-// has to be truncated, or when it has lost the role of the master. The ports stay open meanwhile.
+// Server runs a Broker, and replaces it with a newly opened Broker when necessary. That happens when the broker joins a
+// group with a controller, when its log has to be truncated, or when it has lost the master role. The process keeps
+// running, and the ports stay open.
 type Server struct {
-	cfg     Config // for the next broker
+	cfg     Config // the settings with which the next Broker is opened
 	deps    Deps
 	metrics currentMetrics
 	ctx     context.Context // ends when the server stops
 	stop    context.CancelFunc
 
 	opening  vsync.Mutex // held while the broker is closed and opened again
-	reopened time.Time   // when that was done last
+	reopened time.Time   // when the last reopening began
 	unopened faultlog.Fault
 
 	mu        vsync.Mutex
 	broker    *Broker
-	changed   chan struct{} // closed when broker changes, or when the server stops
-	next      *reopening    // why run was canceled; nil: it was not
+	changed   chan struct{} // is closed and replaced when the field broker changes, and at Shutdown
+	next      *reopening    // the reopening for which Broker.Run was canceled, or nil
 	cancel    func()        // ends Broker.Run
-	late      []config.KV   // settings that have changed since reopening was set
-	reopening bool          // the next broker has its settings, but is not open yet
+	late      []config.KV   // the settings that changed while the field reopening was true
+	reopening bool          // true while the next Broker has its settings, but is not open yet
 }
 
-// Open opens a Broker. The caller must call Shutdown if it succeeds.
+// Open opens a Broker and returns the Server that runs it. If Open succeeds, the caller must call Shutdown.
 func Open(ctx context.Context, cfg Config, d Deps) (*Server, error) {
 	d.started = time.Now()
 	s := &Server{cfg: cfg, deps: d, changed: make(chan struct{})}
@@ -80,19 +81,20 @@ func (s *Server) open(ctx context.Context, e *role.ReopenError) (*Broker, error)
 	d.Metrics = registry
 	b, err := New(ctx, s.cfg, d)
 	if err == nil {
-		s.metrics.registry.Store(registry) // only now: collectors read tables that New fills without a lock
+		// Publish the metrics only now, because the collectors read tables that New fills without a lock.
+		s.metrics.registry.Store(registry)
 	}
 	return b, err
 }
 
-// Broker returns the present broker.
+// Broker returns the current broker. The result changes each time the broker is opened again.
 func (s *Server) Broker() *Broker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.broker
 }
 
-// Config returns the current settings. They must not be modified.
+// Config returns the current settings. The caller must not modify them.
 func (s *Server) Config() *Config { return s.Broker().Config() }
 
 // Unready returns the reasons why the broker cannot serve clients fully now.
@@ -101,7 +103,8 @@ func (s *Server) Unready() []string { return s.Broker().Unready() }
 // WaitRegistered blocks until the broker is registered with every reachable name server, or until ctx ends.
 func (s *Server) WaitRegistered(ctx context.Context) { s.Broker().WaitRegistered(ctx) }
 
-// ChangeSettings is Broker.ChangeSettings. If the broker is being opened again, the next one gets the changes, too.
+// ChangeSettings calls Broker.ChangeSettings on the current broker. If the broker is being opened again, the next
+// broker gets the changes, too.
 func (s *Server) ChangeSettings(changes []config.KV) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,10 +114,11 @@ func (s *Server) ChangeSettings(changes []config.KV) error {
 	return s.broker.ChangeSettings(changes)
 }
 
-// Leave is Broker.Leave.
+// Leave calls Broker.Leave on the current broker.
 func (s *Server) Leave() { s.Broker().Leave() }
 
-// Serve accepts connections on the main port and on the fast port, which may be nil, until Shutdown. It closes both.
+// Serve accepts connections on the main port and on the fast port, which may be nil, until Shutdown is called. It
+// closes both listeners.
 func (s *Server) Serve(main, fast net.Listener) error {
 	defer main.Close()
 	if fast != nil {
@@ -165,7 +169,9 @@ func (s *Server) Run(ctx context.Context) error {
 			if s.ctx.Err() != nil || ctx.Err() != nil || !vfs.Exhausted(err) {
 				return err
 			}
-			again = &reopening{cause: &role.ReopenError{Reason: err.Error()}, pause: fullPause} // the process may have other brokers and a controller
+			// The disk is full, or no file descriptor is free. Do not end the process, which may run other brokers and
+			// a controller.
+			again = &reopening{cause: &role.ReopenError{Reason: err.Error()}, pause: fullPause}
 		}
 		if s.ctx.Err() != nil || ctx.Err() != nil {
 			return nil
@@ -174,8 +180,8 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// JoinGroup makes a broker that was alone a member of a group with controllers. The broker is closed and opened again, with all its
-// messages. controllerCluster is the id of the controllers' cluster, or "".
+// JoinGroup turns a standalone broker into a member of a broker group that controllers manage. The broker is closed and
+// opened again, and keeps all its messages. controllerCluster is the id of the controllers' cluster, or "".
 func (s *Server) JoinGroup(nameServers, controllers []string, controllerCluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,10 +195,10 @@ func (s *Server) JoinGroup(nameServers, controllers []string, controllerCluster 
 	}
 }
 
-// fullPause is the time before a broker is opened again if the disk is full, or no file descriptor is free.
+// fullPause is the pause before a broker is opened again after the disk was full or no file descriptor was free.
 const fullPause = 5 * time.Second
 
-// reopen closes a broker and opens it again. It returns when that has succeeded, or when the server stops.
+// reopen closes a broker and opens it again. It returns when the new broker is open, or when the server stops.
 func (s *Server) reopen(b *Broker, e *reopening) {
 	s.opening.Lock()
 	defer s.opening.Unlock()
@@ -211,14 +217,14 @@ func (s *Server) reopen(b *Broker, e *reopening) {
 	background.Wait(s.ctx, e.pause, nil)
 	s.mu.Lock()
 	s.reopening = true
-	cfg := *b.cfg.Configured() // requests may have changed settings
+	cfg := *b.cfg.Configured() // includes the settings that requests have changed since the start
 	s.mu.Unlock()
 	if e.change != nil {
 		e.change(&cfg)
 	}
 	s.cfg = cfg
 	next, err := s.open(s.ctx, e.cause)
-	for ; err != nil; next, err = s.open(s.ctx, e.cause) { // the disk may work again later
+	for ; err != nil; next, err = s.open(s.ctx, e.cause) { // retry, because the disk may work again later
 		if s.ctx.Err() != nil {
 			return
 		}
@@ -240,7 +246,7 @@ func (s *Server) replace(next *Broker) {
 	s.changed = make(chan struct{})
 }
 
-// Shutdown stops the broker and closes its files: see Broker.Shutdown.
+// Shutdown stops the broker and closes its files, see Broker.Shutdown.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
 	s.opening.Lock()
@@ -254,11 +260,13 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// DropMetrics removes the metrics of a broker that was shut down, so that the process can start another one with the same name.
+// DropMetrics removes the metrics of a broker that was shut down, so that the process can start another one with the
+// same name.
 func (s *Server) DropMetrics() { s.metrics.registry.Store(nil) }
 
-// heldListener is a listener whose Close ends Accept, but leaves the port open until ctx ends. Then the port must be closed before clients are
-// asked to connect to another broker: their new connections would be reset.
+// heldListener keeps a port open while the broker is closed and opened again. Its Close only ends Accept. After ctx has
+// ended, the server is stopping, and Close really closes the port. That must happen before clients are asked to connect
+// again, because their new connections would otherwise be accepted by the kernel and then reset.
 type heldListener struct {
 	net.Listener
 	ctx     context.Context
@@ -266,7 +274,7 @@ type heldListener struct {
 	closed  atomic.Bool
 }
 
-// deadliner is a listener whose Accept can be interrupted.
+// deadliner is a listener whose Accept can be interrupted with a deadline.
 type deadliner interface{ SetDeadline(t time.Time) error }
 
 func newHeldListener(ctx context.Context, l net.Listener) net.Listener {
@@ -274,7 +282,8 @@ func newHeldListener(ctx context.Context, l net.Listener) net.Listener {
 	if !ok {
 		return l
 	}
-	_ = d.SetDeadline(time.Time{}) // fails only if it is closed: then Accept fails, too
+	// SetDeadline fails only if the listener is closed, and then Accept reports that.
+	_ = d.SetDeadline(time.Time{})
 	return &heldListener{Listener: l, ctx: ctx}
 }
 
@@ -290,7 +299,9 @@ func (l *heldListener) Accept() (net.Conn, error) {
 }
 
 func (l *heldListener) Close() (err error) {
-	l.closing.Do(func() { // only once, and no later call returns before: the next broker may use the port then
+	// Close acts only once, and no call returns before the first has finished. After that, the next broker may use the
+	// port.
+	l.closing.Do(func() {
 		l.closed.Store(true)
 		if l.ctx.Err() != nil {
 			err = l.Listener.Close()
@@ -301,12 +312,13 @@ func (l *heldListener) Close() (err error) {
 	return err
 }
 
-// currentMetrics are the metrics of the present broker of a Server.
+// currentMetrics collects the metrics of the current broker of a Server.
 type currentMetrics struct {
 	registry atomic.Pointer[prometheus.Registry]
 }
 
-// Describe implements prometheus.Collector. It returns nothing, because the metrics change when the broker is opened again.
+// Describe implements prometheus.Collector. It describes no metrics, because they change when the broker is opened
+// again.
 func (*currentMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

@@ -3,8 +3,9 @@
 
 package broker
 
-// SEND_REPLY_MESSAGE (324), SEND_REPLY_MESSAGE_V2 (325): the reply to a request message. It is pushed (326) to the client that
-// sent the request, and with storeReplyMessageEnable also stored in <cluster>_REPLY_TOPIC.
+// This file handles SEND_REPLY_MESSAGE (324) and SEND_REPLY_MESSAGE_V2 (325), which carry the reply in a request-reply
+// call. The broker pushes the reply (code 326) to the client that sent the request message. With
+// storeReplyMessageEnable, it also stores the reply in <cluster>_REPLY_TOPIC.
 
 import (
 	"errors"
@@ -25,20 +26,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pushReplyTimeout is how long a client may take to answer the push.
+// pushReplyTimeout is how long a client may take to confirm a reply that was pushed to it.
 const pushReplyTimeout = 10 * time.Second
 
-// replyHandler serves 324 and 325, on the reply lane.
+// replyHandler serves SEND_REPLY_MESSAGE and SEND_REPLY_MESSAGE_V2 on the reply lane.
 type replyHandler struct {
 	clock     store.Clock
 	cfg       *config.Live[Config]
 	sender    *produce.Sender
 	producers *group.Members
-	pushing   fairshare.Share // replies that were pushed, by the connection of their sender
+	pushing   fairshare.Share // counts the unconfirmed pushes for each connection that sends replies
 }
 
-// serve checks a reply, then pushes and stores it. The answer follows when the client has answered the push. Until then only
-// the header of the answer is kept: a client that never answers must not fill the memory with replies.
+// serve checks a reply, and then pushes and stores it. The sender gets its response when the receiving client has
+// confirmed the push. Until then the broker keeps only the header of that response, so that a client that never
+// confirms cannot fill the memory with replies.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -69,7 +71,8 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 var errTooManyPushed = &protocol.Error{Code: protocol.SystemBusy,
 	Remark: "[OVERLOAD]system busy, start flow control for a while, too many replies wait for the clients that they were pushed to"}
 
-// push sends the reply to the client that waits for it, and calls r.pushed when that client has answered.
+// push sends the reply to the client that waits for it. It calls r.pushed when that client has responded, or when the
+// push has failed.
 func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendRequest) {
 	client, named := message.FindProperty(m.Properties, message.PropReplyTo)
 	if !named {
@@ -81,7 +84,8 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 		r.pushed(protocol.Errorf(protocol.SystemError, "push reply message fail, channel of <%s> not found.", client))
 		return
 	}
-	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client) // sic
+	// The space before "fail" is missing in RocketMQ's text, too.
+	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client)
 	now := h.clock.Now().UnixMilli()
 	callClient(conn, &remoting.Command{
 		Code: protocol.PushReplyMessageToClient, Body: m.Body,
@@ -109,12 +113,13 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 type reply struct {
 	handler    *replyHandler
 	to         remoting.ReplyTo
-	sender     uint64 // id of the connection that sent it
+	sender     uint64 // the id of the connection that sent the reply
 	result     *produce.Result
-	unfinished atomic.Int32 // push and store
+	unfinished atomic.Int32 // how many of the two steps, push and store, have not finished
 }
 
-// pushed is called with the outcome of the push, which alone determines the response code: nil on success. It does not block.
+// pushed records the outcome of the push, where nil means success. This outcome alone determines the response code.
+// pushed does not block.
 func (r *reply) pushed(err *protocol.Error) {
 	if err != nil {
 		r.result.Code, r.result.Remark = err.Code, err.Remark
@@ -123,7 +128,7 @@ func (r *reply) pushed(err *protocol.Error) {
 	r.finish()
 }
 
-// finish answers the sender when the reply is both pushed and stored.
+// finish marks the push or the store as finished. The second call sends the response to the sender of the reply.
 func (r *reply) finish() {
 	if r.unfinished.Add(-1) == 0 {
 		r.to.Send(sendResponse(r.result))

@@ -10,8 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 )
 
-// Run runs the background tasks of the broker, such as registering with name servers, delivering delayed messages and saving
-// offsets. It blocks until ctx ends or Shutdown is called.
+// Run runs the background tasks of the broker, such as registering with name servers, delivering delayed messages and
+// saving offsets. It blocks until ctx ends or Shutdown is called.
 func (b *Broker) Run(ctx context.Context) error {
 	if !b.background.Begin() {
 		return nil
@@ -27,17 +27,21 @@ func (b *Broker) Run(ctx context.Context) error {
 	)
 }
 
-// WaitRegistered blocks until the broker is registered with every reachable name server, or until ctx ends. Run registers it.
+// WaitRegistered blocks until the broker is registered with every reachable name server, or until ctx ends. The
+// registration happens only while Run is running.
 func (b *Broker) WaitRegistered(ctx context.Context) { b.registrar.Wait(ctx) }
 
 const (
-	leaveInterval = 20 * time.Millisecond // how often Leave checks whether clients send
-	leaveQuiet    = time.Second           // Leave waits no longer if nobody has sent a message for this time
+	leaveInterval = 20 * time.Millisecond // how often Leave checks whether clients still send messages
+	leaveQuiet    = time.Second           // Leave stops waiting when no message has arrived for this long
 )
 
-// Leave makes another broker of the group the master, if there is a controller. Then it moves clients to other brokers before Shutdown, if
-// enableShutdownGracefully is set: it unregisters the broker and responds with GO_AWAY to clients that support it. Others are still served. It
-// waits for them while they send messages, at most for shutdownWaitTimeSeconds: they learn from the name servers to send elsewhere.
+// Leave prepares the broker for Shutdown. If the broker group has a controller, Leave first makes another broker the
+// master.
+//
+// If enableShutdownGracefully is set, Leave then moves the clients to other brokers. It unregisters the broker from the
+// name servers, and responds with GO_AWAY to clients that support this code. Older clients are still served until their
+// next route refresh. Leave waits while they keep sending messages, but at most for shutdownWaitTimeSeconds.
 func (b *Broker) Leave() {
 	b.role.Leave()
 	c := b.cfg.Load().Stop
@@ -56,8 +60,8 @@ func (b *Broker) Leave() {
 	}
 }
 
-// Shutdown stops the broker and closes its files. Requests in progress are completed until ctx ends; held pulls get a response
-// immediately. Further calls return the same error.
+// Shutdown stops the broker and closes its files. Requests in progress may finish until ctx ends. Pulls that wait for
+// messages get a response immediately. Further calls return the result of the first call.
 func (b *Broker) Shutdown(ctx context.Context) error {
 	b.stopping.Do(func() { b.stopped = b.shutdown(ctx) })
 	return b.stopped
@@ -68,7 +72,9 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	b.pendingPulls.Close()
 	b.Pop().EndPolls()
 	b.ports.drain(ctx)
-	b.background.Stop() // not before: requests may wait for slaves, or for another master
+	// The background tasks stop only now, because the drained requests may have waited for slaves or for another
+	// master.
+	b.background.Stop()
 	b.ports.close()
 	return b.close()
 }

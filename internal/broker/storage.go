@@ -35,15 +35,16 @@ func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 	return err
 }
 
-// openInventory checks the state files. From now on they are written through the inventory.
+// openInventory checks the state files against the inventory, which lists the files that must exist. It then replaces
+// d.FS, so that all later writes keep the inventory up to date.
 func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 	d.inventory, err = state.OpenInventory(d.FS, b.cfg.Load().Store.Root, b.log)
 	d.FS = d.inventory
 	return err
 }
 
-// openTables opens the files in the config directory: settings of topics and groups, and the progress of consumers and of delayed
-// messages.
+// openTables opens the files in the config directory. They hold the settings of topics and groups, the offsets of
+// consumers, and the progress of delayed messages.
 func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	dir := filepath.Join(cfg.Store.Root, "config")
@@ -82,7 +83,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// openTopics opens the settings of topics.
+// openTopics opens the table with the settings of topics.
 func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 	cfg := b.cfg.Load()
 	b.topics, err = topic.Open(topic.Options{
@@ -103,7 +104,7 @@ func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 	return err
 }
 
-// openGroups opens the settings, request modes and filters of consumer groups. The topics must be open.
+// openGroups opens the settings, request modes and filters of consumer groups. The topic table must be open already.
 func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	cfg := b.cfg.Load()
 	if b.groups, err = group.Open(group.Options{
@@ -116,7 +117,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Committed:    func() error { return b.state.WaitCommitted() },
 		Changed: func(c *group.Config) {
 			b.sharing.changed(metadata.Groups, c.GroupName)
-			if b.role.IsMaster() { // a slave gets the topic from its master
+			if b.role.IsMaster() { // a slave gets the retry topic from its master
 				state.EnsureRetryTopic(b.topics, c)
 				b.pop.GroupChanged(c.GroupName)
 				b.lite.CheckBinding(c)
@@ -125,7 +126,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	}); err != nil {
 		return err
 	}
-	if cfg.Identity.Role != Slave { // before recovery, which would ignore their messages
+	// Create the retry topics before recovery, which ignores the messages of unknown topics.
+	if cfg.Identity.Role != Slave {
 		state.EnsureRetryTopics(b.topics, b.groups)
 	}
 	if b.modes, err = group.OpenModes(d.FS, filepath.Join(dir, "messageRequestMode.json"), b.log); err != nil {
@@ -134,14 +136,16 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
 	b.filters = group.OpenFilters(group.FiltersOptions{
 		FS: d.FS, Path: filepath.Join(dir, "consumerFilter.json"), Now: d.Clock.Now, Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
-		Keep:   func() time.Duration { return b.cfg.Load().Filter.Keep },
-		Bloom:  filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		LogEnd: func() int64 { return b.store.Info().LogMax }, // called for heartbeats, when the store is open
+		Keep:  func() time.Duration { return b.cfg.Load().Filter.Keep },
+		Bloom: filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
+		// Only heartbeats cause a call of LogEnd, and the store is open by then.
+		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
 	return nil
 }
 
-// openDelay opens the progress of the delay levels. The topics must be open.
+// openDelay opens the file that records how far each delay level has been delivered. The topic table must be open
+// already.
 func (b *Broker) openDelay(d *Deps, dir string) (err error) {
 	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
 	b.delay, err = delay.Open(delay.Config{
@@ -155,11 +159,11 @@ func (b *Broker) openDelay(d *Deps, dir string) (err error) {
 	return err
 }
 
-// openOffsets opens the progress of consumers in the config directory.
+// openOffsets opens the committed offsets of consumer groups in the config directory.
 func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 	lmq := b.cfg.Load().Store.LMQ.Enable
 	path, before := filepath.Join(dir, "consumerOffset.json"), filepath.Join(dir, "lmqConsumerOffset.json")
-	if lmq { // like a Java broker
+	if lmq { // with LMQ enabled, a Java broker also uses the other file
 		path, before = before, path
 	}
 	if b.offsets, err = offset.Open(offset.Options{
@@ -192,14 +196,14 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 	return nil
 }
 
-// countDelayed adds a delivered delayed message to the statistics.
+// countDelayed adds a delayed message that has just been delivered to the statistics.
 func (b *Broker) countDelayed(level int, m *store.Message) {
 	if b.cfg.Load().Send.DelayStats {
 		b.stats.Delayed(protocol.GroupSchedule, protocol.TopicSchedule, int32(level-1), m.Topic, 1, produce.RecordSize(m))
 	}
 }
 
-// traceTopic returns the name of the trace topic to create at the start, or "".
+// traceTopic returns the name of the trace topic to create at the start, or "" if there is none to create.
 func (c *TopicConfig) traceTopic() string {
 	if c.TraceTopic {
 		return c.TraceTopicName
@@ -207,7 +211,8 @@ func (c *TopicConfig) traceTopic() string {
 	return ""
 }
 
-// addLocalTables adds the parts that each broker of a group keeps for itself to the list of tables.
+// addLocalTables adds the parts that are not replicated to the list of tables in b.state. Each broker of a group keeps
+// its own copy of these parts.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	lost := &unconsumed{
 		logger: b.log, count: b.metrics.unconsumed, lost: map[consumption]*loss{},
@@ -227,7 +232,8 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	}, state.Table{
 		Name: "statistics", Expired: lost.removed, Cleaned: lost.report,
 		RemoveTopic: func(name string) {
-			if stats.CountedAs(name) == name { // each call searches all counters
+			// Skip lite topics. They have no counters of their own, and each removal searches all counters.
+			if stats.CountedAs(name) == name {
 				b.stats.RemoveTopic(name)
 				b.metrics.removeTopic(name)
 			}
@@ -257,19 +263,21 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	return b.role.LogOpened(b.store)
 }
 
-// startRole applies the changes of tables that are in the log, and gives the broker its first role.
+// startRole applies the state records of the log to the tables, and gives the broker its first role.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// A deletion that is applied again marks the readers of its topic. If the creation that follows left the mark, the next start would
-	// send these groups back to the first message.
+	// The offset table must also see the topic creations that are replayed now. A replayed deletion marks the groups
+	// that read the topic, and the creation that follows clears the mark. If the mark stayed, the next start would send
+	// these groups back to the first message.
 	b.topics.SetHooks(topic.Hooks{Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) }})
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	b.topics.SetHooks(topic.Hooks{}) // until createParts
+	b.topics.SetHooks(topic.Hooks{}) // createParts sets the final hooks
 	return b.role.Start()
 }
 
-// filterBits returns the bit map of the filters that match a message, if enableCalcFilterBitMap is set. It may use dst.
+// filterBits returns the bit map of the SQL92 filters that match a message, or nil unless enableCalcFilterBitMap is
+// set. The result may use the memory of dst.
 func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte {
 	if !b.cfg.Load().Filter.Bits {
 		return nil
@@ -277,7 +285,7 @@ func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte 
 	return b.filters.Bits(dst, topic, properties)
 }
 
-// close saves the tables and closes what was opened. It releases the lock of the data directory last.
+// close saves the tables and closes all parts that were opened. It releases the lock of the data directory last.
 func (b *Broker) close() error {
 	b.shares.close()
 	b.background.Stop()

@@ -19,57 +19,63 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Request is a pull.
+// Request is a consumer's request for the messages of one queue.
 type Request struct {
 	protocol.PullRequest
 	Peer    Peer
-	Account *budget.Account // holds the messages until the reply has them; may be nil
+	Account *budget.Account // is charged for the messages until the reply has them; may be nil
 	Arrived time.Time
-	Lite    bool // of a lite pull consumer
-	Inline  bool // the calling goroutine must not block: it gets ErrWouldBlock instead
-	// SendsFiles is set if the reply can send Result.InPlace without copying it, and may wait for the disk.
+	Lite    bool // true if the request comes from a lite pull consumer
+	// Inline means that the calling goroutine must not block. A pull that would block fails with ErrWouldBlock.
+	Inline bool
+	// SendsFiles is true if the reply can send Result.InPlace without copying it, and is allowed to wait for the disk.
 	SendsFiles bool
 }
 
-// Result is the answer to a pull.
+// Result is the response to a pull.
 type Result struct {
-	Code    int32
-	Remark  string
-	Header  protocol.PullResponse
-	Body    []byte         // the records of the messages
-	InPlace *store.InPlace // if not nil, it has the records instead of Body. Only for a request with SendsFiles
+	Code   int32
+	Remark string
+	Header protocol.PullResponse
+	Body   []byte // the stored records of the messages
+	// InPlace, if not nil, refers to the records in their files, and replaces Body. It is set only for a request with
+	// SendsFiles.
+	InPlace *store.InPlace
 
-	Resumed bool // Reader.Pull has not made the result itself: another goroutine has
-	Waited  bool // with Resumed: the pull was held until there was a message, or until its time was over
+	Resumed bool // true if the result comes from a later attempt on another goroutine, not from Reader.Pull
+	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
 }
 
 // Reply receives the result of a pull.
 type Reply interface {
-	// Answer must not block, except to read r.InPlace. r is valid during the call.
+	// Answer receives the result. It must not block, except to read r.InPlace. r is valid only during the call.
 	Answer(r *Result)
 }
 
-// ErrWouldBlock is returned for a pull with Inline whose messages are not in memory. Repeat the pull without Inline.
+// ErrWouldBlock is returned for a pull with Inline whose messages are not in memory. The caller should repeat the pull
+// without Inline.
 var ErrWouldBlock = errors.New("the pull would block")
 
-// pulling is the state of one attempt to serve a pull. It is reused.
+// pulling is the state of one attempt to serve a pull. The values are pooled.
 type pulling struct {
-	req     Request // aliases the request, or names. Its offset is that of this attempt
+	// req is the request, with the offset of this attempt. Its byte slices point into the buffer of the request or, for
+	// a held pull, into the field names.
+	req     Request
 	reply   Reply
 	held    *heldPull // nil in the first attempt
 	cfg     *Settings
 	topic   *topic.Config
 	group   *group.Config
 	filter  Filter
-	puller  offset.Puller // has a client if the group consumes in broadcasting mode
-	cold    bool          // reads from the disk
+	puller  offset.Puller // its Client is set only if the group consumes in broadcasting mode
+	cold    bool          // true if the attempt counts as a read from disk
 	read    store.ReadRequest
-	limited bool          // the group has a rate
-	pause   time.Duration // if not 0, the rate allows no message for this time
-	wasRead bool          // result is from the store
+	limited bool          // true if the group has a rate limit
+	pause   time.Duration // how long the rate limit allows no message, or 0
+	wasRead bool          // true if the field result comes from a read of the store
 	result  store.ReadResult
 	answer  Result
-	names   []byte // of the group and the topic of a held pull
+	names   []byte // a buffer for the group name and the topic name of a held pull
 	body    []byte
 	inPlace store.InPlace
 	memory  budget.Reservation
@@ -77,7 +83,7 @@ type pulling struct {
 
 var pullings = sync.Pool{New: func() any { return new(pulling) }}
 
-// maxKeptBody is the size of the largest body buffer that is reused, bytes.
+// maxKeptBody is the size, in bytes, of the largest body buffer that is returned to the pool.
 const maxKeptBody = 512 << 10
 
 func (p *pulling) release() {
@@ -99,8 +105,10 @@ func (p *pulling) requested() int64 {
 	return p.req.QueueOffset
 }
 
-// Pull serves a pull, and keeps nothing of req but Peer and Account. If it returns an error, reply is not used. Otherwise reply gets the result, which may
-// be a refusal: before Pull returns, or later if the pull is held. A held pull whose peer is closed gets no result.
+// Pull serves a pull. It keeps no reference to req, except to req.Peer and req.Account.
+//
+// If Pull returns an error, reply is not used. Otherwise reply gets the result, which may be a refusal. That happens
+// before Pull returns, or later if the pull is held. A held pull whose connection is closed gets no result.
 func (h *Reader) Pull(req *Request, reply Reply) error {
 	p := pullings.Get().(*pulling)
 	defer p.release()
@@ -109,7 +117,8 @@ func (h *Reader) Pull(req *Request, reply Reply) error {
 	return h.serve(p)
 }
 
-// serve makes one attempt: the first, or another after the pull was held. Unless it returns an error, it answers the pull or holds it.
+// serve makes one attempt to serve a new or a held pull. Unless serve returns an error, it either answers the pull or
+// holds it.
 func (h *Reader) serve(p *pulling) error {
 	p.cfg = h.d.Settings()
 	if refusal := h.admit(p); refusal != nil {
@@ -120,8 +129,8 @@ func (h *Reader) serve(p *pulling) error {
 	if err != nil {
 		return err
 	}
-	// As in RocketMQ, a pull that is answered with a reset offset commits too. The client commits the reset offset right after. Only the
-	// broker commits the offsets of GroupSysTrans.
+	// As in RocketMQ, a pull commits its offset even if the response is an offset reset. The client commits the new
+	// offset right afterwards. Clients must not commit for GroupSysTrans, whose offsets belong to the broker.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -144,7 +153,8 @@ func (h *Reader) serve(p *pulling) error {
 	h.recordBroadcast(p)
 	wait := p.req.SysFlag&protocol.PullSuspend != 0 && pullCode(p.result.Status, p.read.Offset) == protocol.PullNotFound
 	if err := h.d.Role.Isolation(); wait && err != nil {
-		// New messages arrive at another broker, if at all. After an error, consumers look for the master in their newest route.
+		// This master may have been replaced, so new messages arrive at another broker, if at all. Refuse the pull,
+		// because an error makes the consumer look for the master in its newest route.
 		p.refuse(&pullRefusal{Error: *err})
 		return nil
 	}
@@ -155,7 +165,8 @@ func (h *Reader) serve(p *pulling) error {
 	return nil
 }
 
-// find sets the result of an attempt. If slow is true it has not: the filter is so slow that other pulls must not wait for it.
+// find sets p.result, usually by reading the store. If slow is true, find has read nothing: the filter is so slow that
+// the pull must run on a separate goroutine, where it does not delay other pulls.
 func (h *Reader) find(p *pulling) (slow bool, err error) {
 	first, heldSlow := p.held == nil, p.held != nil && p.held.Slow
 	if !p.req.Inline && p.req.Peer.Backlogged() || heldSlow && h.d.PendingPulls.Closing() {
@@ -188,7 +199,8 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 	return false, nil
 }
 
-// throttle limits the read to what the rate of the group allows. It reports whether the pull has to wait.
+// throttle limits the read to the number of messages that the group's rate limit allows. It reports whether the pull
+// has to wait.
 func (h *Reader) throttle(p *pulling) bool {
 	if p.limited = h.d.Rates.Limits(p.group.GroupName); p.limited {
 		_, end := h.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
@@ -197,13 +209,13 @@ func (h *Reader) throttle(p *pulling) bool {
 	return p.pause > 0
 }
 
-// send passes the answer to the reply.
+// send passes p.answer to the reply.
 func (p *pulling) send() {
 	p.answer.Resumed, p.answer.Waited = p.held != nil, p.held != nil && p.held.waiting
 	p.reply.Answer(&p.answer)
 }
 
-// refuse answers with a refusal.
+// refuse answers the pull with a refusal.
 func (p *pulling) refuse(r *pullRefusal) {
 	p.answer = Result{Code: r.Code, Remark: r.Remark, Header: protocol.PullResponse{Refused: true, Forbidden: r.forbidden}}
 	p.send()
@@ -215,44 +227,48 @@ func (h *Reader) inMemory(p *pulling) bool {
 	return p.req.QueueOffset < first || p.req.QueueOffset >= end || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 }
 
-// setPulled stores how far the group has read the queue, and through which connection.
+// setPulled records how far the group has read the queue, and through which connection.
 func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt describes the pull for the offset table.
+// pullAt returns the description of this pull that the offset table stores. next is the offset of the following pull.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
 }
 
-// setMoved sets the result that makes a consumer continue at another offset, for example one that an administrator set.
+// setMoved sets a result that makes the consumer continue at another offset, for example after an administrator has
+// reset the offset.
 func (h *Reader) setMoved(p *pulling, offset int64) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetReset, Next: offset, Min: first, Max: end}
 }
 
-// setNoMessage sets the result that makes a consumer pull again. It is used if the consumer does not read its connection: with
-// thousands of held pulls, thousands of answers full of messages would otherwise wait in memory.
+// setNoMessage sets a result without messages, which makes the consumer pull again. One use is a consumer that does not
+// read its connection. If such a consumer had thousands of held pulls, thousands of responses full of messages would
+// otherwise wait in memory.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset changes the result of a read outside the queue if the consumer may have got messages from another broker that this one lacks, or has
-// not made readable yet. So the consumer must not continue at another offset: the pull is treated like one at the end of the queue.
+// keepOffset prevents a wrong offset correction. Normally, a read outside the queue makes the consumer continue at
+// another offset. But the consumer may have received messages from another broker that this broker lacks, or has not
+// made readable yet. If that is possible, keepOffset changes the result to that of a pull at the end of the queue.
 func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID) // a slave can have it
+	// A slave may already have delivered a message that is stored here, but not readable yet.
+	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	if unconfirmed || !h.d.Role.IsMaster() && !p.cfg.CheckOffsets || h.d.Role.Settling() || h.d.Role.Isolation() != nil {
 		p.result.Status, p.result.Next = store.OffsetOverflowOne, p.read.Offset
 	}
 }
 
-// complete sets the answer from the result.
+// complete builds the response, p.answer, from p.result.
 func (h *Reader) complete(p *pulling) {
 	r := &p.result
 	status := r.Status
@@ -266,7 +282,8 @@ func (h *Reader) complete(p *pulling) {
 	}
 	if p.cfg.SlaveRead {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
-		if r.SuggestSlave && !p.limited { // a slave would deliver the share of the broker group once more
+		// Do not refer a rate-limited group to a slave, because the slave would allow the same rate a second time.
+		if r.SuggestSlave && !p.limited {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}
 	}
@@ -281,7 +298,7 @@ func (h *Reader) complete(p *pulling) {
 	}
 }
 
-// count adds the messages of the answer to the statistics.
+// count adds the messages of the response to the statistics.
 func (h *Reader) count(p *pulling) {
 	group, topic, messages, bytes := p.group.GroupName, p.topic.TopicName, p.result.Count, len(p.body)+p.inPlace.Len()
 	h.d.Stats.Get(group, topic, messages, bytes)

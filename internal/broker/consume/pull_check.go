@@ -14,7 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pullRefusal is the error answer to a pull.
+// pullRefusal is an error response to a pull.
 type pullRefusal struct {
 	protocol.Error
 	forbidden int32 // the kind of missing permission (protocol.ForbiddenTopic, ...), or 0
@@ -38,7 +38,8 @@ func refusalOf(err *protocol.Error) *pullRefusal {
 	return &pullRefusal{Error: *err}
 }
 
-// admit returns a refusal if an attempt is not allowed, or nil. It sets the topic, group, filter and read request of p.
+// admit returns a refusal if an attempt to serve a pull is not allowed. Otherwise it sets the topic, group, filter and
+// read request of p, and returns nil.
 func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	if h.d.Refusal != nil {
 		if err := h.d.Refusal(); err != nil {
@@ -64,7 +65,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 		p.read.Filter = &p.filter
 	}
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits { // tools see all messages
+		// A group sees only its own messages in a retry topic. Other readers, such as tools, see all messages.
+		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
 	}
@@ -76,7 +78,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	return nil
 }
 
-// check returns a refusal if a new pull is not allowed, or nil. It makes the same checks as RocketMQ, in the same order.
+// check returns a refusal if a new pull is not allowed, and otherwise nil. It makes the same checks as RocketMQ, in the
+// same order.
 func (h *Reader) check(p *pulling) *pullRefusal {
 	cfg := p.cfg
 	if err := protocol.CheckBrokerName(p.req.BrokerName, cfg.Broker); err != nil {
@@ -131,7 +134,8 @@ func readable(p *pulling) *pullRefusal {
 // recheck repeats the checks whose outcome can have changed while the pull was held.
 func (h *Reader) recheck(p *pulling) *pullRefusal {
 	cfg := p.cfg
-	p.topic, p.group = h.d.Topics.Get(p.held.Topic), h.d.Groups.Get(p.held.group) // without creating them: they may have been deleted
+	// Use Get, which creates nothing, because the topic or the group may have been deleted meanwhile.
+	p.topic, p.group = h.d.Topics.Get(p.held.Topic), h.d.Groups.Get(p.held.group)
 	if !protocol.CanRead(cfg.Perm) {
 		return forbidPull(protocol.ForbiddenBroker, "the broker[%s] pulling message is forbidden", cfg.IP)
 	}
@@ -144,8 +148,8 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on a connection may pull for a group: any client if the members are push consumers, else
-// only members.
+// isMember reports whether the client on a connection counts as a member of a consumer group. If the group consists of
+// push consumers, every client counts. In a group of pull consumers, the connection must belong to a member.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -155,8 +159,10 @@ func groupOffline() *pullRefusal {
 	return refusePull(protocol.SubscriptionNotExist, "the consumer's group info not exist%s", protocol.HelpSuffix)
 }
 
-// subscription sets the filter of a pull from the request, or from heartbeats. While members differ, as during a deployment, each
-// pull is filtered by its own member's subscription: the group's could pass over messages that this member wants.
+// subscription sets the filter of a pull, from the subscription in the request or from the heartbeats of the group.
+//
+// Members may have different subscriptions for a while, for example during a deployment. Each pull is then filtered by
+// the subscription of its own member, because the group's subscription could skip messages that this member wants.
 func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefusal {
 	if p.req.SysFlag&protocol.PullSubscription != 0 {
 		var err *protocol.Error
@@ -183,7 +189,8 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error
-	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) { // only the group's expression is registered
+	// Only the group's SQL92 expression is registered, so the member's own expression has to be parsed.
+	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) {
 		p.filter, err = h.d.Filters.Parse(group, topic, []byte(own.ExpressionType), []byte(own.SubString))
 	} else {
 		p.filter, err = h.d.Filters.Subscribed(group, topic, cmp.Or(own, sub), p.req.SubVersion)
@@ -191,13 +198,14 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// filtersItself reports whether the client removes messages with other tags itself. RocketMQ's clients do, because the broker
-// compares only the hash codes of tags.
+// filtersItself reports whether the client drops messages with unwanted tags itself. RocketMQ's clients do so, because
+// the broker compares only the hash codes of tags.
 //
-// Such a client gets all messages if its subscription is newer than that of its heartbeats. Otherwise this happens: a Java 5.x
-// client rebalances one second after its start and gives its subscription a new version. The heartbeat for the new version is
-// skipped if another thread is sending the first periodic one at that moment. The broker would refuse all pulls until the
-// next heartbeat, 30 s later. One consumer in ten was affected.
+// Such a client gets all messages if the subscription version in its pull is newer than the version in its heartbeats.
+// That avoids the following stall, which affected one consumer in ten. A Java 5.x client rebalances one second after
+// its start, and gives its subscription a new version. It skips the heartbeat for the new version if another thread is
+// sending the first periodic heartbeat at that moment. The broker would then refuse all pulls until the next heartbeat,
+// 30 s later.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

@@ -19,25 +19,27 @@ const maxHold = 10 * time.Minute
 
 var errTooManyHeld = &protocol.Error{Code: protocol.SystemBusy, Remark: "[OVERLOAD]system busy, start flow control for a while, too many pulls are held"}
 
-// heldPull is a pull that is answered later.
+// heldPull is a pull that waits, for example for a message to arrive, and is answered later.
 type heldPull struct {
 	longpoll.Pull
 	reader   *Reader
 	peer     Peer
 	account  *budget.Account
-	memory   *memoryWaiter // nil until the pull lacks memory
+	memory   *memoryWaiter // nil until the pull has to wait for memory
 	reply    Reply
 	group    string
 	filter   Filter
 	maxCount int32
-	large    int32  // see protocol.PullRequest.LargeMessages
-	client   string // in broadcasting mode, as in pulling.puller
+	large    int32  // a copy of protocol.PullRequest.LargeMessages
+	client   string // the client id in broadcasting mode, copied from pulling.puller
 	proxied  bool
 
-	requested  int64 // offset in the request; Pull.Offset is after the messages that the expression did not match
-	until      int64 // ns since 1970; when the pull is answered at the latest
+	// requested is the offset in the request. Pull.Offset starts there, and advances past the messages that the SQL92
+	// expression did not match.
+	requested  int64
+	until      int64 // the latest time at which the pull is answered, in Unix nanoseconds
 	maySuspend bool
-	waiting    bool // a read found no message
+	waiting    bool // true after an attempt has found no message
 }
 
 // newHeld returns a copy of the pull that stays valid after the request is handled.
@@ -62,23 +64,27 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 	return held
 }
 
-// hold holds a pull instead of answering it, if that is due. wait is true if the attempt found no message and the client wants to wait.
+// hold decides whether a pull is held instead of answered, and reports whether it has held the pull. wait is true if
+// the attempt found no message and the client wants to wait.
 //
-// A pull is held again only for the rate of its group, or if it has an expression and the read found no message that matches. So each message is evaluated
-// once, and not on the goroutine that reports its arrival.
+// A pull that was held before is held again in only two cases: its group has reached its rate limit, or it has an SQL92
+// expression that matched no message. In the second case the next attempt continues behind these messages. So the
+// expression is evaluated once for each message, and never on the goroutine that reports an arrival.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		if p.result.Min > p.read.Offset { // at a slave, see keepOffset: new messages do not help
+		// The offset lies before the start of this slave's queue (see keepOffset), so a new message would not help.
+		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
 	case wait && p.pause > 0 && longpoll.Now() < held.until:
 	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		if held.Offset == held.requested { // the client's offset must move on soon
+		// answer soon, so that the client's offset advances past the skipped messages
+		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
 		held.Offset = p.result.Next
@@ -96,29 +102,32 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	if held.waiting = wasWaiting; !wasWaiting && errors.Is(err, longpoll.ErrFull) {
 		return false, errTooManyHeld
 	}
-	return false, nil // the pull has waited, or the broker is stopping
+	return false, nil // answer now, because the pull has already waited or the broker is stopping
 }
 
-// addPending adds a pull to pendingPulls. Then it checks again for messages, as one may have arrived after the read and before
-// the pull was added.
+// addPending adds a pull to the pending pulls. Then it checks again for messages, because a message may have arrived
+// between the read and the addition.
 func (h *Reader) addPending(held *heldPull) error {
-	conn, offset, quiet := held.peer, held.Offset, held.DeadlineOnly // after Hold another goroutine may change them
+	// Copy these fields first, because another goroutine may change them after Hold.
+	conn, offset, quiet := held.peer, held.Offset, held.DeadlineOnly
 	if err := h.d.PendingPulls.Hold(&held.Pull); err != nil {
 		return err
 	}
 	if _, end := h.d.Store.QueueRange(held.Topic, held.QueueID); end > offset && !quiet {
 		h.d.PendingPulls.Wake(&held.Pull)
 	}
-	if conn.Closed() { // its pulls may have been dropped before this one was added
+	// The connection may have closed, and its pulls may have been dropped, before this pull was added.
+	if conn.Closed() {
 		h.d.PendingPulls.DropConn(conn.ID())
 	}
 	return nil
 }
 
-// maxFilterTime is the time after which a read evaluates no further message. The answer says where the next pull continues.
+// maxFilterTime limits how long one read evaluates a filter. After this time the read ends, and the response says where
+// the next pull continues.
 const maxFilterTime = 20 * time.Millisecond
 
-// Resume makes another attempt to serve the pull (longpoll.Owner).
+// Resume implements longpoll.Owner. It makes another attempt to serve the pull.
 func (held *heldPull) Resume() {
 	if held.peer.Closed() {
 		return

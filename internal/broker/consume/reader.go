@@ -16,35 +16,36 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Settings are the settings of the broker that concern pulls. See the broker's Config for their keys.
+// Settings holds the broker's settings that concern pulls. The broker's Config documents their keys.
 type Settings struct {
 	Broker, IP string
-	Perm       int32 // of the broker
+	Perm       int32 // the permission bits of the broker
 
 	LongPolling  bool
-	ShortPolling time.Duration // how long a pull is held without LongPolling
+	ShortPolling time.Duration // how long a pull is held if LongPolling is off
 	LitePull     bool
-	SlaveRead    bool // refer consumers that are far behind to a slave
-	InPlace      bool // leave large records in their files: see Result.InPlace
-	RejectPull   bool // refuse pulls of clients that are not members
+	SlaveRead    bool // refer consumers with a large lag to a slave
+	InPlace      bool // send large records straight from their files, see Result.InPlace
+	RejectPull   bool // refuse the pulls of clients that are not members of the group
 	Broadcast    bool // track the offsets of clients in broadcasting mode
-	CheckOffsets bool // a slave corrects offsets outside its queues like a master
+	CheckOffsets bool // let a slave correct offsets outside its queues, as a master does
 
-	FilterProperties bool // consumers may filter by properties
+	FilterProperties bool // consumers may filter messages by their properties (SQL92)
 	FilterRetry      bool // messages of retry topics are filtered by the subscription to their original topic
 }
 
-// Role is what a Reader knows about the role of its broker. No method blocks.
+// Role tells a Reader whether its broker is the master, and how certain that is. No method blocks.
 type Role interface {
 	IsMaster() bool
-	// Settling reports whether the broker is a new master at which the last messages of the old master are not readable yet.
+	// Settling reports whether the broker is a new master at which the last messages of the old master are not readable
+	// yet.
 	Settling() bool
-	// Isolation returns the error of a master that may have been replaced without knowing it, or nil.
+	// Isolation returns an error if this master may have been replaced without knowing it, and otherwise nil.
 	Isolation() *protocol.Error
 }
 
-// Peer is the connection or stream on which a pull has arrived. The methods are those of group.Peer and group.Asker. After it is
-// closed, its owner calls longpoll.PendingPulls.DropConn.
+// Peer is the connection or stream on which a pull has arrived. group.Peer and group.Asker document the methods. After
+// the peer is closed, its owner must call longpoll.PendingPulls.DropConn.
 type Peer interface {
 	ID() uint64
 	RemoteAddr() string
@@ -53,9 +54,9 @@ type Peer interface {
 	Backlogged() bool
 }
 
-// Deps holds the dependencies of a Reader. All are required.
+// Deps holds the dependencies of a Reader. All fields except Refusal are required.
 type Deps struct {
-	Settings     func() *Settings // the current ones, which are never modified
+	Settings     func() *Settings // returns the current settings, which are never modified
 	Role         Role
 	Topics       *topic.Table
 	Groups       *group.Table
@@ -67,9 +68,9 @@ type Deps struct {
 	Stats        *stats.Set
 	Rates        *grouprate.Limiter
 	Broadcast    *offset.Broadcast
-	// KeepStart is called at a slave when a group has pulled at the start of a topic that was created again.
+	// KeepStart is called on a slave when a group has pulled at offset 0 of a topic that was deleted and re-created.
 	KeepStart func(topic, group []byte, queueID int32)
-	// Refusal, if set, returns why no pull is served at present, or nil.
+	// Refusal, if set, returns the reason why the broker serves no pulls now, or nil if it serves them.
 	Refusal func() *protocol.Error
 }
 

@@ -16,38 +16,44 @@ import (
 type Client struct {
 	Conn     Peer
 	ID       string
-	Language string // RocketMQ's name, such as JAVA
-	Relayed  bool   // it is behind a proxy
+	Language string // RocketMQ's name for the client's language, such as JAVA
+	Relayed  bool   // true if the client is connected through a proxy
 	Version  int32
 }
 
-// Membership is the part of a heartbeat about one consumer group.
+// Membership is the part of a heartbeat that describes one consumer group.
 type Membership struct {
-	Group         string
-	Type          protocol.ConsumeType
-	Model         protocol.MessageModel
-	From          protocol.ConsumeFromWhere
-	Subscriptions []*protocol.SubscriptionData // all of them; must not be modified afterwards
-	// Unchanged means that the heartbeat lacks the subscriptions and the known ones stay (heartbeat V2, withoutSub).
+	Group string
+	Type  protocol.ConsumeType
+	Model protocol.MessageModel
+	From  protocol.ConsumeFromWhere
+	// Subscriptions holds all subscriptions of the client in this group. The caller must not modify them after Join.
+	Subscriptions []*protocol.SubscriptionData
+	// Unchanged means that the heartbeat contains no subscriptions, and that the known subscriptions stay valid
+	// (withoutSub in heartbeat V2).
 	Unchanged bool
-	// Fingerprint of the subscriptions; 0 in heartbeat V1.
+	// Fingerprint is the client's hash of its subscriptions. It is 0 in heartbeat V1.
 	Fingerprint int32
-	// Notify members when members or topics change (setting of the group).
+	// Notify is the group's setting whether members are notified when its members or topics change.
 	Notify bool
-	Size   int // of the subscriptions in memory, bytes
+	Size   int // the memory that the subscriptions need, in bytes
 }
 
-// MembersOptions are the options of Members. Functions are called at each use.
+// MembersOptions holds the settings of Members. The functions are called at each use, so their results may change.
 type MembersOptions struct {
-	Logger   *slog.Logger
-	Expiry   func() time.Duration // of a connection without heartbeats (channelExpiredTimeout)
-	RealTime func() bool          // notify members of changes at once, else every 15 s (realTimeNotifyConsumerChange)
-	MaxSize  func() int           // of all groups and subscriptions of clients, bytes; see Full
+	Logger *slog.Logger
+	// Expiry returns the time after which a client without heartbeats is removed (channelExpiredTimeout).
+	Expiry func() time.Duration
+	// RealTime reports whether members are notified of changes at once, instead of every 15 s
+	// (realTimeNotifyConsumerChange).
+	RealTime func() bool
+	// MaxSize returns the memory limit, in bytes, for the groups and subscriptions of all clients. See Members.Full.
+	MaxSize func() int
 }
 
-// Members holds the connected clients by group: consumers with their subscriptions, and producers. Clients are identified
-// by connection. A client that reconnects is listed twice until its old connection is closed. A heartbeat that changes
-// nothing takes only the lock of its group.
+// Members holds the connected clients by group: consumers with their subscriptions, and producers. A client is
+// identified by its connection, so a client that reconnects is listed twice until its old connection is closed. A
+// heartbeat that changes nothing takes only the lock of its group.
 //
 // Lock order: consumerGroup.mu or producerGroup.mu, then Members.mu.
 type Members struct {
@@ -60,19 +66,19 @@ type Members struct {
 
 	mu        vsync.Mutex
 	conns     map[Peer]*connGroups
-	producing map[string]Peer // client id of a producer: its newest connection
-	size      int             // of all memberships, bytes
+	producing map[string]Peer // the newest connection of each producer, by client id
+	size      int             // the memory that all memberships need, in bytes
 }
 
-// connGroups holds the groups of the clients of a connection.
+// connGroups holds the groups that were joined through one connection.
 type connGroups struct {
 	consumers map[*consumerGroup]struct{}
 	producers map[*producerGroup]struct{}
-	size      int // of these memberships, bytes
+	size      int // the memory that the memberships of this connection need, in bytes
 }
 
-// NewMembers returns a Members without clients. Run must be called to notify members of changes and to remove clients
-// without heartbeats.
+// NewMembers returns a Members without clients. The caller must call Run, which notifies members of changes and removes
+// clients whose heartbeats have timed out.
 func NewMembers(o MembersOptions) *Members {
 	return &Members{
 		o: o, consumers: nametable.New[consumerGroup](), producers: nametable.New[producerGroup](),
@@ -81,17 +87,16 @@ func NewMembers(o MembersOptions) *Members {
 	}
 }
 
-// Join adds a client to a consumer group or updates it from a heartbeat. known is false if the client must send its
-// subscriptions: the fingerprint differs from that of the group, or the subscriptions are not known.
+// Join adds a client to a consumer group, or updates its membership from a heartbeat. known is false if the client must
+// send its subscriptions, because its fingerprint differs from that of the group or the subscriptions are not known.
 func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 	for {
 		g, _ := m.consumers.GetOrPut(ms.Group, func() *consumerGroup { return newConsumerGroup(ms.Group) })
 		known, ok := g.join(m, c, &ms, now)
 		if !ok {
-			continue // the group emptied meanwhile and is no longer in the table
+			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// The connection may have been closed, and taken out of all groups, before
-		// it was put into this one.
+		// The connection may have been closed, and removed from all groups, just before it was added to this group.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		}
@@ -125,9 +130,9 @@ func (m *Members) Disconnect(conn Peer) {
 	}
 }
 
-// Expire removes clients without recent heartbeats and closes their connections. It does not notify the other members,
-// which detect it with their next rebalance. A connection with recent heartbeats for another group stays open (RocketMQ
-// closes it).
+// Expire removes the clients whose heartbeats have timed out, and closes their connections. It does not notify the
+// other members, which notice the change at their next rebalance. Unlike in RocketMQ, a connection stays open if it has
+// recent heartbeats for another group.
 func (m *Members) Expire(now time.Time) {
 	defer m.summarize(now)
 	before := now.Add(-m.o.Expiry())
@@ -166,7 +171,7 @@ func (m *Members) ConsumersBytes(group []byte) *Consumers {
 	return nil
 }
 
-// GroupsOf returns the consumer groups that subscribe to a topic, in no order.
+// GroupsOf returns the consumer groups that subscribe to a topic, in no particular order.
 func (m *Members) GroupsOf(topic string) []string {
 	var groups []string
 	m.consumers.Each(func(name string, g *consumerGroup) bool {
@@ -186,12 +191,14 @@ func (m *Members) known(conn Peer) bool {
 }
 
 const (
-	membershipSize = 1 << 10  // memory that a client needs for each of its groups, without the subscriptions, bytes
-	smallClient    = 64 << 10 // clients whose groups and subscriptions need less memory than this are never refused, bytes
+	// membershipSize is the memory, in bytes, that a client needs for each of its groups, without the subscriptions.
+	membershipSize = 1 << 10
+	// smallClient is the memory, in bytes, up to which the groups and subscriptions of a client are never refused.
+	smallClient = 64 << 10
 )
 
-// Full reports whether a heartbeat must be refused, because the groups and subscriptions of all clients need too much memory. size is that of
-// the heartbeat.
+// Full reports whether a heartbeat must be refused because the groups and subscriptions of all clients need too much
+// memory. size is the size of the heartbeat in bytes.
 func (m *Members) Full(conn Peer, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -201,7 +208,7 @@ func (m *Members) Full(conn Peer, size int) bool {
 	return size > smallClient && m.size > m.o.MaxSize()
 }
 
-// resize records how much memory a membership needs. The lock of its group is held.
+// resize records how much memory a membership needs. The caller holds the lock of the member's group.
 func (m *Members) resize(c *member, size int) {
 	if size == c.size {
 		return
@@ -215,7 +222,7 @@ func (m *Members) resize(c *member, size int) {
 	c.size = size
 }
 
-// note updates the groups of a connection, for Disconnect.
+// note lets f change the set of groups of a connection. Disconnect uses this set to find the groups to leave.
 func (m *Members) note(conn Peer, f func(*connGroups)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

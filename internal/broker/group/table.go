@@ -20,29 +20,38 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Config holds the settings of a group. It is shared and must not be modified.
+// Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of a group that is created by use. Other clients allow up to 255
-// characters, but the names of the retry and dead-letter topics must not be longer than that.
+// maxAutoCreated is the maximum length of the name of an auto-created group. Some clients allow 255 characters, but the
+// names of the retry and dead-letter topics, which add a prefix, must also fit into 255 characters.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
-// maxConfigBytes is the maximum size of the settings of a group, as JSON. Slaves have to copy them.
+// maxConfigBytes is the maximum size of the settings of a group as JSON. The limit exists because slaves have to copy
+// the settings.
 const maxConfigBytes = 64 << 10
 
-// Options of a Table. Functions are called at each use.
+// Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
+// change.
 type Options struct {
-	FS           vfs.FS // nil: vfs.OS
-	Path         string // of subscriptionGroup.json; its directory exists
-	Logger       *slog.Logger
-	AutoCreate   func() bool      // groups are created by use (autoCreateSubscriptionGroup)
-	Limit        func() int       // maximum number of groups for AutoCreate (autoCreateSubscriptionGroupLimit); nil: no limit
-	CreateSystem func() bool      // system groups are created by use even without AutoCreate (enableCreateSysGroup)
-	LMQ          bool             // LMQ groups exist without being created (enableLmq)
-	Now          func() time.Time // nil: time.Now
+	FS     vfs.FS // the file system; nil means vfs.OS
+	Path   string // the path of subscriptionGroup.json, whose directory must exist
+	Logger *slog.Logger
+	// AutoCreate reports whether a missing group is created at its first use (autoCreateSubscriptionGroup).
+	AutoCreate func() bool
+	// Limit returns the number of groups from which no more groups are auto-created (autoCreateSubscriptionGroupLimit).
+	// If it is nil, there is no limit.
+	Limit func() int
+	// CreateSystem reports whether system groups are auto-created even if AutoCreate is off (enableCreateSysGroup).
+	CreateSystem func() bool
+	// LMQ makes all groups with an LMQ name exist without being created (enableLmq).
+	LMQ bool
+	// Now returns the current time. If it is nil, the table uses time.Now.
+	Now func() time.Time
 
-	// Record is called with each change, for Apply at the slaves, in the order of the changes. It must neither block nor use the table.
-	// Committed blocks until the slaves have all recorded changes. Both may be nil.
+	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It
+	// must neither block nor use the table. Committed blocks until the slaves have all recorded changes. Both may be
+	// nil.
 	Record    func(change []byte)
 	Committed func() error
 
@@ -50,21 +59,22 @@ type Options struct {
 	Changed func(c *Config)
 }
 
-// Table holds the settings of the consumer groups of a broker. All methods may be called concurrently. Lookups take no lock
-// and do not allocate, unless they create a group.
+// Table holds the settings of the consumer groups of a broker. All methods may be called concurrently. Lookups take no
+// lock and do not allocate, unless they create a group.
 type Table struct {
 	versioned.View[Config]
 
 	o      Options
 	names  *nametable.Table[Config]
-	stored *versioned.Table[Config] // the version, the state file and the journal
+	stored *versioned.Table[Config] // holds the data version, the state file and the journal
 
-	mu        vsync.Mutex                        // serializes changes
-	forbidden *nametable.Table[map[string]int32] // forbidden operations by group and topic, as bits; the maps are never modified
-	full      faultlog.Fault                     // no more groups are created by use
+	mu vsync.Mutex // is held during each change
+	// forbidden maps each group to its forbidden operations by topic, as bits. The inner maps are never modified.
+	forbidden *nametable.Table[map[string]int32]
+	full      faultlog.Fault // limits the log messages about reaching Options.Limit
 }
 
-// Open reads the groups from o.Path and adds missing predefined groups. The caller closes the table.
+// Open reads the groups from o.Path, and adds missing predefined groups. The caller must close the table.
 func Open(o Options) (*Table, error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -87,7 +97,7 @@ func Open(o Options) (*Table, error) {
 	return t, nil
 }
 
-// predefined lists groups that exist on each broker.
+// predefined lists the groups that exist on every broker.
 var predefined = []string{
 	protocol.GroupTools, protocol.GroupFilterServer, protocol.GroupSelfTestConsumer, protocol.GroupONSProxy,
 	protocol.GroupONSPull, protocol.GroupONSPermission, protocol.GroupONSOwner, protocol.GroupSysTrans,
@@ -121,15 +131,15 @@ func (t *Table) GetBytes(name []byte) *Config {
 	return t.names.GetBytes(name)
 }
 
-// isLMQ reports whether a name is that of an LMQ group. These groups have the default settings, are not listed, and
-// cannot be changed (RocketMQ: LmqSubscriptionGroupManager).
+// isLMQ reports whether a name belongs to a group for light message queues (LMQ). These groups have the default
+// settings, are not listed, and cannot be changed (RocketMQ: LmqSubscriptionGroupManager).
 func (t *Table) isLMQ(name string) bool {
 	return t.o.LMQ && protocol.IsLMQ(name) && nametable.ValidGroup(name)
 }
 
-// Find returns the settings of a group. If the group is missing and groups are created by use, Find creates it with default
-// settings. It returns nil if there is no such group. It does not wait for the disk, see Flush (RocketMQ:
-// findSubscriptionGroupConfig).
+// Find returns the settings of a group. If the group is missing and auto-creation is allowed, Find creates it with
+// default settings. Otherwise it returns nil. Find does not wait until a new group is on disk; Flush does that
+// (RocketMQ: findSubscriptionGroupConfig).
 func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
 		return c
@@ -137,13 +147,14 @@ func (t *Table) Find(name string) *Config {
 	return t.create(name)
 }
 
-// FindFor is like Find, but creates no group for a client that has closed its connection: the group may have been deleted after that. It does
-// not allocate a string for existing groups.
+// FindFor is like Find, but creates no group for a client that has closed its connection, because the group may have
+// been deleted after the close. It does not allocate a string for an existing group.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
-	if client.PeerClosed() { // checked after the look-up, so that a group deleted after the close is never created again
+	// Check this after the lookup, so that a group that was deleted after the close is never created again.
+	if client.PeerClosed() {
 		return nil
 	}
 	return t.create(string(name))
@@ -172,7 +183,8 @@ func (t *Table) create(name string) *Config {
 	return c
 }
 
-// Full returns a *protocol.Error if the broker has the maximum number of groups that are created by use, else nil.
+// Full returns a *protocol.Error if the broker has so many groups that no more are auto-created. Otherwise it returns
+// nil.
 func (t *Table) Full() error {
 	if t.o.Limit == nil || t.names.Len() < t.o.Limit() {
 		return nil
@@ -187,7 +199,7 @@ func (t *Table) changed(c *Config) {
 	}
 }
 
-// creatable reports whether a group of that name can be created by use.
+// creatable reports whether the name is allowed for an auto-created group.
 func creatable(name string) bool {
 	if len(name) <= protocol.MaxGroupLength {
 		return protocol.CheckGroup(name) == nil
@@ -195,8 +207,8 @@ func creatable(name string) bool {
 	return len(name) <= maxAutoCreated && protocol.CheckTopic(protocol.RetryTopic(name)) == nil
 }
 
-// Update creates groups or replaces their settings. The caller has checked the names. If the error is a *protocol.Error,
-// nothing has changed; otherwise the changes are effective but may be lost in a crash.
+// Update creates groups or replaces their settings. The caller must have checked the names. If the error is a
+// *protocol.Error, nothing has changed. After any other error, the changes are in effect but may be lost in a crash.
 func (t *Table) Update(list ...*Config) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(c *Config) bool { return t.isLMQ(c.GroupName) })
 	if len(list) == 0 {
@@ -241,13 +253,13 @@ func checkSize(c *Config) error {
 	return nil
 }
 
-// Delete removes the settings of a group. It returns false if the group does not exist. If groups are created by use, the
+// Delete removes the settings of a group. It returns false if the group does not exist. If auto-creation is on, the
 // next heartbeat of a member creates the group again.
 func (t *Table) Delete(name string) (bool, error) {
 	t.mu.Lock()
 	if t.names.Get(name) == nil {
 		t.mu.Unlock()
-		return false, t.Flush() // this may repeat a deletion that could not be written
+		return false, t.Flush() // the call may repeat a deletion that could not be written to disk
 	}
 	n := t.deleteLocked(name)
 	t.mu.Unlock()
@@ -271,7 +283,7 @@ func (t *Table) deleteLocked(name string) uint64 {
 // appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
-// settle blocks until change n is on disk, and the slaves have it.
+// settle blocks until the change with the number n is on disk and the slaves have it. what names the change in errors.
 func (t *Table) settle(n uint64, what string) error {
 	if err := t.stored.WaitDurable(n); err != nil {
 		return fmt.Errorf("save the %s of a consumer group: %w", what, err)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package longpoll holds pulls until a message arrives.
+// Package longpoll implements long polling: it holds pulls until a message arrives.
 //
-// A pull that finds no message is held under its queue. It is resumed once: when a message with a wanted tag arrives, at its
-// deadline, or when the broker stops. A message with another tag resumes it a few seconds later, so that the consumer's offset
-// moves on. If the connection closes, the pull is dropped.
+// A pull that finds no message is held under its queue. It is resumed once: when a message with a wanted tag arrives,
+// at its deadline, or when the broker stops. A message with another tag resumes the pull a few seconds later, so that
+// the consumer's offset advances past that message. If the connection closes, the pull is dropped.
 //
-// A held pull costs memory only. One goroutine watches all deadlines. Resumed pulls run on a bounded number of goroutines that
-// exist while there is work, never on the goroutine that reports an arrival. Slow pulls have goroutines of their own, so that
-// other pulls do not wait for them.
+// A held pull needs memory, but no goroutine. One goroutine watches all deadlines. Resumed pulls run on a limited
+// number of goroutines that exist only while there is work. They never run on the goroutine that reports an arrival.
+// Pulls with slow filters have their own goroutines, so that they do not delay other pulls.
 //
 // RocketMQ: PullRequestHoldService, NotifyMessageArrivingListener.
 package longpoll

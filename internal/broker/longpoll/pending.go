@@ -15,27 +15,27 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Errors of Hold and ResumeNow.
+// Hold and ResumeNow return these errors.
 var (
 	ErrFull   = errors.New("too many pulls are held")
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is the time after which a message with an unwanted tag resumes a pull. RocketMQ checks every 5 s, so it takes
-// 2.5 s on average there.
+// DefaultMissDelay is the delay after which a held pull is resumed when only a message with an unwanted tag has
+// arrived. RocketMQ checks every 5 s, so its delay is 2.5 s on average.
 const DefaultMissDelay = 3 * time.Second
 
-// tick is the precision of deadlines, ns. All pulls that are due within one tick are resumed together.
+// tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
 const tick = int64(10 * time.Millisecond)
 
-const shardCount = 32 // a power of two
+const shardCount = 32 // the number of shards, each with its own lock; a power of two
 
-// Config configures PendingPulls.
+// Config holds the settings of PendingPulls.
 type Config struct {
-	Capacity    func() int    // most pulls that are held, read by each Hold
-	Workers     int           // most pulls that are resumed at the same time
-	SlowWorkers int           // most slow pulls that are resumed at the same time, in addition to the others
-	MissDelay   time.Duration // 0: DefaultMissDelay
+	Capacity    func() int    // returns the most pulls that may be held; each Hold calls it
+	Workers     int           // the most pulls that are resumed at the same time
+	SlowWorkers int           // the most pulls with slow filters that are resumed at the same time, besides Workers
+	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
 }
 
 // PendingPulls is the set of held pulls. Its methods may be called from any goroutine.
@@ -47,10 +47,10 @@ type PendingPulls struct {
 	shards [shardCount]shard
 	held   fairshare.Share
 
-	nextDue atomic.Int64  // when Run checks the deadlines next, ns since 1970
+	nextDue atomic.Int64  // when Run next checks the deadlines, in Unix nanoseconds
 	kick    chan struct{} // wakes Run when nextDue becomes earlier
 	runner  runner
-	slow    runner // resumes pulls with Pull.Slow
+	slow    runner // resumes the pulls whose Pull.Slow is set
 	closing atomic.Bool
 }
 
@@ -61,13 +61,13 @@ type queueKey struct {
 
 type shard struct {
 	mu     vsync.Mutex
-	queues map[queueKey]*Pull // first of a ring
-	conns  map[uint64]*Pull   // the same pulls by connection id
+	queues map[queueKey]*Pull // for each queue, the first pull in the circular list of its held pulls
+	conns  map[uint64]*Pull   // for each connection id, the first pull in the circular list of its held pulls
 	due    dueHeap
 	closed bool
 }
 
-// New returns an empty set. Deadlines are only watched while Run runs.
+// New returns an empty set of held pulls. Their deadlines are watched only while Run is running.
 func New(cfg Config) *PendingPulls {
 	if cfg.MissDelay <= 0 {
 		cfg.MissDelay = DefaultMissDelay
@@ -89,15 +89,15 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 	return &l.shards[h%shardCount]
 }
 
-// Hold holds p. A message that arrives from now on resumes it. The caller must check once more whether a message arrived
-// before, and call Wake if so.
+// Hold adds p to the held pulls. A message that arrives from now on resumes p. Afterwards the caller must check again
+// whether a message arrived earlier, and call Wake if so.
 //
-// A connection may hold as many pulls as there is capacity left (fairshare.Share).
+// One connection may hold only as many pulls as there are free places left (see fairshare.Share).
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
 	}
-	due := p.Deadline // after the unlock another goroutine may change p
+	due := p.Deadline // a copy, because another goroutine may change p after the unlock
 	p.due, p.missed = due, false
 	s := l.shard(p.Topic, p.QueueID)
 	s.mu.Lock()
@@ -114,8 +114,8 @@ func (l *PendingPulls) Hold(p *Pull) error {
 	return nil
 }
 
-// Arrived resumes the pulls that wait for a message with this tags code. next is the end of the queue after the message. It
-// does not block.
+// Arrived resumes the pulls that wait for a new message in a queue. tagsCode is the hash code of the message's tag, and
+// next is the end of the queue after the message. Arrived does not block.
 func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64) {
 	if l.held.Used() == 0 {
 		return
@@ -126,7 +126,7 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64
 	if first := s.queues[queueKey{topic, queueID}]; first != nil {
 		last := first.rings[ofQueue].prev
 		for p := first; ; {
-			following := p.rings[ofQueue].next // p may be removed from the ring
+			following := p.rings[ofQueue].next // read first, because resumeLocked removes p from the list
 			switch {
 			case p.DeadlineOnly || next <= p.Offset:
 			case p.Filter == nil || p.Filter.MatchTags(tagsCode):
@@ -146,7 +146,8 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64
 	}
 }
 
-// missLocked marks that an unwanted message arrived for p, and returns when p is resumed because of it, ns since 1970.
+// missLocked records that a message with an unwanted tag has arrived for p, and shortens the wait of p to at most
+// MissDelay. It returns the time at which p is now due, in Unix nanoseconds.
 func (l *PendingPulls) missLocked(s *shard, p *Pull) int64 {
 	p.missed = true
 	if at := Now() + int64(l.cfg.MissDelay); at < p.due {
@@ -192,8 +193,9 @@ func (l *PendingPulls) WakeAll() {
 	}
 }
 
-// DropConn drops all pulls of a closed connection without resuming them. A pull that is held later stays until its deadline.
-// Therefore the caller of Hold must check afterwards whether the connection is closed, and call DropConn if so.
+// DropConn drops all pulls of a closed connection without resuming them. A pull that is held after this call would stay
+// until its deadline. So the caller of Hold must check afterwards whether the connection is closed, and call DropConn
+// if so.
 func (l *PendingPulls) DropConn(connID uint64) {
 	if l.held.Used() == 0 {
 		return
@@ -215,10 +217,11 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	_ = r.add(p, math.MaxInt) // it cannot fail: Close empties the shards before it closes the runners
+	_ = r.add(p, math.MaxInt) // cannot fail, because Close empties the shards before it closes the runners
 }
 
-// ResumeNow queues a slow pull that was not held for a runner. It returns ErrFull if as many pulls are queued as may be held.
+// ResumeNow resumes a pull that was never held, on one of the goroutines for slow filters. It returns ErrFull if
+// Config.Capacity pulls already wait for these goroutines.
 func (l *PendingPulls) ResumeNow(p *Pull) error {
 	return l.slow.add(p, l.cfg.Capacity())
 }
@@ -233,7 +236,7 @@ func (l *PendingPulls) removeLocked(s *shard, p *Pull) {
 	l.held.Release(p.ConnID)
 }
 
-// expect schedules a check of the deadlines by Run at due, ns since 1970.
+// expect makes Run check the deadlines no later than due, in Unix nanoseconds.
 func (l *PendingPulls) expect(due int64) {
 	for {
 		old := l.nextDue.Load()
@@ -250,7 +253,7 @@ func (l *PendingPulls) expect(due int64) {
 	}
 }
 
-// Run resumes the pulls that are due, until ctx ends. It sleeps while none is.
+// Run resumes each pull when it is due, until ctx ends. It sleeps while no pull is due.
 func (l *PendingPulls) Run(ctx context.Context) error {
 	timer := time.NewTimer(math.MaxInt64)
 	defer timer.Stop()
@@ -266,7 +269,8 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 			timer.Reset(untilTick(due, now))
 			continue
 		}
-		// Reset nextDue before checking the shards: a pull that is held after its shard was checked sets it again.
+		// Reset nextDue before checking the shards. If a pull is held after its shard was checked, Hold then sets
+		// nextDue again.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
 			l.expect(due)
@@ -276,7 +280,7 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 
 func untilTick(due, now int64) time.Duration { return time.Duration((due-now)/tick*tick + tick) }
 
-// expire resumes the pulls that are due at now, and returns when the next one is.
+// expire resumes the pulls that are due at the time now. It returns the time at which the next pull is due.
 func (l *PendingPulls) expire(now int64) int64 {
 	next := int64(math.MaxInt64)
 	for i := range l.shards {

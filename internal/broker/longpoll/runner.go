@@ -9,20 +9,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// runner resumes pulls in order, at most limit at the same time. The queue is a list linked through the pulls, so that add never
-// blocks and allocates nothing but goroutines.
+// runner resumes pulls in the order in which they were added, on at most limit goroutines. Its queue is a list that is
+// linked through the pulls themselves. So add never blocks, and allocates nothing but goroutines.
 type runner struct {
 	limit int
 
 	mu          vsync.Mutex
 	first, last *Pull
-	waiting     int // length of the list
+	waiting     int // the number of pulls in the list
 	running     int
-	closed      bool       // set by wait
-	idle        *sync.Cond // created by wait; signals running == 0
+	closed      bool       // true after wait was called
+	idle        *sync.Cond // created by wait, and signaled when the last goroutine has ended
 }
 
-// add appends p to the list. It returns ErrFull if the list has capacity pulls, and ErrClosed after wait.
+// add appends p to the list. It returns ErrFull if the list already holds capacity pulls, and ErrClosed after wait was
+// called.
 func (r *runner) add(p *Pull, capacity int) error {
 	r.mu.Lock()
 	if r.closed || r.waiting >= capacity {
@@ -73,7 +74,7 @@ func (r *runner) work() {
 	}
 }
 
-// wait returns when all pulls of the list are resumed. add fails from now on.
+// wait blocks until all pulls in the list have been resumed. All later calls of add fail.
 func (r *runner) wait() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

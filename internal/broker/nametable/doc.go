@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package nametable contains a map from names to values for many readers and few writers. It holds topics, groups, and
-// offsets by topic and group.
+// Package nametable provides a map from names to values for many readers and few writers. The broker uses it for
+// topics, for consumer groups, and for the offsets of each pair of topic and group.
 //
-// Reads take no lock and do not allocate. A write copies one of 1024 parts, so filling a table with n names copies about
-// n²/2048 entries: 20,000 names take some milliseconds.
+// Reads take no lock and do not allocate. The table has 1024 parts, and a write copies one of them. So filling a table
+// with n names copies about n²/2048 entries, which takes some milliseconds for 20,000 names.
 //
-// ValidTopic and ValidGroup define which names may be in a table.
+// [ValidTopic] and [ValidGroup] define which names a topic or a group may have.
 package nametable

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package offset stores the progress of consumer groups: the next offset of each group in each queue (committed), how far
-// members have pulled, and pending resets.
+// Package offset stores the progress of consumer groups. For each group and queue, it keeps three offsets:
+//
+//   - The committed offset is the next message that the group has to process.
+//   - The pulled offset says how far the members of the group have read.
+//   - A pending reset is an offset that an administrator has set, and that the consumer has not received yet.
 //
 // RocketMQ: ConsumerOffsetManager, BroadcastOffsetManager, config/consumerOffset.json.
 package offset

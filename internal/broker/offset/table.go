@@ -17,81 +17,99 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// separator separates topic and group in the keys of the file. Some names contain it, see protocol.SplitGroupKey.
+// separator stands between the topic and the group in the keys of the file. Some names contain this character, see
+// protocol.SplitGroupKey.
 const separator = '@'
 
-// Options of a Table. Functions are called at each use.
+// Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
+// change.
 type Options struct {
-	FS     vfs.FS // nil: vfs.OS
-	Path   string // of consumerOffset.json, or lmqConsumerOffset.json; its directory exists
-	Before string // the other of these two files, which is moved to Path if there is none; "": none
-	LMQ    bool   // LMQ topics are enabled: see file
+	FS vfs.FS // the file system; nil means vfs.OS
+	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
+	Path string
+	// Before is the path of the file that was used before enableLmq changed, or "". If there is no file at Path, this
+	// file is moved there.
+	Before string
+	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
 
-	// Sync is called before the file is written and makes all stored messages durable: a saved offset must not be ahead of the
-	// retry of a message that the group failed on. With ASYNC_FLUSH a power failure would lose the message. nil: not needed.
+	// Sync, if set, makes all stored messages durable. It is called before the file is written, because a saved offset
+	// must not pass a failed message whose retry is not on disk yet. With ASYNC_FLUSH, a power failure would otherwise
+	// lose that message.
 	Sync func() error
 
-	// Exists reports whether both a topic and a group exist. Clients get no new progress in others: their request may have been checked just
-	// before the deletion. It is called with locks held and must not block. nil: all exist.
+	// Exists reports whether both a topic and a group exist. If not, a commit of a client adds no entry for them: the
+	// request may have been checked just before the deletion. Exists is called with locks held, and must not block. If
+	// it is nil, all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a group is bound to a parent of lite topics. It is called with locks held and must not block. nil: no group is.
+	// ReadsLite reports whether a group is bound to a parent topic of lite topics. It is called with locks held, and
+	// must not block. If it is nil, no group is bound.
 	ReadsLite func(group string) bool
 
-	// AllowJournal is that of statefile.TableOptions.
+	// AllowJournal is passed on as statefile.TableOptions.AllowJournal.
 	AllowJournal func() error
 
-	// Since returns the end of the log when a topic was created, or 0: see Generation. It must not block. nil: always 0.
+	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. See
+	// Generation for its use. Since must not block. If it is nil, the offset is always 0.
 	Since func(topic string) int64
 
-	FlushInterval func() time.Duration // between writes of the file (flushConsumerOffsetInterval)
-	VersionStep   func() int64         // commits that make a new data version (consumerOffsetUpdateVersionStep)
-	Recorded      func() bool          // changes are recorded, for TakeChanges; nil: never
-	// LogOffset returns the physical offset below which the table contains all state records of the log. It is saved in the file, and
-	// the next start continues there. -1: there are no such records. nil: the same.
+	// FlushInterval returns the time between two writes of the file (flushConsumerOffsetInterval).
+	FlushInterval func() time.Duration
+	// VersionStep returns the number of commits after which the data version advances
+	// (consumerOffsetUpdateVersionStep).
+	VersionStep func() int64
+	// Recorded reports whether the table collects its changes for TakeChanges. If it is nil, the table never does.
+	Recorded func() bool
+	// LogOffset returns the physical offset up to which the table contains all state records of the log. The offset is
+	// saved in the file, and the next start replays the records from there. A result of -1, or a nil function, means
+	// that the log has no such records.
 	LogOffset func() int64
-	Now       func() time.Time // nil: time.Now
+	Now       func() time.Time // returns the current time; nil means time.Now
 }
 
-// Table holds the progress of all groups of a broker. All methods may be called concurrently. They allocate only for new
-// pairs of topic and group.
+// Table holds the offsets of all consumer groups of a broker. All methods may be called concurrently. They allocate
+// only for new pairs of topic and group.
 //
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
-	// entries finds the entries of ordinary topics without a lock. Light queues are too many for that table, and are searched in byTopic.
+	// entries finds the entries of ordinary topics without a lock. There are too many LMQ topics for this kind of
+	// table, so their entries are looked up in byTopic.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	unsavedMarks     map[string]struct{} // keys of deleted that have changed since the last Flush
+	unsavedMarks     map[string]struct{} // the keys of the field deleted that have changed since the last Flush
 	version          protocol.DataVersion
 
 	generations generations
 
-	unrecorded, unsaved, uncounted feed // for TakeChanges, Flush and TakeAdvances
+	// These feeds list the changed entries: unrecorded for TakeChanges, unsaved for Flush, uncounted for TakeAdvances.
+	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
-	commits                        atomic.Int64 // since start
-	pending                        atomic.Int64 // number of pending resets
-	dirty                          atomic.Bool  // the file lacks a change
+	commits                        atomic.Int64 // the number of commits since the table was opened
+	pending                        atomic.Int64 // the number of pending resets
+	dirty                          atomic.Bool  // true if the table has a change that the file lacks
 
-	writing   vsync.Mutex // held while the file is written, which may wait for the slaves; guards the fields below
+	// writing is held while the file is written, which may wait for the slaves. It guards the fields below.
+	writing   vsync.Mutex
 	file      *statefile.Table
-	saving    atomic.Pointer[[]*entry] // taken from unsaved, and not on disk yet
-	savingAt  int64                    // logOffset of the write in progress
-	logOffset int64                    // in the file: see Options.LogOffset
+	saving    atomic.Pointer[[]*entry] // the entries that the write in progress has taken from unsaved
+	savingAt  int64                    // the result of Options.LogOffset for the write in progress
+	logOffset int64                    // the result of Options.LogOffset that the file contains
 }
 
-// Commit sets the next offset of a queue. It may decrease.
+// Commit sets the committed offset of a group in a queue. The new offset may be lower than the old one.
 func (t *Table) Commit(topic, group string, queue int32, offset int64) {
 	for !t.entryFor(topic, group).commit(t, queue, offset, true) {
 	}
 }
 
-// CommitBytes is like Commit, for the request of a client: see Options.Exists. It does not allocate strings.
+// CommitBytes is like Commit, but for the request of a client: it adds no entry for a deleted topic or group (see
+// Options.Exists). It does not allocate strings.
 func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, true) {
@@ -100,7 +118,8 @@ func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// Publish is like CommitBytes, but keeps the Revision. The POP service uses it, so that it can tell the changes of others from its own.
+// Publish is like CommitBytes, but does not change the Revision. The POP service uses it, so that the service can
+// distinguish its own changes from those of others.
 func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
@@ -109,17 +128,18 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// MaxStray is the number of queue ids that a topic does not have and in which a group may still commit offsets. RocketMQ
-// has no limit: a faulty client can fill its memory and its file.
+// MaxStray limits the stray queue ids of a group in a topic. A stray id is one that the topic does not have, but for
+// which the group has committed an offset. RocketMQ has no such limit, so a faulty client can fill its memory and its
+// file.
 const MaxStray = 64
 
-// CommitStray commits an offset for a queue id that the topic does not have; queues is its number of queues. It returns
-// false, and nothing changes, if the group has offsets in MaxStray such ids.
+// CommitStray commits an offset for a queue id that the topic does not have. queues is the topic's number of queues. If
+// the group already has offsets for MaxStray other such ids, CommitStray changes nothing and returns false.
 func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int64) (kept bool) {
 	for {
 		e := t.entryForClient(topic, group)
 		if e == nil {
-			return true // as if it had been committed before the deletion
+			return true // the topic or group was deleted: act as if the commit came before the deletion
 		}
 		if kept, gone := e.commitStray(t, queue, queues, offset); !gone {
 			return kept
@@ -141,10 +161,11 @@ func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, 
 	return kept, gone
 }
 
-// strayLocked returns the number of queue ids with offsets that a topic with this number of queues does not have.
+// strayLocked returns the number of queue ids that have a committed offset, but do not exist in a topic with the given
+// number of queues. It returns 0 without counting if the number cannot have reached MaxStray.
 func (e *entry) strayLocked(queues int32) (n int) {
 	if len(e.queues) < MaxStray {
-		return 0 // at least one more
+		return 0
 	}
 	for i := range e.queues {
 		if q := &e.queues[i]; q.has[committed] && (q.id < 0 || q.id >= queues) {
@@ -154,7 +175,8 @@ func (e *entry) strayLocked(queues int32) (n int) {
 	return n
 }
 
-// commit returns false if the entry was removed from the table.
+// commit sets the committed offset of a queue. It returns false, and changes nothing, if the entry was removed from the
+// table.
 func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -171,7 +193,7 @@ func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 
 func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
 	switch {
-	case q.restarts(): // an offset of the old topic
+	case q.restarts(): // ignore the offset, which belongs to a deleted topic of the same name
 	case !t.put(q, committed, offset):
 	case revises:
 		t.revisedLocked(e)
@@ -180,15 +202,15 @@ func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
 	}
 }
 
-// count counts a commit. Every VersionStep commits create a new version.
+// count counts a commit, and advances the data version after every VersionStep commits.
 func (t *Table) count() {
 	if t.commits.Add(1)%max(t.o.VersionStep(), 1) == 0 {
 		t.advance()
 	}
 }
 
-// Query returns the next offset of a group in a queue: that of a pending reset, or else the committed one. It returns false
-// if there is none or if it is negative.
+// Query returns the offset at which a group continues in a queue. That is the offset of a pending reset, or else the
+// committed offset. Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {
 	return t.find(topic, group).query(queue)
 }
@@ -226,7 +248,8 @@ func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	return nil
 }
 
-// Clone copies the committed offsets of a group in a topic to another group. It reports whether they changed.
+// Clone copies the committed offsets of the group from in a topic to the group to. It reports whether the offsets of
+// the target group changed.
 func (t *Table) Clone(topic, from, to string) (changed bool) {
 	offsets := t.Offsets(topic, from)
 	if offsets == nil {
@@ -246,7 +269,8 @@ func (t *Table) Clone(topic, from, to string) (changed bool) {
 // TopicsOf returns the topics in which a group has committed offsets, sorted.
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// TopicsWithout is like TopicsOf, but leaves out the lite topics of a parent topic, unless parent is "". Their number adds no cost.
+// TopicsWithout is like TopicsOf, but omits the lite topics of a parent topic, unless parent is "". It skips them as a
+// range, so their number does not affect its speed.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	collect := func(from, to string) {
 		for e := range t.walk(&t.byGroup, group, from) {
@@ -280,13 +304,15 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 	return names
 }
 
-// RemoveGroup removes all progress of a group. It reports whether there was any; see Flush.
+// RemoveGroup removes all offsets of a group, and reports whether there were any. The removal is on disk after the next
+// Flush.
 //
-// Members that are still connected create the group again and continue at the offsets in their memory. With hasMembers, topics that
-// were deleted, or deleted and created again, are therefore still read from their start: see TopicCreated.
+// Members that are still connected create the group again, and continue at the offsets in their own memory. If a topic
+// was deleted, these offsets do not fit a re-created topic. So if hasMembers is true, the table remembers that the
+// group must read such topics from their start (see TopicCreated).
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	restarts := map[string][]int32{} // queues by topic
+	restarts := map[string][]int32{} // for each topic, the queues that must be read from their start
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {
 			if queues := e.restarts(); queues != nil {
@@ -313,7 +339,7 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	return removed
 }
 
-// Remove removes the progress of a group in a topic.
+// Remove removes the offsets of a group in a topic.
 func (t *Table) Remove(topic, group string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -322,7 +348,7 @@ func (t *Table) Remove(topic, group string) {
 	}
 }
 
-// removeLocked removes all entries of a topic or of a group. It reports whether there were any.
+// removeLocked removes the given entries from the table. It reports whether there were any.
 func (t *Table) removeLocked(entries ...*entry) bool {
 	if len(entries) == 0 {
 		return false
@@ -351,7 +377,8 @@ func (t *Table) unindexLocked(e *entry) {
 	t.byGroup.remove(e)
 }
 
-// Version returns the version of the table. It changes with every VersionStep commits, and with resets and removals.
+// Version returns the data version of the table. It changes after every VersionStep commits, and with each reset or
+// removal.
 func (t *Table) Version() protocol.DataVersion {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -371,10 +398,11 @@ func (t *Table) touch() {
 	}
 }
 
-// keySize is the length of the longest allowed pair of names. Longer keys are allocated.
+// keySize is the length of the key for the longest allowed topic and group. find builds keys up to this size on the
+// stack.
 const keySize = protocol.MaxRetryTopicLength + 1 + protocol.MaxRetryTopicLength
 
-// find returns the progress of a group in a topic, nil if there is none.
+// find returns the entry with the offsets of a group in a topic, or nil if there is none.
 func (t *Table) find(topic, group string) *entry {
 	if protocol.IsLMQ(topic) {
 		t.mu.RLock()
@@ -385,17 +413,21 @@ func (t *Table) find(topic, group string) *entry {
 	return t.entries.GetBytes(append(append(append(key[:0], topic...), separator), group...))
 }
 
-// entryOf is find for the names in a request. They are not copied, because find does not keep them.
+// entryOf is like find, for names that are byte slices of a request. It does not copy the names, which is safe because
+// find does not keep them.
 func (t *Table) entryOf(topic, group []byte) *entry {
 	return t.find(unsafe.String(unsafe.SliceData(topic), len(topic)), unsafe.String(unsafe.SliceData(group), len(group)))
 }
 
-// entryForClient is like entryFor, but returns nil instead of adding an entry for a deleted topic or group.
+// entryForClient returns the entry of a group in a topic, and adds the entry if necessary. It returns nil instead of
+// adding an entry for a deleted topic or group.
 func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	t.mu.Lock() // RemoveGroup and RemoveTopic follow the deletion. So they find the entry, or it is not added
+	// RemoveGroup and RemoveTopic run after the deletion, and take the same lock. So either they find the new entry, or
+	// the check below sees the deletion.
+	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.exists(string(topic), string(group)) {
 		return nil
@@ -416,7 +448,7 @@ func (t *Table) entryFor(topic, group string) *entry {
 	return t.addLocked(topic, group)
 }
 
-// lock returns the locked entry of a group in a topic, which it adds if necessary.
+// lock returns the entry of a group in a topic with its mutex locked. It adds the entry if necessary.
 func (t *Table) lock(topic, group string) *entry {
 	for {
 		e := t.entryFor(topic, group)
@@ -428,14 +460,15 @@ func (t *Table) lock(topic, group string) *entry {
 	}
 }
 
-// addLocked returns the entry of a group in a topic, which it adds if necessary. It copies the names.
+// addLocked returns the entry of a group in a topic, and adds the entry if necessary. A new entry keeps copies of the
+// names.
 func (t *Table) addLocked(topic, group string) *entry {
 	if e := t.byTopic.get(topic, group); e != nil {
 		return e
 	}
 	e := &entry{topic: strings.Clone(topic)}
 	if other := t.byGroup.next(group, ""); other != nil && other.group == group {
-		e.group = other.group // the entries of a group share its name
+		e.group = other.group // all entries of a group share one copy of the name
 	} else {
 		e.group = strings.Clone(group)
 	}

@@ -11,18 +11,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// batchOverhead is the number of bytes that the records of a batch may have in addition to the maximum message size (RocketMQ:
-// MessageExtEncoder).
+// batchOverhead is the number of bytes that the records of a batch may have in addition to the maximum message size
+// (RocketMQ: MessageExtEncoder).
 const batchOverhead = 64 << 10
 
 var errBatchTooLarge = errors.New("batch is too large")
 
-// prepareBatch checks a batch. As in RocketMQ, the broker adds no properties of its own to the messages (but see shareProperties), and ignores
-// delay levels and transaction flags in them. For a batch that is too large or empty, the response code is that of the exception
-// in RocketMQ's broker.
+// prepareBatch checks a batch. As in RocketMQ, the broker ignores delay levels and transaction flags in the single
+// messages, and adds no properties of its own to them (shareProperties has the exceptions). A batch that is too large
+// or empty gets the response code that RocketMQ's broker returns after an exception.
 //
-// In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, an inner batch. Clients of consumers
-// split it. A deduplication window compares and drops single messages, and so does compaction. Then each gets its own record.
+// In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, called an inner batch. The
+// consumer's client splits that record. Deduplication and compaction need single messages, so in topics that use them
+// each message gets its own record.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p, m := &s.sent, &s.message
 	if len(t.TopicName) > protocol.MaxTopicLength {
@@ -67,7 +68,7 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	return nil
 }
 
-// recordOverhead is the largest size of a record without topic, body and properties, bytes.
+// recordOverhead is the largest size, in bytes, of a record without its topic, body and properties.
 const recordOverhead = 91 + 1 + 2*12
 
 // checkItems returns an error if a batch is malformed, or if its records would have more than limit bytes.

@@ -3,7 +3,8 @@
 
 package produce
 
-// Sends to topics with a deduplication window.
+// This file handles sends to topics with a deduplication window. A duplicate is not stored. Its sender gets the id and
+// the position of the original, which is the first message that had the same identity.
 
 import (
 	"errors"
@@ -15,10 +16,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// duplicateWait is how long a send waits for its window to be loaded, or for the first message to be committed. Clients give up after 3 s.
+// duplicateWait is how long a send waits for the deduplication window to be loaded, or for the original message to be
+// committed. It is less than the 3 s after which clients give up.
 const duplicateWait = 2 * time.Second
 
-// appendOnce is the end of Start for a topic with a window. It appends only the messages that are no duplicates.
+// appendOnce is the last step of Start for a topic with a deduplication window. It appends only the messages that are
+// not duplicates.
 func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	once := &s.once
 	once.Read(s.topic, &s.message, s.req.Properties)
@@ -56,15 +59,15 @@ func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Re
 	}
 }
 
-// duplicates holds what the answer to a send with duplicates needs.
+// duplicates holds the data for the response to a send that contains duplicates.
 type duplicates struct {
 	places []dedup.Place
-	status store.Status // of the first messages
+	status store.Status // the status with which the original messages were stored
 	topic  string
-	only   bool // nothing is appended
+	only   bool // true if all messages are duplicates, so that nothing is appended
 }
 
-// answer replaces the ids and offsets in the result of a stored send by those of the first messages.
+// answer changes the result of a stored send, so that each duplicate has the id and the offset of its original.
 func (d *duplicates) answer(p *Pending, a *store.Appended, r *Result) {
 	if a.Status == store.OK {
 		r.Code, r.Remark = p.sender.outcome(&store.Appended{Status: d.status})

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package produce stores what clients send: messages, batches, replies, send-backs, ends of transactions and recalls (RocketMQ:
-// SendMessageProcessor, EndTransactionProcessor, RecallMessageProcessor).
+// Package produce stores what clients send: messages, batches, replies, send-backs (messages that a consumer wants to
+// retry), commits and rollbacks of transactions, and recalls of timed messages.
 //
-// It takes typed requests and returns typed results, and knows no transport. The caller has checked the client at the router's gate.
-// Codes and remarks are those of package protocol.
+// The package takes typed requests and returns typed results, and knows no transport. The caller has already checked
+// the client's rights. Response codes and remarks are those of package protocol.
 //
-// A send is checked, redirected to the topic in which it waits if it is delayed, timed or half, and appended. No goroutine has to
-// wait for the store: see Sender.Start. Sender.Send is the form that blocks.
+// A send is first checked. A delayed message, a timed message or the half message of a transaction is then redirected
+// to the system topic in which it waits. Finally the message is appended to the log. With Sender.Start, no goroutine
+// has to wait for the store. Sender.Send is the blocking form.
 //
 // Not supported: static topics.
+//
+// RocketMQ: SendMessageProcessor, EndTransactionProcessor, RecallMessageProcessor.
 package produce

@@ -12,26 +12,27 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Pending is a send that waits for the store. It holds only what the result needs: there is one for each send in flight, and it is
-// usually not in the cache of the processor that answers. Callers make it a part of their store.Waiter, and may reuse it.
+// Pending is a send that waits for the store. It holds only what the result needs, because there is one Pending for
+// each send in flight, and it is usually not in the CPU cache when the response is built. Callers embed it in their
+// store.Waiter, and may reuse it.
 type Pending struct {
 	sender *Sender
 	cfg    *Settings
 	began  time.Time
 
-	topic         string // in which the message is stored
-	storedQueueID int32  // likewise
-	queueID       int32  // for the client
+	topic         string // the topic in which the message is stored
+	storedQueueID int32  // the queue in which the message is stored
+	queueID       int32  // the queue that the response names; it differs for a redirected message
 	messageType   stats.MessageType
 	innerBatch    bool
 	oneway        bool
-	many          bool        // stored together with at least manyAnswers messages
-	uniqueID      []byte      // see sending
-	handle        []byte      // likewise
-	duplicates    *duplicates // nil: the send has none
+	many          bool        // true if at least manyAnswers messages were stored together
+	uniqueID      []byte      // a copy of sending.uniqueID
+	handle        []byte      // a copy of sending.handle
+	duplicates    *duplicates // nil unless the send contains duplicates
 }
 
-// set makes p wait for the message of s. It keeps no reference to s.
+// set copies from s what the result of the send needs. It keeps no reference to s.
 func (p *Pending) set(s *sending) {
 	p.sender, p.cfg, p.began, p.oneway = s.sender, s.cfg, s.req.Arrived, s.req.Oneway
 	p.topic, p.storedQueueID, p.queueID = s.message.Topic, s.message.QueueID, s.queueID
@@ -39,8 +40,8 @@ func (p *Pending) set(s *sending) {
 	p.uniqueID, p.handle = append(p.uniqueID[:0], s.uniqueID...), append(p.handle[:0], s.handle...)
 }
 
-// Finish counts the message and sets r to the result of the send. It reuses the memory of r.Header.MessageID. r is valid until p is
-// used again.
+// Finish adds the message to the statistics, and sets r to the result of the send. It reuses the memory of
+// r.Header.MessageID. r is valid until p is used again.
 func (p *Pending) Finish(a *store.Appended, r *Result) {
 	h, stored := p.sender, a.Status.Stored()
 	h.inFlight.Add(-1)
@@ -66,12 +67,13 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 }
 
-// Many reports whether so many messages were stored together that other goroutines should write their answers. It is valid after Finish.
+// Many reports whether so many messages were stored together that the caller should let other goroutines write the
+// responses. The result is valid after Finish.
 func (p *Pending) Many() bool { return p.many }
 
-// Send is Start for a caller that waits: it returns when the message is stored or refused. A refusal is returned as *protocol.Error, with
-// the result if there is any: see Header.MaybeStored. If ctx ends first, the message may be stored nevertheless.
-// req.Inline must not be set.
+// Send is like Start, but blocks until the message is stored or refused. A refusal is returned as a *protocol.Error,
+// together with the result if there is one; its Header.MaybeStored says whether the message may be stored anyway. If
+// ctx ends first, the message may still be stored. req.Inline must not be set.
 func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {
 	w := &waiter{done: make(chan struct{})}
 	r, err := h.Start(req, &w.pending, w)
@@ -92,7 +94,7 @@ func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {
 	return r, nil
 }
 
-// waiter is the store.Waiter of Send.
+// waiter is the store.Waiter with which Send waits for the store.
 type waiter struct {
 	pending Pending
 	result  Result

@@ -20,24 +20,28 @@ type Request struct {
 	protocol.SendRequest
 	Origin
 	Body   []byte
-	Oneway bool // the client wants no answer, so the result has no ids
-	// MayWait allows a large message to wait for room in the log also with Inline, because that delays only its own connection.
+	Oneway bool // the client wants no response, so the result has no message ids
+	// MayWait allows a large message to wait for room in the log even if Inline is set. The caller sets it if the wait
+	// delays only the sender's own connection.
 	MayWait bool
 }
 
-// Result is the answer to a send. Unless Header.Refused is set the message is stored, also if Code is not protocol.Success: then the
-// disk or a slave has not confirmed it.
+// Result is the response to a send. The message is stored unless Header.Refused is set. If the message is stored but
+// Code is not protocol.Success, the disk or a slave has not confirmed the message.
 type Result struct {
 	Code   int32
 	Remark string
 	Header protocol.SendResponse
 }
 
-// Start checks a message or a batch and appends it. It waits only for room for a large message, and keeps nothing of req.
+// Start checks a message or a batch, and appends it to the log. It does not wait for the append to be written, but a
+// large message may wait for room in the log. Start keeps no reference to req.
 //
-// If Start returns nil and nil, the store notifies w, possibly before Start returns, and w.Appended must call p.Finish for the result.
-// Otherwise nothing is stored and w is never called: there is a result if the request is at fault, and an error if the broker accepts
-// no messages now.
+// If both results are nil, the store calls w later, possibly before Start returns. w.Appended must then call p.Finish
+// to get the result.
+//
+// Otherwise nothing is stored, and w is never called. refused is set if the request is at fault, and err is set if the
+// broker accepts no messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if req.Inline && h.mustNotRunInline(&req.SendRequest) {
 		return nil, ErrWouldBlock
@@ -62,7 +66,7 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	if !req.Inline { // otherwise the connection commits after its last request
+	if !req.Inline { // for inline requests, the connection commits once after its last request
 		h.d.Store.Commit()
 	}
 	return nil, nil
@@ -81,7 +85,7 @@ func hasPrefix(b []byte, prefix string) bool {
 	return len(b) >= len(prefix) && string(b[:len(prefix)]) == prefix
 }
 
-// prepare checks the request and sets the message to store.
+// prepare checks the request, and builds the message to store in s.message.
 func (h *Sender) prepare(s *sending) error {
 	t, err := h.check(s)
 	if err != nil {
@@ -115,8 +119,8 @@ func (h *Sender) prepare(s *sending) error {
 	return s.writeProperties()
 }
 
-// check returns the topic of a request, or an error if the send is not allowed. It makes the same checks as RocketMQ's msgCheck, in
-// the same order.
+// check returns the topic of a request, or an error if the send is not allowed. It makes the same checks as RocketMQ's
+// msgCheck, in the same order.
 func (h *Sender) check(s *sending) (*topic.Config, error) {
 	req, identity := &s.req.SendRequest, s.cfg
 	if identity.Accept > 0 && h.d.Timers.Now().UnixMilli() < identity.Accept {
@@ -136,13 +140,15 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// RocketMQ accepts sends to rmq_sys_wheel_timer. One without TIMER_OUT_MS stops the delivery of all its timed messages. Slaves would
-	// take a rolled back message in StateTopic for a change of the master's tables.
+	// Unlike RocketMQ, refuse sends to rmq_sys_wheel_timer: there, one message without TIMER_OUT_MS stops the delivery
+	// of all timed messages. Also refuse sends to StateTopic, because slaves would mistake a rolled-back message in
+	// that topic for a change of the master's tables.
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
 	if t == nil {
-		// The name alone is no reason to refuse: when an asynchronous send fails, Java clients send the same request to another broker.
+		// Check the broker name only if the topic is missing. A wrong name alone is no reason to refuse: when an
+		// asynchronous send fails, Java clients send the unchanged request to another broker.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}
@@ -160,7 +166,7 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 	return t, nil
 }
 
-// create creates the topic of a first send.
+// create auto-creates the topic of a send that names an unknown topic.
 func (h *Sender) create(req *protocol.SendRequest, addr string) (*topic.Config, error) {
 	name := string(req.Topic)
 	retry := protocol.IsRetryTopic(name)

@@ -21,16 +21,17 @@ import (
 // firstRetryLevel is the delay level of the first retry. The level of each further retry is one higher.
 const firstRetryLevel = 3
 
-// SendBackRequest is a message that a consumer has failed to process.
+// SendBackRequest asks the broker to deliver a message again, because a consumer has failed to process it.
 type SendBackRequest struct {
 	protocol.SendBackRequest
-	Version int32 // of the client
+	Version int32 // the protocol version of the client
 	Client  group.Asker
 }
 
-// SendBack stores a copy of a message, which goes through the queue of a delay level to the group's retry topic, or to the group's
-// dead-letter topic after too many attempts. If taken is true, reply gets the result. Otherwise reply is not used, and the result is err.
-// SendBack may block.
+// SendBack stores a copy of a message for a retry. The copy waits in the queue of a delay level, and then goes to the
+// group's retry topic. After too many attempts, the copy goes to the group's dead-letter topic instead.
+//
+// If taken is true, reply gets the result. Otherwise reply is not used, and err is the result. SendBack may block.
 func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken bool, err error) {
 	if err := h.admit(); err != nil {
 		return false, err
@@ -58,7 +59,8 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	if err != nil {
 		return false, err
 	}
-	// A draining broker refuses retries, which the client then sends to another broker. A dead letter has no other way.
+	// A broker that is being drained refuses retries, and the client then sends them to another broker. It still
+	// accepts dead letters, because the client has no other way to store them.
 	if !protocol.CanWrite(identity.Perm) && !protocol.IsDeadLetterTopic(to.Topic) {
 		return false, sendForbidden(identity)
 	}
@@ -83,11 +85,12 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	return true, nil
 }
 
-// deadLetterExists is how long duplicate send-backs of a dead letter are detected.
+// deadLetterExists is how long a repeated send-back of a dead letter is recognized as a duplicate.
 const deadLetterExists = 10 * time.Minute
 
-// copyExists returns how long the copy waits for its delay at least. It may be due a millisecond earlier than the level says,
-// because store times are cut to milliseconds.
+// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is the shortest time
+// for which the copy waits for its delay. The copy may be due one millisecond earlier than its level says, because
+// store times are truncated to milliseconds.
 func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists
@@ -95,11 +98,11 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }
 
-// answer returns the answer when the copy m is stored, or not. After a failure the client sends the message to the retry
-// topic itself.
+// answer returns the response to a send-back after the append of the copy m has ended. After a failure, the client
+// sends the message to the retry topic itself.
 //
-// A missing slave is not a failure. It may be missing for hours, a second copy would lack it, too, and so the copies would double with
-// every attempt.
+// A missing slave does not count as a failure. The slave may be missing for hours, so the client's own copy would fail
+// in the same way, and the number of copies would double with every attempt.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)
@@ -113,8 +116,8 @@ func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark
 	return protocol.SystemError, remark
 }
 
-// RetryTopic returns the retry topic of a group, and creates it if necessary. It waits until the topic is on disk: after a
-// crash, messages of an unknown topic are lost.
+// RetryTopic returns the retry topic of a group, and creates it if necessary. It waits until the topic is on disk,
+// because recovery after a crash ignores the messages of unknown topics.
 func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 	t := h.d.Topics.GetBytes([]byte(protocol.RetryTopic(g.GroupName)))
 	if t == nil {
@@ -129,8 +132,9 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 	return t, h.d.Topics.WaitDurable(t)
 }
 
-// target returns where the copy of a message goes: to the retry topic after a delay, or to the dead-letter topic after too
-// many attempts or if the client asks for that. since is topic.Config.Since of that topic.
+// target returns where the copy of a message goes. That is the retry topic, after a delay. It is the dead-letter topic
+// if the message has used up its retries, or if the client asks for that. since is the topic.Config.Since of the chosen
+// topic.
 func (h *Sender) target(req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32) (to redelivery.Target, since int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
 	limit := g.RetryMaxTimes

@@ -12,8 +12,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// redirect determines where a message is stored that was sent to t: in t, in the dead-letter topic, or in the queue of a delay level.
-// It returns an error if the message is not allowed. The order of the checks is that of RocketMQ.
+// redirect determines where a message that was sent to t is stored: in t, in the dead-letter topic, or in a system
+// topic in which the message waits. It returns an error if the message is not allowed. The checks have the same order
+// as in RocketMQ.
 func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	p := &s.sent
 	if t.IsRetry() {
@@ -57,7 +58,7 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		return nil // not delivered, and therefore not delayed
+		return nil // such a message is never delivered, so it needs no delay
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
 	if s.level > 0 || s.dead || !p.timed() {
@@ -66,9 +67,11 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	return h.schedule(s)
 }
 
-// deadLetterTopic returns the topic for a message that was sent to a retry topic, but must not be retried. There are two cases: it
-// was consumed too often, or members of the group hold locks on queues because they consume in order. These retry locally and send back only
-// messages that they have given up. It returns nil if the message is to be retried.
+// deadLetterTopic decides whether a message that was sent to a retry topic is a dead letter. If so, it returns the
+// dead-letter topic of the group, otherwise nil.
+//
+// A message is a dead letter in two cases. Either it has used up its retries, or the members of the group hold queue
+// locks. Such members consume in order: they retry locally, and send back only the messages that they have given up.
 func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	name := protocol.GroupOfRetryTopic(s.message.Topic)
 	g := h.d.Groups.Find(name)
@@ -89,12 +92,14 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	return h.d.Topics.EnsureDLQ(name)
 }
 
-// errNoMessageBody has the response code of the exception in RocketMQ's broker.
+// errNoMessageBody refuses an empty message. It has the response code that RocketMQ's broker returns after an exception
+// in this case.
 var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the message has no body"}
 
 var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
 
-// isTombstone reports whether a message without a body is for a compacted topic, or is the retry of such a message.
+// isTombstone reports whether a message without a body is a tombstone, which deletes its key from a compacted topic.
+// The retry of a tombstone is a tombstone, too.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
@@ -103,7 +108,7 @@ func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	return t != nil && t.CleanupPolicy == topic.Compaction
 }
 
-// deadLettered counts a message that is stored in the dead-letter topic of a group.
+// deadLettered adds a message that is stored in the dead-letter topic of a group to the metrics and statistics.
 func (h *Sender) deadLettered(group, topic string) {
 	h.d.DeadLetter()
 	h.d.Stats.Dead(group, topic)
@@ -121,8 +126,9 @@ func (h *Sender) checkLimits(s *sending) error {
 	return nil
 }
 
-// checkLMQs returns an error if a message for LMQs has an invalid list of them, or if its body and properties together exceed the
-// maximum message size. The list cannot be checked later, when the message is stored or waits for its delay.
+// checkLMQs checks a message that names light message queues (LMQs). It returns an error if the list of queues is
+// invalid, or if body and properties together exceed the maximum message size. The list must be checked now, because
+// that is no longer possible when the message is stored or waits for its delay.
 func (h *Sender) checkLMQs(s *sending) error {
 	m := &s.message
 	err := store.CheckLMQs(m.Topic, s.sent.lmqs)

@@ -21,16 +21,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Settings are the settings of the broker that concern new messages. See the broker's Config for their keys.
+// Settings holds the broker's settings that concern new messages. The broker's Config documents their keys.
 type Settings struct {
 	Cluster, Broker, IP string
-	Perm                int32 // of the broker
+	Perm                int32 // the permission bits of the broker
 	RegionID            string
 	TraceOn             bool
-	Accept              int64 // ms since 1970; earlier sends are refused
+	Accept              int64 // sends are refused before this time, in Unix milliseconds
 
-	Capacity  int           // appends that may wait for the store
-	BusyAfter time.Duration // messages are refused while an append takes longer
+	Capacity  int           // the most appends that may wait for the store
+	BusyAfter time.Duration // sends are refused while a write to the log has taken longer than this
 
 	RejectTransactions bool
 	MaxTransactions    int
@@ -40,28 +40,29 @@ type Settings struct {
 	Store *store.Config
 }
 
-// TimerSettings are the settings of timed messages.
+// TimerSettings holds the settings for timed messages.
 type TimerSettings struct {
 	Enable       bool
 	MaxDelay     time.Duration
-	Precision    int64 // length of a slot, ms
-	Recall       bool  // clients may cancel timed messages
-	RecallAlways bool  // also while Perm forbids sends
+	Precision    int64 // the length of a slot of the timer wheel, in milliseconds
+	Recall       bool  // clients may recall (cancel) timed messages
+	RecallAlways bool  // recalls are allowed even while the broker's permission forbids sends
 }
 
-// Role is what a Sender knows about the role of its broker. No method blocks.
+// Role tells a Sender whether its broker is the master and accepts messages. No method blocks.
 type Role interface {
 	// Refusal returns why the broker accepts no messages, or nil if it accepts them.
 	Refusal() *protocol.Error
-	// IsMaster reports whether the broker is the master. A master, too, can have a Refusal.
+	// IsMaster reports whether the broker is the master. Refusal can return an error even for a master.
 	IsMaster() bool
-	// Deposed reports whether an append failed with err because the broker lost its role. The new master may have the message.
+	// Deposed reports whether an append failed with err because the broker lost the master role. The new master may
+	// have the message.
 	Deposed(err error) bool
 }
 
-// Deps holds the dependencies of a Sender. All are required.
+// Deps holds the dependencies of a Sender. All fields are required.
 type Deps struct {
-	Settings     func() *Settings // the current ones, which are never modified
+	Settings     func() *Settings // returns the current settings, which are never modified
 	Role         Role
 	Topics       *topic.Table
 	Groups       *group.Table
@@ -72,7 +73,7 @@ type Deps struct {
 	Timers       *timer.Scheduler
 	Transactions *transaction.Manager
 	Windows      *dedup.Windows
-	StoreHost    netip.AddrPort // address of this broker for clients; part of message ids
+	StoreHost    netip.AddrPort // the address that clients are told; it is also part of message ids
 	Stats        *stats.Set
 	DeadLetter   func() // called for each message that goes to a dead-letter topic
 }
@@ -81,7 +82,7 @@ type Deps struct {
 type Sender struct {
 	d        Deps
 	sentBack redelivery.Requests
-	inFlight atomic.Int64 // appends without an outcome
+	inFlight atomic.Int64 // the number of appends that the store has not answered yet
 }
 
 // New returns a Sender. It has no goroutines and does not have to be closed.
@@ -90,26 +91,27 @@ func New(d Deps) *Sender { return &Sender{d: d} }
 // InFlight returns the number of appends that wait for the store.
 func (h *Sender) InFlight() int64 { return h.inFlight.Load() }
 
-// Origin is where and when a request has arrived.
+// Origin describes from which client a request has arrived, and when.
 type Origin struct {
-	Addr    netip.AddrPort // of the client; the born host of its messages
-	Version int32          // of the client, see protocol.CurrentVersion
+	Addr    netip.AddrPort // the address of the client, which becomes the born host of its messages
+	Version int32          // the protocol version of the client, see protocol.CurrentVersion
 	Arrived time.Time
-	// Inline means that the calling goroutine must not block: it gets ErrWouldBlock instead. It also has to call Store.Commit, which
-	// it can do once for many requests.
+	// Inline means that the calling goroutine must not block. A request that would block fails with ErrWouldBlock. The
+	// caller must also call Store.Commit itself, which it can do once for many requests.
 	Inline bool
 }
 
-// ErrWouldBlock is returned for a request with Origin.Inline that has to wait for the disk. Nothing was done: repeat the request
-// without Inline.
+// ErrWouldBlock is returned for a request with Origin.Inline that would have to wait for the disk. Nothing was changed,
+// and the caller should repeat the request without Inline.
 var ErrWouldBlock = errors.New("the request would block")
 
-// manyAnswers is the number of messages stored together from which on the event loops write the answers. Fewer answers are written
-// at once by the goroutine that stored the messages, which is faster.
+// manyAnswers decides who writes the responses to messages that were stored together. From this number of messages on,
+// the event loops write them. Below it, the goroutine that stored the messages writes them itself, which is faster.
 const manyAnswers = 24
 
-// admit returns an error if this broker is not the master, and while the store cannot keep up: too many sends wait for it, or a write
-// takes too long (RocketMQ: send thread pool queue full, page cache busy).
+// admit returns an error if this broker accepts no messages now. That is the case if the broker is not the master, or
+// if the store cannot keep up: too many sends wait for it, or a write takes too long. RocketMQ reports the last two
+// cases as a full send thread pool queue and a busy page cache.
 func (h *Sender) admit() error {
 	if refusal := h.d.Role.Refusal(); refusal != nil {
 		return refusal

@@ -17,26 +17,27 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// sending is the state of one message or batch while its handler runs. It is reused, so that a usual send allocates nothing.
+// sending is the state of one message or batch while its handler runs. The values are pooled, so that a usual send
+// allocates nothing.
 type sending struct {
 	sender *Sender
 	cfg    *Settings
 
-	req     Request        // aliases the request
-	topic   *topic.Config  // to which the message was sent
-	sent    sentProperties // likewise
-	level   int            // delay level, 0: none
-	half    bool           // half message of a transaction
-	dead    bool           // goes to a dead-letter topic
-	due     int64          // ms; 0: not a timed message
-	queueID int32          // from the request, or chosen by the broker
+	req     Request        // its byte slices point into the buffer of the request
+	topic   *topic.Config  // the topic to which the client sent the message
+	sent    sentProperties // the properties that the client sent
+	level   int            // the delay level, or 0 for no delay
+	half    bool           // true for the half message of a transaction
+	dead    bool           // true if the message goes to a dead-letter topic
+	due     int64          // the delivery time of a timed message in Unix milliseconds, otherwise 0
+	queueID int32          // the queue that the client requested, or that the broker chose
 	message store.Message
 
-	all        message.PropertyMap // properties to store; aliases the request
-	properties []byte              // all, encoded
-	uniqueID   []byte              // UNIQ_KEY, sent back as the transaction id
-	handle     []byte              // to recall a timed message
-	once       dedup.Send          // in a topic with a deduplication window
+	all        message.PropertyMap // the properties to store; they point into the buffer of the request
+	properties []byte              // the encoded form of the field all
+	uniqueID   []byte              // the property UNIQ_KEY, which the response returns as the transaction id
+	handle     []byte              // the handle with which the client can recall a timed message
+	once       dedup.Send          // used only if the topic has a deduplication window
 }
 
 var sendings = sync.Pool{New: func() any { return new(sending) }}
@@ -52,11 +53,12 @@ func newSending(h *Sender, req *Request) *sending {
 func (s *sending) done() {
 	s.req, s.message, s.topic = Request{}, store.Message{}, nil
 	s.all.Reset()
-	s.sent = sentProperties{} // releases the memory of large requests
+	s.sent = sentProperties{} // lets the garbage collector free a large request
 	sendings.Put(s)
 }
 
-// messageType returns the type for metrics. As in RocketMQ, a message with a sharding key is a FIFO message.
+// messageType returns the type under which metrics count the message. As in RocketMQ, a message with a sharding key is
+// a FIFO message.
 func (s *sending) messageType() stats.MessageType {
 	switch {
 	case s.half:
@@ -69,8 +71,9 @@ func (s *sending) messageType() stats.MessageType {
 	return stats.Normal
 }
 
-// writeProperties encodes the properties to store: those of the client that are well-formed, and those that the broker adds, in the
-// order of a Java broker. It also moves delayed, timed and half messages to the topics in which they wait.
+// writeProperties encodes the properties to store. These are the client's well-formed properties and the properties
+// that the broker adds, in the same order as in a Java broker. It also moves delayed, timed and half messages to the
+// system topics in which they wait.
 func (s *sending) writeProperties() error {
 	all := &s.all
 	s.uniqueID = append(s.uniqueID[:0], s.sent.unique...)
@@ -105,12 +108,14 @@ func (s *sending) writeProperties() error {
 	s.message.Properties = s.properties
 	limit := s.cfg.Store.PropertyLimit()
 	if s.half && s.sent.lmqs != nil && s.cfg.Store.LMQ.Enable {
-		limit -= store.LMQOffsetsSize(s.sent.lmqs) // the commit must not fail
+		// Leave room for the LMQ offsets that the commit adds, because the commit must not fail.
+		limit -= store.LMQOffsetsSize(s.sent.lmqs)
 	}
 	if len(s.properties) <= limit {
 		return nil
 	}
-	// A client that sends a message to a retry topic received it from a broker, so it must be accepted again.
+	// The properties are too large. But a message for a retry topic came from a broker earlier, so it must be accepted
+	// again. Try to make its properties fit.
 	s.message.Copy = protocol.IsRetryTopic(topic) || s.dead
 	if !s.message.Copy || s.due > 0 || redelivery.Fit(&s.message, limit) != nil {
 		return s.sender.illegal(s.cfg)
@@ -118,7 +123,8 @@ func (s *sending) writeProperties() error {
 	return nil
 }
 
-// refuse returns the answer to a request that fails before the append. As in RocketMQ it has the region and the trace switch.
+// refuse returns the response to a request that fails before the append. As in RocketMQ, the response contains the
+// region and the trace setting.
 func (s *sending) refuse(err error) *Result {
 	e := errorAnswer(err)
 	return &Result{Code: e.Code, Remark: e.Remark, Header: protocol.SendResponse{

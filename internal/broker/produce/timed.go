@@ -11,12 +11,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// timed reports whether a message is to be delivered at a certain time. A message that was copied from a delivered one is not.
+// timed reports whether a message asks for delivery at a certain time. It returns false for a copy of a timed message
+// that was already delivered.
 func (p *sentProperties) timed() bool {
 	return !p.wasTimed && (p.delaySec != nil || p.delayMs != nil || p.deliverMs != nil)
 }
 
-// deliverAt returns the requested delivery time in ms. A delay in seconds overrides one in milliseconds, and that a time.
+// deliverAt returns the requested delivery time in Unix milliseconds. A delay in seconds takes precedence over a delay
+// in milliseconds, which takes precedence over an absolute time.
 func (p *sentProperties) deliverAt(now int64) (int64, error) {
 	text, unit := p.deliverMs, int64(0)
 	switch {
@@ -29,12 +31,12 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 	if err != nil || unit == 0 {
 		return n, err
 	}
-	const longest = 1 << 50 // ms; avoids an overflow
+	const longest = 1 << 50 // the longest delay in milliseconds, so that the sum cannot overflow
 	return now + max(min(n, longest/unit), -longest/unit)*unit, nil
 }
 
-// schedule sets the delivery time of a timed message. If it is past, the message is stored in its topic at once. The checks and
-// responses are those of RocketMQ (HookUtils.handleScheduleMessage).
+// schedule sets the delivery time of a timed message. If that time has passed, the message is stored in its topic at
+// once. The checks and responses are those of RocketMQ (HookUtils.handleScheduleMessage).
 func (h *Sender) schedule(s *sending) error {
 	c := &s.cfg.Timer
 	if !c.Enable {
@@ -56,10 +58,11 @@ func illegalTime(c *TimerSettings) error {
 		"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the delivery time in the recall handle of a message with a TIMER_OUT_MS. It belongs to the same slot.
+// RecallTime returns the delivery time to put into the recall handle of a message whose property TIMER_OUT_MS is slot.
+// A recall with this time finds the same slot of the timer wheel.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
-// writeTimed moves a timed message to rmq_sys_wheel_timer.
+// writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.
 func (s *sending) writeTimed() {
 	all, m := &s.all, &s.message
 	slot := timer.SlotOf(s.due, s.cfg.Timer.Precision)

@@ -20,10 +20,11 @@ import (
 
 var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrNoHalf)}
 
-// End commits or rolls back a transaction, or notes that its producer does not know the outcome yet. If taken is true, reply gets the result.
-// Otherwise reply is not used, and the result is err.
+// End commits or rolls back a transaction, or records that its producer does not know the outcome yet. If taken is
+// true, reply gets the result. Otherwise reply is not used, and err is the result.
 //
-// The decision is final when the result is success: the message and the op message, which ends the transaction, are appended together.
+// After a successful result, the decision is final. The committed message is appended together with the op message,
+// which is the record that marks the transaction as ended.
 func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if !h.d.Role.IsMaster() {
 		return false, &protocol.Error{Code: protocol.SlaveNotAvailable, Remark: "Transaction message is not supported by a slave"}
@@ -42,13 +43,15 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// A request waits for the move of its half message, because most producers do not read the response, and so would not repeat it.
+// The broker sometimes moves a half message to another position in the log. End then checks every movePoll whether the
+// move has finished, for at most moveWait. It does not refuse the request, because most producers do not read the
+// response, and so would not repeat the request.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second
 )
 
-// endAt is End for the half message at a physical offset.
+// endAt does the work of End for the half message at the physical offset at.
 func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if from.Inline && !h.d.Store.RecordInMemory(at) {
 		return false, ErrWouldBlock
@@ -77,7 +80,8 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 		return false, err
 	}
 	if taken, err = e.begin(&half, decision); err != nil {
-		// A Java broker has checked the transaction while the producer was still executing it. The producer knows only the first position.
+		// A Java broker may have checked the transaction while the producer was still executing it, and stored a copy
+		// of the half message. The producer knows only the position of the original, so end the copy.
 		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
 			ofCopy := *req
 			ofCopy.TranStateTableOffset, ofCopy.CommitLogOffset = queueOffset, physicalOffset
@@ -87,8 +91,8 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 	return taken, err
 }
 
-// late reports whether a message sets the time of its first check, and that time is over. The producer must then wait for the check, as
-// in RocketMQ.
+// late reports whether a half message sets the time of its first transaction check, and that time has passed. As in
+// RocketMQ, the producer must then wait for the check, and cannot end the transaction on its own.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok && now.UnixMilli()-half.Record.BornTimestamp > max(immunity, h.d.Settings().TransactionTimeout).Milliseconds()
@@ -98,7 +102,8 @@ func rejectTransaction(c *Settings) *protocol.Error {
 	return protocol.Errorf(protocol.NoPermission, "the broker[%s] sending transaction message is forbidden", c.IP)
 }
 
-// writeHalf moves a half message to RMQ_SYS_TRANS_HALF_TOPIC. It returns which properties are not stored.
+// writeHalf moves a half message to RMQ_SYS_TRANS_HALF_TOPIC. It returns a function that reports which properties must
+// not be stored.
 func (s *sending) writeHalf() (drop func(name []byte) bool) {
 	m, all := &s.message, &s.all
 	all.PutText(message.PropTransactionID, string(s.uniqueID))
@@ -108,8 +113,9 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 	return notStoredHalf
 }
 
-// notStoredHalf is notStored for half messages. They are not delayed: a Java broker loses those with a delay level. The other properties
-// mark copies that a Java broker has stored. At the next start, a copy replaces the half message with the same id.
+// notStoredHalf reports whether a property of a half message is dropped. The delay level is dropped, because a Java
+// broker loses half messages that have one. The other two properties mark a copy that a Java broker has stored. At the
+// next start, such a copy would replace the half message with the same id.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -118,34 +124,34 @@ func notStoredHalf(name []byte) bool {
 	return notStoredDelayed(name)
 }
 
-// ending is the end of one transaction, from the request to the response. Like a sending it is the store.Waiter of the append and is
-// reused.
+// ending is the state of one commit or rollback, from the request to the response. It is the store.Waiter of the
+// append. The values are pooled.
 type ending struct {
 	store.Patient
 	handler *Sender
 	reply   redelivery.Reply
 	inline  bool
 	many    bool
-	users   atomic.Int32 // the handler, and the store until Flush
+	users   atomic.Int32 // a reference count: one for the handler, and one for the store until it calls Flush
 
-	memory     []byte // of record
+	memory     []byte // the buffer into which the field record points
 	record     message.Record
 	properties []byte
 	op         []byte
-	messages   [2]store.Message // the delivered message and the op message; after a rollback the first one is not used
-	topic      string           // to which the message was sent; "" if it does not exist any more
+	messages   [2]store.Message // the committed message, which a rollback does not use, and the op message
+	topic      string           // the topic to which the message was sent, or "" if it was deleted
 	committed  bool
-	halfStored int64 // store time of the half message, ms
-	offset     int64 // queue offset of the half message
+	halfStored int64 // the store time of the half message, in Unix milliseconds
+	offset     int64 // the queue offset of the half message
 	duplicates []redelivery.Reply
 }
 
 var endings = sync.Pool{New: func() any { return new(ending) }}
 
-// maxKeptRecord is the size of the largest record whose memory is reused, bytes.
+// maxKeptRecord is the size, in bytes, of the largest record buffer that is returned to the pool.
 const maxKeptRecord = 64 << 10
 
-// done removes a user. The last one returns e to the pool.
+// done releases one reference to e. The last call returns e to the pool.
 func (e *ending) done() {
 	if e.users.Add(-1) != 0 {
 		return
@@ -180,7 +186,8 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 	return half, nil
 }
 
-// begin stores the decision.
+// begin starts the append that stores the decision. If the same transaction is already being ended, the request may
+// join that attempt instead. See End for the results.
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
 	h, r := e.handler, half.Record
 	t := h.d.Topics.GetBytes(half.Topic)
@@ -209,7 +216,7 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 	}
 	inline := e.inline
 	h.inFlight.Add(1)
-	e.users.Add(1) // until Flush
+	e.users.Add(1) // the store uses e until it calls Flush
 	h.d.Store.AppendTogether(messages, e)
 	if !inline {
 		h.d.Store.Commit()
@@ -219,7 +226,7 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 
 var _ store.Waiter = (*ending)(nil)
 
-// Appended ends the transaction if the decision is stored, and queues the responses (store.Waiter).
+// Appended implements store.Waiter. It ends the transaction if the decision is stored, and queues the responses.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)
@@ -244,7 +251,7 @@ func (e *ending) Appended(a *store.Appended) {
 	}
 }
 
-// Flush writes the connections (store.Waiter).
+// Flush implements store.Waiter. It writes the queued responses to their connections.
 func (e *ending) Flush() {
 	e.reply.Flush(e.many)
 	for _, reply := range e.duplicates {

@@ -14,20 +14,20 @@ import (
 // FirstSend describes a message to a topic that does not exist.
 type FirstSend struct {
 	Topic    string
-	Template string // defaultTopic of the request, usually TBW102
-	Queues   int32  // defaultTopicQueueNums of the request
-	SysFlag  int32  // protocol.TopicFlagUnit for a message of a unit
-	Addr     string // of the sender, for the log
+	Template string // the field defaultTopic of the request, usually TBW102
+	Queues   int32  // the field defaultTopicQueueNums of the request
+	SysFlag  int32  // protocol.TopicFlagUnit if the producer runs in RocketMQ's unit mode
+	Addr     string // the address of the sender, for log messages
 }
 
-// AutoCreate returns the topic of a message, and creates it if the template allows that. It returns nil if there is no such
-// topic and none may be created. It blocks until the topic is on disk, also if another goroutine creates it; an error means
-// that it is not.
+// AutoCreate returns the topic of a message, and creates the topic if the template allows that. It returns nil if the
+// topic does not exist and may not be created. AutoCreate blocks until the topic is on disk, even if another goroutine
+// creates it. After an error, the topic is not on disk.
 //
 // The error is a *protocol.Error if the broker has the maximum number of topics, or if Options.Known refuses the topic.
 //
-// Unlike RocketMQ, it does not change the template if autoCreateTopicEnable is off. Turning it on again works without a
-// restart.
+// Unlike RocketMQ, AutoCreate does not change the template if autoCreateTopicEnable is off. So the setting can be
+// turned on again without a restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -45,7 +45,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	}
 	if _, own := t.system[s.Topic]; !own && strings.HasPrefix(s.Topic, protocol.SystemTopicPrefix) {
 		t.mu.Unlock()
-		return nil, protocol.SystemTopicConflict(s.Topic) // administrators could not delete it
+		// Administrators would not be able to delete a topic with this prefix.
+		return nil, protocol.SystemTopicConflict(s.Topic)
 	}
 	if t.o.Limit != nil && t.names.Len() >= t.o.Limit() {
 		err := t.fullLocked()
@@ -78,7 +79,7 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	return created, t.settle(n, s.Topic)
 }
 
-// fullLocked returns and logs the error for too many topics.
+// fullLocked logs and returns the error that the broker has too many topics to auto-create another.
 func (t *Table) fullLocked() error {
 	err := protocol.Errorf(protocol.TopicNotExist, "the topic does not exist and is not created, because the broker has %d topics: "+
 		"delete unused ones, create it with an administration tool, or raise autoCreateTopicLimit", t.names.Len())
@@ -86,15 +87,18 @@ func (t *Table) fullLocked() error {
 	return err
 }
 
-// EnsureRetry returns the retry topic of a group, and creates it if it is missing. It does not wait for the disk: call
-// WaitDurable before a message is stored in the topic. An existing topic gets the given order and any missing queues,
-// because messages would otherwise be sent to queues that no member reads (as in RocketMQ). Its other settings stay.
+// EnsureRetry returns the retry topic of a group, and creates the topic if it is missing. It does not wait for the
+// disk, so call WaitDurable before you store a message in the topic.
+//
+// As in RocketMQ, an existing topic gets the given value of order, and any queues that it lacks. Otherwise messages
+// would be sent to queues that no member reads. The other settings of the topic do not change.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
-// EnsureRetryIf is like EnsureRetry, but returns nil instead of creating the topic of a group that was deleted after the caller found it.
-// Both return nil for a group that cannot have retries. exists is called with the lock held.
+// EnsureRetryIf is like EnsureRetry, but creates the topic only if exists reports that the group still exists.
+// Otherwise it returns nil. exists is called with the table's lock held. Both methods return nil for a group whose name
+// does not allow a retry topic.
 func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queues int32, order bool, sysFlag int32) *Config {
 	name := protocol.RetryTopic(group)
 	queues = min(queues, protocol.MaxQueues)
@@ -102,7 +106,7 @@ func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queu
 		return c != nil && c.Order == order && c.ReadQueueNums >= queues && c.WriteQueueNums >= queues
 	}
 	if have := t.names.Get(name); fits(have) {
-		return have // nearly always; no lock
+		return have // the usual case needs no lock
 	}
 	t.mu.Lock()
 	have := t.names.Get(name)
@@ -126,8 +130,8 @@ func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queu
 	return created
 }
 
-// Ensure returns the topic named c.TopicName, and creates it with the settings c if it is missing. It blocks until the
-// topic is on disk, also if another goroutine creates it; an error means that it is not.
+// Ensure returns the topic named c.TopicName, and creates the topic with the settings c if it is missing. It blocks
+// until the topic is on disk, even if another goroutine creates it. After an error, the topic is not on disk.
 func (t *Table) Ensure(c *protocol.TopicConfig) (*Config, error) {
 	if have := t.names.Get(c.TopicName); have != nil {
 		return have, t.WaitDurable(have)
@@ -148,7 +152,8 @@ func (t *Table) Ensure(c *protocol.TopicConfig) (*Config, error) {
 	return created, t.settle(n, c.TopicName)
 }
 
-// EnsureDLQ returns the dead-letter topic of a group. If it is missing, it is created with one queue; see Ensure.
+// EnsureDLQ returns the dead-letter topic of a group, and creates the topic with one queue if it is missing. It blocks
+// like Ensure.
 func (t *Table) EnsureDLQ(group string) (*Config, error) {
 	if err := nametable.CheckRetries(group); err != nil {
 		return nil, err

@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package topic stores the settings of a broker's topics: those created by administrators or by the first message, retry
-// and dead-letter topics, and system topics.
+// Package topic stores the settings of a broker's topics. These are the topics that administrators have created,
+// auto-created topics, retry and dead-letter topics, and system topics.
 //
-// A Config is a snapshot that never changes. A topic with the inherit bit in its permission is a template: a message to an
-// unknown topic names a template, usually TBW102, and the new topic gets its number of queues and its permission.
+// A [Config] is a snapshot that never changes. A topic with the inherit bit in its permission is a template. A message
+// to an unknown topic names a template, usually TBW102, and the auto-created topic gets its number of queues and its
+// permission from that template.
 //
 // RocketMQ: TopicConfigManager, TopicConfig, TopicAttributes, config/topics.json.
 //
 // # Durability
 //
-// After a crash, recovery ignores messages of unknown topics. Therefore every sender waits until the topic is durable
-// (topic.Table.WaitDurable), also if another request is creating it.
+// After a crash, recovery ignores the messages of unknown topics. So every sender waits until the topic is on disk
+// (topic.Table.WaitDurable), even if another request is creating the topic.
 //
-//   - Topics and groups are changed in memory and appended to the journal under one lock, so that both have the same order. Waiting for the
-//     disk comes after the unlock. JournaledFile needs the same lock to write the file.
-//   - A topic that Table.Get returns may not be durable yet. Check Table.Durable, or call Table.WaitDurable where blocking is allowed,
-//     before storing a message in it.
+//   - A change is made in memory and appended to the journal under one lock, so that both have the same order. The wait
+//     for the disk comes after the unlock, because JournaledFile needs the same lock to write the file.
+//   - A topic that Table.Get returns may not be on disk yet. Before you store a message in the topic, check
+//     Table.Durable, or call Table.WaitDurable where blocking is allowed.
 //
 // # Decisions
 //
-//   - A topic is on disk before it accepts messages (topic.Table.WaitDurable, broker/lanes.go). Reason: recovery ignores messages of
-//     unknown topics; waiting requests share a sync, so that 20,000 first heartbeats take one second.
+//   - A topic is on disk before it accepts messages (topic.Table.WaitDurable, broker/lanes.go). Reason: recovery
+//     ignores the messages of unknown topics. The wait is cheap, because waiting requests share one sync: 20,000 first
+//     heartbeats take one second.
 package topic

@@ -20,36 +20,46 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Options of a Table. Functions are called at each use, because their results may change.
+// Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
+// change.
 type Options struct {
-	FS     vfs.FS // nil: vfs.OS
-	Path   string // of topics.json; the directory must exist
+	FS     vfs.FS // the file system; nil means vfs.OS
+	Path   string // the path of topics.json, whose directory must exist
 	Logger *slog.Logger
 
-	Cluster, Broker string // names, which are topics too
-	System          System // which topics of the system to create
+	Cluster, Broker string // the names of the cluster and the broker; each is also a system topic
+	System          System // selects the system topics to create
 
-	AutoCreate func() bool // TBW102 may be used as a template (autoCreateTopicEnable)
-	Limit      func() int  // maximum number of topics for AutoCreate (autoCreateTopicLimit); nil: no limit
-	AllowMixed func() bool // message.type=MIXED may be set (enableMixedMessageType)
-	LMQ        bool        // LMQ topics exist without being created (enableLmq)
+	// AutoCreate reports whether TBW102 may be used as a template for new topics (autoCreateTopicEnable).
+	AutoCreate func() bool
+	// Limit returns the number of topics from which no more topics are auto-created (autoCreateTopicLimit). If it is
+	// nil, there is no limit.
+	Limit func() int
+	// AllowMixed reports whether a topic may get the attribute message.type=MIXED (enableMixedMessageType).
+	AllowMixed func() bool
+	// LMQ makes all topics with an LMQ name exist without being created (enableLmq).
+	LMQ bool
 
-	// Known returns the settings with which AutoCreate creates a topic that the cluster has elsewhere, nil for those of the template, or why
-	// the topic must not get further queues. Known may be nil.
+	// Known, if set, is asked before Table.AutoCreate creates a topic. If the cluster has the topic on other brokers,
+	// Known returns the settings to use. A nil result selects the settings of the template. An error says why the topic
+	// must not get queues on this broker.
 	Known func(name string) (*protocol.TopicConfig, error)
 
-	Now func() time.Time // nil: time.Now
+	Now func() time.Time // returns the current time; nil means time.Now
 }
 
-// Hooks are functions of the parts of the broker that are opened after the table. Each may be nil.
+// Hooks holds callbacks into the parts of the broker that are opened after the table. Each callback may be nil.
 type Hooks struct {
-	// LogEnd returns the end of the message log, for Config.Since. It must not block.
+	// LogEnd returns the end of the message log, which becomes Config.Since of a new topic. It must not block.
 	LogEnd func() int64
-	// Created is called for each new topic before others can find it. It must neither block nor use the table.
+	// Created is called for each new topic before other goroutines can find the topic. It must neither block nor use
+	// the table.
 	Created func(c *Config)
-	// Expanded is like Created for a topic that gets more readable queues. It is not called for changes that a slave copies.
+	// Expanded is like Created, but is called for a topic that gets more readable queues. It is not called for changes
+	// that a slave copies from its master.
 	Expanded func(before, after *Config)
-	// Record is called with each change, for Apply at the slaves, in the order of the changes. It must neither block nor use the table.
+	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It
+	// must neither block nor use the table.
 	Record func(change []byte)
 	// Committed blocks until the slaves have all recorded changes.
 	Committed func() error
@@ -63,23 +73,23 @@ type Table struct {
 	versioned.View[Config]
 
 	o      Options
-	system map[string]struct{} // names of the system, this broker's included
+	system map[string]struct{} // the names of the system topics, including those named after this broker
 	names  *nametable.Table[Config]
-	stored *versioned.Table[Config] // the version, the state file and the journal
+	stored *versioned.Table[Config] // holds the data version, the state file and the journal
 
-	missing faultlog.Fault // messages to topics that do not exist
-	full    faultlog.Fault // no more topics are created by use
+	missing faultlog.Fault // limits the log messages about sends to unknown topics
+	full    faultlog.Fault // limits the log messages about reaching Options.Limit
 	hooks   Hooks          // set by SetHooks
 
-	retention atomic.Pointer[retentionTimes] // as of the last call of retentionTimes
+	retention atomic.Pointer[retentionTimes] // the cached result of retentionTimes
 
-	mu         vsync.Mutex         // serializes changes, so that names, version and journal agree
-	removing   map[string]struct{} // see BeginRemoval
-	unfinished map[string]struct{} // see BeginRemoval
+	mu         vsync.Mutex         // is held during each change, so that names, version and journal agree
+	removing   map[string]struct{} // the topics whose queues are being removed, see BeginRemoval
+	unfinished map[string]struct{} // the topics whose removal has begun but not succeeded, see BeginRemoval
 	removed    sync.Cond
 }
 
-// Open reads the topics from o.Path and adds missing system topics. The caller closes the table.
+// Open reads the topics from o.Path, and adds missing system topics. The caller must close the table.
 func Open(o Options) (*Table, error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -121,7 +131,7 @@ func (t *Table) Get(name string) *Config {
 // Exists reports whether Get finds a topic. It does not allocate the settings of an LMQ topic.
 func (t *Table) Exists(name string) bool { return t.isLMQ(name) || t.names.Get(name) != nil }
 
-// HasBatchQueues reports whether a topic has the queue type BatchQueue, and like Exists whether it exists.
+// HasBatchQueues reports whether a topic has the queue type BatchQueue, and whether the topic exists.
 func (t *Table) HasBatchQueues(name string) (batch, exists bool) {
 	if t.isLMQ(name) {
 		return false, true
@@ -130,7 +140,8 @@ func (t *Table) HasBatchQueues(name string) (batch, exists bool) {
 	return c != nil && c.QueueType == BatchQueue, c != nil
 }
 
-// Existed reports whether a topic exists and already existed when the record at a physical offset of the log was written.
+// Existed reports whether a topic exists and already existed when the record at a physical offset of the log was
+// written.
 func (t *Table) Existed(name string, physicalOffset int64) bool {
 	if t.isLMQ(name) {
 		return physicalOffset >= 0
@@ -139,8 +150,8 @@ func (t *Table) Existed(name string, physicalOffset int64) bool {
 	return c != nil && physicalOffset >= c.Since
 }
 
-// QueueFor returns the queue for a message that was sent to a queue earlier and is delivered now. It is another one if that queue has been
-// removed, or is being removed, because consumers would not get the message there.
+// QueueFor returns the queue for a message that was sent to queueID earlier, and is delivered now. The result is
+// another queue if that queue has been removed or is being removed, because consumers would not get the message there.
 func (t *Table) QueueFor(name string, queueID int32) int32 {
 	if c := t.Get(name); c != nil {
 		if n := min(c.ReadQueueNums, c.WriteQueueNums); n > 0 {
@@ -150,7 +161,7 @@ func (t *Table) QueueFor(name string, queueID int32) int32 {
 	return queueID
 }
 
-// GetBytes is Get for a name in a request.
+// GetBytes is like Get, but does not allocate a string for the name.
 func (t *Table) GetBytes(name []byte) *Config {
 	if t.o.LMQ && bytes.HasPrefix(name, []byte(protocol.LMQPrefix)) {
 		return t.Get(string(name))
@@ -158,35 +169,39 @@ func (t *Table) GetBytes(name []byte) *Config {
 	return t.names.GetBytes(name)
 }
 
-// isLMQ reports whether a name is that of an LMQ topic. RocketMQ allows any characters in them.
+// isLMQ reports whether a name belongs to a light message queue (LMQ). RocketMQ allows any characters in such names.
 func (t *Table) isLMQ(name string) bool {
 	return t.o.LMQ && protocol.IsLMQ(name) && nametable.ValidTopic(name)
 }
 
-// lmqConfig returns the settings of an LMQ topic, which are the same for all. LMQ topics are not listed and have no route
-// (RocketMQ: LmqTopicConfigManager).
+// lmqConfig returns the settings of an LMQ topic. All LMQ topics have the same settings, are not listed, and have no
+// route (RocketMQ: LmqTopicConfigManager).
 func lmqConfig(name string) *Config {
 	c := protocol.NewTopicConfig(name)
 	c.ReadQueueNums, c.WriteQueueNums = 1, 1
 	return newConfig(c)
 }
 
-// Update creates a topic or changes its settings for an administrator. changes applies to the attributes; c.Attributes is
-// ignored. The caller has checked the name. More than protocol.MaxQueues queues are refused, unless the topic already has
-// them. changed is false if the topic had these settings. If the error is not a *protocol.Error, the change is effective
-// but may be lost in a crash.
+// Update creates a topic or changes its settings, on behalf of an administrator. The caller must have checked the name.
+// The attributes are changed by changes, and c.Attributes is ignored. Update refuses more than protocol.MaxQueues
+// queues, unless the topic already has that many.
+//
+// changed is false if the topic already had these settings. After an error that is not a *protocol.Error, the change is
+// in effect but may be lost in a crash.
 func (t *Table) Update(c *protocol.TopicConfig, changes Changes) (changed bool, err error) {
 	return t.updateDurably(c, changes, false)
 }
 
-// Define is Update for an administrator who has found no such topic: see KeepReadable.
+// Define is like Update, for an administrator who believes that the topic does not exist. If a send has auto-created
+// the topic meanwhile, its queues stay readable (see KeepReadable).
 func (t *Table) Define(c *protocol.TopicConfig, changes Changes) error {
 	_, err := t.updateDurably(c, changes, true)
 	return err
 }
 
-// KeepReadable returns the settings for a topic that a send has created just before an administrator. They are the defined settings, but all
-// queues stay readable, because they may have acknowledged messages.
+// KeepReadable returns the settings for a topic that a send auto-created (byUse) just before an administrator defined
+// it. The result has the defined settings, but all existing queues stay readable, because they may hold acknowledged
+// messages.
 func KeepReadable(byUse, defined *protocol.TopicConfig) *protocol.TopicConfig {
 	c := *defined
 	c.ReadQueueNums = max(c.ReadQueueNums, byUse.ReadQueueNums)
@@ -204,8 +219,8 @@ func (t *Table) updateDurably(c *protocol.TopicConfig, changes Changes, keepRead
 	return n != 0, cmp.Or(err, t.committed())
 }
 
-// UpdateList is like Update for several topics, whose Attributes contain the changes. It waits for the disk once. If there
-// is an error, the topics before the invalid one are changed.
+// UpdateList is like Update for several topics. The Attributes of each topic contain the changes of its attributes.
+// UpdateList waits for the disk only once. If a topic is invalid, the topics before it in the list stay changed.
 func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 	var last uint64
 	var changed []string
@@ -231,7 +246,7 @@ func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 // update changes a topic in memory. It returns the number of the change in the journal, or 0 if nothing changed.
 func (t *Table) update(c *protocol.TopicConfig, changes Changes, keepReadable bool) (n uint64, err error) {
 	if t.isLMQ(c.TopicName) {
-		return 0, nil // their settings are fixed
+		return 0, nil // the settings of LMQ topics cannot be changed
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -254,7 +269,7 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes, keepReadable bo
 	return n, nil
 }
 
-// updated returns the settings of a topic after an update; before is nil for a new one.
+// updated returns the settings that a topic has after an update. before is nil for a new topic.
 func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes) (next *protocol.TopicConfig, err error) {
 	if changes.setsMixed() && !t.o.AllowMixed() {
 		return nil, &protocol.Error{Code: protocol.InvalidParameter, Remark: "MIXED message type is not supported."}
@@ -273,7 +288,8 @@ func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes
 	return next, nil
 }
 
-// tooManyQueues reports whether a topic gets more queues than it may have; before is nil for a new one.
+// tooManyQueues reports whether the settings c give a topic more queues than it may have. before is nil for a new
+// topic.
 func tooManyQueues(c *protocol.TopicConfig, before *Config) bool {
 	read, write := int32(protocol.MaxQueues), int32(protocol.MaxQueues)
 	if before != nil {
@@ -289,7 +305,7 @@ func attributesOf(c *Config) map[string]string {
 	return c.Attributes
 }
 
-// Delete removes topics, and returns the names of those that existed. Errors are those of Update.
+// Delete removes topics, and returns the names of those that existed. Errors have the same meaning as for Update.
 func (t *Table) Delete(names ...string) (deleted []string, err error) {
 	last, deleted := t.remove(names)
 	if len(deleted) > 0 {
@@ -298,7 +314,8 @@ func (t *Table) Delete(names ...string) (deleted []string, err error) {
 	return deleted, cmp.Or(err, t.committed())
 }
 
-// remove deletes topics in memory. It returns the number of the last change in the journal, and the names of those that existed.
+// remove deletes topics in memory. It returns the number of the last change in the journal, and the names of those that
+// existed.
 func (t *Table) remove(names []string) (last uint64, deleted []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -315,8 +332,8 @@ func (t *Table) remove(names []string) (last uint64, deleted []string) {
 	return last, deleted
 }
 
-// SetOrder marks topics as ordered, which the ordered-topic configuration of a name server lists. Other topics do not
-// change.
+// SetOrder marks the named topics as ordered. The names come from the ordered-topic configuration of a name server.
+// Other topics do not change.
 func (t *Table) SetOrder(names []string) error {
 	var last uint64
 	var changed []string
@@ -357,7 +374,8 @@ func (t *Table) putLocked(c *Config) uint64 {
 	return t.replaceLocked(before, c)
 }
 
-// replaceLocked is putLocked for a Config with Since set.
+// replaceLocked is like putLocked, for a Config whose Since is already set. It calls neither Hooks.Created nor
+// Hooks.Expanded.
 func (t *Table) replaceLocked(before, c *Config) uint64 {
 	n := t.appendLocked(change{Topic: stored(c)})
 	c.creation = n
@@ -371,9 +389,11 @@ func (t *Table) replaceLocked(before, c *Config) uint64 {
 // appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.hooks.Record) }
 
-// committed blocks until all changes are on disk, and the slaves have them. A request that changes nothing waits, too: it may repeat one
-// whose change was made in memory, but could not be written. Only changes by administrators wait for the slaves: the first message of a
-// new topic comes after the topic in the log.
+// committed blocks until all changes are on disk and the slaves have them. A request that changes nothing waits, too,
+// because it may repeat a request whose change was made in memory but could not be written.
+//
+// Only the changes of administrators wait for the slaves. An auto-created topic need not wait, because its first
+// message comes after the topic's record in the log.
 func (t *Table) committed() error {
 	if err := t.Flush(); err != nil || t.hooks.Committed == nil {
 		return err
@@ -381,12 +401,13 @@ func (t *Table) committed() error {
 	return t.hooks.Committed()
 }
 
-// SetHooks sets the hooks. It must be called before topics are changed concurrently. Until then new topics have Since 0.
+// SetHooks sets the hooks. It must be called before topics are changed concurrently. Topics that are created before the
+// call get 0 as Config.Since.
 func (t *Table) SetHooks(h Hooks) { t.hooks = h }
 
-// LogRecovered must be called after recovery with the end of the log. If a crash removed the end of the log, some topics
-// may have been created beyond it: without a correction of Since, new messages would be treated as messages of a deleted
-// topic.
+// LogRecovered must be called after recovery, with the end of the log. If a crash removed the last part of the log, the
+// Since of some topics may lie beyond the end. LogRecovered lowers it, because new messages would otherwise be treated
+// as messages of a deleted topic.
 func (t *Table) LogRecovered(end int64) {
 	_, all := t.All()
 	t.mu.Lock()
@@ -400,12 +421,12 @@ func (t *Table) LogRecovered(end int64) {
 	}
 }
 
-// Durable reports whether a topic is on disk. Until then, no message in it may be acknowledged: after a crash, recovery
-// would not find the topic and would ignore its messages. Durable takes no lock.
+// Durable reports whether a topic is on disk. Until then, no message in the topic may be acknowledged, because recovery
+// after a crash would not find the topic and would ignore its messages. Durable takes no lock.
 func (t *Table) Durable(c *Config) bool { return t.stored.Durable(c.creation) }
 
-// WaitDurable blocks until a topic is on disk. Concurrent callers share one fsync. An error means that the topic is not on
-// disk.
+// WaitDurable blocks until a topic is on disk. Concurrent callers share one fsync. An error means that the topic is not
+// on disk.
 func (t *Table) WaitDurable(c *Config) error {
 	if t.Durable(c) {
 		return nil
@@ -416,8 +437,8 @@ func (t *Table) WaitDurable(c *Config) error {
 	return nil
 }
 
-// settle blocks until change n is on disk, and calls Options.Changed. It does so even after an error, because the change is
-// effective.
+// settle blocks until the change with the number n is on disk, and then calls Hooks.Changed. It calls the hook even
+// after an error, because the change is in effect.
 func (t *Table) settle(n uint64, names ...string) error {
 	err := t.stored.WaitDurable(n)
 	if t.hooks.Changed != nil {
