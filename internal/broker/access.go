@@ -27,7 +27,9 @@ func requestRights() map[int32]router.Rights {
 			all[code] = r
 		}
 	}
-	topic, group, consumerGroup := []string{"topic"}, []string{"group"}, []string{"consumerGroup"}
+	topic := []string{"topic"}
+	group := []string{"group"}
+	consumerGroup := []string{"consumerGroup"}
 
 	// Requests of producers. The routes of sends set their own rights, see needSend.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
@@ -41,12 +43,17 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Topic: topic, Group: consumerGroup},
 		protocol.PeekMessage, protocol.PollingInfo, protocol.GetConsumeMode)
 	set(router.Rights{Topic: topic, Group: group},
-		protocol.QuerySubscriptionByConsumer, protocol.QueryConsumeTimeSpan, protocol.UpdateAndGetGroupForbidden, protocol.InvokeBrokerToResetOffset,
-		protocol.InvokeBrokerToGetConsumerStatus, protocol.GetMessageState)
+		protocol.QuerySubscriptionByConsumer, protocol.QueryConsumeTimeSpan, protocol.UpdateAndGetGroupForbidden,
+		protocol.InvokeBrokerToResetOffset, protocol.InvokeBrokerToGetConsumerStatus, protocol.GetMessageState)
 	set(router.Rights{Topic: topic, Group: group, Or: auth.Update}, protocol.PreviewSkip)
 	set(router.Rights{Find: needSkip, Note: "a dead letter also needs Sub on the topic"}, protocol.SkipMessages)
-	set(router.Rights{Find: inBody(func(n needs, b *protocol.RenewHeldBody) { n.group(b.Group) })}, protocol.RenewHeldMessages)
-	set(router.Rights{Find: needLiteView, Note: "on the groups that the request names"}, protocol.ListLiteTopics, protocol.PreviewLiteMove)
+	set(router.Rights{
+		Find: inBody(func(n needs, b *protocol.RenewHeldBody) { n.group(b.Group) }),
+	}, protocol.RenewHeldMessages)
+	set(router.Rights{
+		Find: needLiteView,
+		Note: "on the groups that the request names",
+	}, protocol.ListLiteTopics, protocol.PreviewLiteMove)
 	set(router.Rights{Find: needAck}, protocol.AckMessage, protocol.ChangeMessageInvisibleTime)
 	set(router.Rights{Find: inBody(needBatchAck)}, protocol.BatchAckMessage)
 	set(router.Rights{Group: group, Stored: true}, protocol.ConsumerSendMsgBack)
@@ -54,35 +61,55 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: needLeave, Note: "a producer needs no right"}, protocol.UnregisterClient)
 	set(router.Rights{Find: inBody(needLocks)}, protocol.LockBatchMQ, protocol.UnlockBatchMQ)
 	set(router.Rights{Find: inBody(needLiteSubscriptions), Lasts: true}, protocol.LiteSubscriptionCtl)
-	set(router.Rights{Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.both(b.Topic, b.ConsumerGroup) })}, protocol.QueryAssignment)
+	set(router.Rights{
+		Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.both(b.Topic, b.ConsumerGroup) }),
+	}, protocol.QueryAssignment)
 	set(router.Rights{Group: consumerGroup, Or: auth.Get}, protocol.GetConsumerListByGroup)
 	set(router.Rights{Find: needAsMember, Or: auth.Get}, protocol.QueryConsumerOffset)
 	set(router.Rights{Find: needAsMember, Or: auth.Update}, protocol.UpdateConsumerOffset)
 	set(router.Rights{Topic: topic, Or: auth.Get},
-		protocol.GetMaxOffset, protocol.GetMinOffset, protocol.SearchOffsetByTimestamp, protocol.GetEarliestMsgStoreTime)
+		protocol.GetMaxOffset, protocol.GetMinOffset,
+		protocol.SearchOffsetByTimestamp, protocol.GetEarliestMsgStoreTime)
 
 	// Requests of administration tools.
 	set(router.Rights{Topic: topic},
 		protocol.GetTopicDefinition, protocol.AddResends,
-		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho, protocol.ListTransactions, protocol.ListTimers,
+		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho,
+		protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)
-	set(router.Rights{Topic: topic, Or: auth.Sub}, protocol.GetTopicStatsInfo, protocol.GetTopicSize, protocol.GetResends)
+	set(router.Rights{
+		Topic: topic,
+		Or:    auth.Sub,
+	}, protocol.GetTopicStatsInfo, protocol.GetTopicSize, protocol.GetResends)
 	set(router.Rights{Topic: []string{"parentTopic"}}, protocol.GetLiteTopicInfo)
 	set(router.Rights{Find: inBody(needTopicList)}, protocol.UpdateAndCreateTopicList)
-	set(router.Rights{Find: inBody(needDefinitions), Note: "also Get on the cluster, and Update on it for settings"}, protocol.ApplyDefinitions)
+	set(router.Rights{
+		Find: inBody(needDefinitions),
+		Note: "also Get on the cluster, and Update on it for settings",
+	}, protocol.ApplyDefinitions)
 	set(router.Rights{Group: group, Or: auth.Sub}, protocol.GetSubscriptionGroupConfig)
-	set(router.Rights{Group: group}, protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo, protocol.TriggerLiteDispatch)
+	set(router.Rights{Group: group},
+		protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo,
+		protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
 	set(router.Rights{Group: []string{"groupName"}}, protocol.DeleteSubscriptionGroup)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)
 	set(router.Rights{Group: consumerGroup}, protocol.GetConsumerRunningInfo)
 	set(router.Rights{Group: consumerGroup, Stored: true}, protocol.ConsumeMessageDirectly)
 	set(router.Rights{Topic: topic, Group: []string{"srcGroup", "destGroup"}}, protocol.CloneGroupOffset)
-	set(router.Rights{Find: needConsumeStats, Or: auth.Sub, Note: "without a topic, only on the group"}, protocol.GetConsumeStats)
-	set(router.Rights{Find: inBody(func(n needs, b *protocol.SubscriptionGroupConfig) { n.group(b.GroupName) })}, protocol.UpdateAndCreateSubscriptionGroup)
+	set(router.Rights{
+		Find: needConsumeStats,
+		Or:   auth.Sub,
+		Note: "without a topic, only on the group",
+	}, protocol.GetConsumeStats)
+	set(router.Rights{
+		Find: inBody(func(n needs, b *protocol.SubscriptionGroupConfig) { n.group(b.GroupName) }),
+	}, protocol.UpdateAndCreateSubscriptionGroup)
 	set(router.Rights{Find: inBody(needGroupList)}, protocol.UpdateAndCreateSubscriptionGroupList)
-	set(router.Rights{Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.both(b.Topic, b.ConsumerGroup) })}, protocol.SetMessageRequestMode)
+	set(router.Rights{
+		Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.both(b.Topic, b.ConsumerGroup) }),
+	}, protocol.SetMessageRequestMode)
 	return all
 }
 
@@ -107,7 +134,8 @@ func (n needs) both(topic, group string) {
 // decodes the body in the same way as the handler, and passes it to find.
 func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoting.Command) {
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
-		body, n := new(T), needs{k, actions}
+		body := new(T)
+		n := needs{k, actions}
 		if javajson.UnmarshalUntrusted(req.Body, body) != nil {
 			n.both("", "")
 			return
@@ -118,7 +146,9 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 
 // needSend returns the router.Rights.Find function for a send whose header fields have the given names. A message can
 // list light message queues (LMQ) that also receive it, and the sender needs the right to those, too.
-func needSend(topics *topic.Table, topicField, propertiesField, batchField string) func(*auth.Check, auth.Actions, *remoting.Command) {
+func needSend(
+	topics *topic.Table, topicField, propertiesField, batchField string,
+) func(*auth.Check, auth.Actions, *remoting.Command) {
 	dispatch := []byte(message.PropMultiDispatch)
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 		router.NeedFields(k, actions, auth.Topic, req, topicField)
@@ -135,7 +165,8 @@ func needSend(topics *topic.Table, topicField, propertiesField, batchField strin
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
-		if batch, _ := req.Fields.Get(batchField); bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
+		batch, _ := req.Fields.Get(batchField)
+		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)
 		}
 	}
@@ -209,7 +240,8 @@ func needGroupList(n needs, b *protocol.SubscriptionGroupListBody) {
 }
 
 func needDefinitions(n needs, b *protocol.Definitions) {
-	if n.check.Need(auth.Get, auth.Cluster, nil); len(b.Settings) > 0 {
+	n.check.Need(auth.Get, auth.Cluster, nil)
+	if len(b.Settings) > 0 {
 		n.check.Need(auth.Update, auth.Cluster, nil)
 	}
 	for _, t := range b.Topics {

@@ -73,8 +73,15 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 		if _, unchecked := b.gate.Guard.ExemptCode(r.Code); unchecked {
 			continue
 		}
-		c := &storedCheck{storedAccess: access, gate: b.gate, store: b.store, locate: b.transactions.Locate, request: protocol.CodeName(r.Code)}
-		if r.Handle = c.before(r.Handle, false); r.Inline != nil {
+		c := &storedCheck{
+			storedAccess: access,
+			gate:         b.gate,
+			store:        b.store,
+			locate:       b.transactions.Locate,
+			request:      protocol.CodeName(r.Code),
+		}
+		r.Handle = c.before(r.Handle, false)
+		if r.Inline != nil {
 			r.Inline = c.before(r.Inline, true)
 		}
 	}
@@ -100,7 +107,8 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 }
 
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
-	guard, caller := c.gate.Guard, auth.Caller(c.gate.Caller(x))
+	guard := c.gate.Guard
+	caller := auth.Caller(c.gate.Caller(x))
 	// A message body can be made to look like a record that extends over the following messages, which may belong to
 	// other topics. So a request that returns or copies a record must point at a real one, which its queue refers to.
 	// This also holds for unrestricted callers, because the gRPC endpoint calls as a server on behalf of its clients.
@@ -132,7 +140,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		return nil // the caller may use all topics, so let the handler report the exact error
 	// Do not return err, whose text may name the archive or another topic.
 	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage):
-		return protocol.Errorf(protocol.SystemError, "cannot read the message at the offset %d from the tiered store now, try again", offset)
+		return protocol.Errorf(protocol.SystemError,
+			"cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
 	// Do not run the handler: by the time it reads, a message of any topic could be at this offset.
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
@@ -146,8 +155,11 @@ func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc
 		if err := header.Decode(x.Request.Fields, &req); err != nil {
 			return nil, err
 		}
-		if g := b.groups.Get(req.Group); g != nil && g.LiteParent() != "" && !b.gate.Guard.May(auth.Caller(b.gate.Caller(x)), auth.Get|auth.Sub, auth.Topic, g.LiteParent()) {
-			return nil, protocol.Errorf(protocol.NoPermission, "the lite topics of group %s need the right Get or Sub on the group's parent topic", g.GroupName)
+		g := b.groups.Get(req.Group)
+		if g != nil && g.LiteParent() != "" &&
+			!b.gate.Guard.May(auth.Caller(b.gate.Caller(x)), auth.Get|auth.Sub, auth.Topic, g.LiteParent()) {
+			return nil, protocol.Errorf(protocol.NoPermission,
+				"the lite topics of group %s need the right Get or Sub on the group's parent topic", g.GroupName)
 		}
 		return handle(x)
 	}

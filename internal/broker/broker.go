@@ -310,16 +310,21 @@ func (b *Broker) resizeStore(context.Context, *Deps) error {
 // that registers this broker with the name servers.
 func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
-	rc.Logger, rc.Sign = b.log, router.Signer(b.gate.Guard.Credentials())
+	rc.Logger = b.log
+	rc.Sign = router.Signer(b.gate.Guard.Credentials())
 	// A server that stops asks clients of this language to close their connections, see remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
-	b.client, b.registrations = remoting.NewClient(nil, d.Key.Dial, rc), remoting.NewClient(nil, d.Key.Dial, rc)
-	b.nameServers = route.NewNameServers(route.Addresses{Fixed: b.cfg.Load().Names.Addrs}, route.AsServer(b.client), routeTimeout)
+	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
+	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
+	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
+	b.nameServers = route.NewNameServers(addrs, route.AsServer(b.client), routeTimeout)
 	id := &b.cfg.Load().Identity
 	others := grouprate.Masters{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client}
 	b.rates = grouprate.New(grouprate.Deps{Rate: d.Quotas.GroupRate, Others: others.Demands})
 	b.registrar = registration.New(registration.Options{
-		Logger: b.log, Client: b.registrations, Topics: b.topics,
+		Logger:     b.log,
+		Client:     b.registrations,
+		Topics:     b.topics,
 		Config:     func() *registration.Config { return &b.cfg.Load().Names },
 		Broker:     func() registration.Broker { return b.role.Registration() },
 		Registered: func(addr, haAddr string) { b.role.MasterFound(addr, haAddr) },
@@ -331,10 +336,18 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 // forStore, the dependencies of the store.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
-		Memory: d.Memory,
-		Logger: b.log, FS: d.FS, Boot: d.Boot, Files: b.cfg.Load().Store, Format: b.format, Timings: d.timings(), Server: d.Server, Groups: d.Groups, Copying: d.Copying,
-		Config: func() *role.Config { return &b.cfg.Load().Replication },
-		Broker: func() registration.Broker { return b.cfg.Load().Identity.registered() },
+		Memory:  d.Memory,
+		Logger:  b.log,
+		FS:      d.FS,
+		Boot:    d.Boot,
+		Files:   b.cfg.Load().Store,
+		Format:  b.format,
+		Timings: d.timings(),
+		Server:  d.Server,
+		Groups:  d.Groups,
+		Copying: d.Copying,
+		Config:  func() *role.Config { return &b.cfg.Load().Replication },
+		Broker:  func() registration.Broker { return b.cfg.Load().Identity.registered() },
 		Identity: func() (running, configured role.Identity) {
 			return b.cfg.Load().Identity.role(), b.cfg.Configured().Identity.role()
 		},
@@ -344,8 +357,18 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 				return nil
 			})
 		},
-		Key: d.Key, Slaves: d.Slaves, Client: b.client, Registrar: b.registrar, State: b.state, Background: b.background,
-		Isolated: b.pendingPulls.WakeAll, Reopened: d.reopened, Inherit: b.inherited.Fetch, ClockOffset: d.ClockOffset, Tier: b.tier.Use, Mirror: b.mirror,
+		Key:         d.Key,
+		Slaves:      d.Slaves,
+		Client:      b.client,
+		Registrar:   b.registrar,
+		State:       b.state,
+		Background:  b.background,
+		Isolated:    b.pendingPulls.WakeAll,
+		Reopened:    d.reopened,
+		Inherit:     b.inherited.Fetch,
+		ClockOffset: d.ClockOffset,
+		Tier:        b.tier.Use,
+		Mirror:      b.mirror,
 	}, forStore)
 	return err
 }
@@ -353,25 +376,47 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 // createParts creates the parts that need the open tables and the open store.
 func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.view = &groupview.View{
-		Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store, Pop: b.pop, Lite: b.lite,
-		Backlog: backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters}, Locks: b.locks, SkipRemoved: b.tier.Compactor.SkipRemoved,
+		Topics:      b.topics,
+		Groups:      b.groups,
+		Members:     b.members,
+		Offsets:     b.offsets,
+		Store:       b.store,
+		Pop:         b.pop,
+		Lite:        b.lite,
+		Backlog:     backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
+		Locks:       b.locks,
+		SkipRemoved: b.tier.Compactor.SkipRemoved,
 	}
 	tables := &groupcheck.Tables{
-		Broker: b.cfg.Load().Identity.Name, Master: b.role.IsMaster, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Offsets: b.offsets, Store: b.store,
-		Pops: b.view.Pops, Unordered: b.pop.Unordered, RateLimited: b.rates.Limits,
+		Broker:      b.cfg.Load().Identity.Name,
+		Master:      b.role.IsMaster,
+		Topics:      b.topics,
+		Groups:      b.groups,
+		Members:     b.members,
+		Locks:       b.locks,
+		Offsets:     b.offsets,
+		Store:       b.store,
+		Pops:        b.view.Pops,
+		Unordered:   b.pop.Unordered,
+		RateLimited: b.rates.Limits,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
-		Logger: b.log, Now: d.Clock.Now, Groups: tables.Source(), Limits: func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
-		Heads: b.pop.Heads, InParent: b.view.InParent,
+		Logger:   b.log,
+		Now:      d.Clock.Now,
+		Groups:   tables.Source(),
+		Limits:   func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
+		Heads:    b.pop.Heads,
+		InParent: b.view.InParent,
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()
 	b.topics.SetHooks(topic.Hooks{
-		Record: b.state.Recorder(statelog.Topic), Committed: b.state.WaitCommitted,
-		LogEnd:   b.store.LogEnd,
-		Created:  func(c *topic.Config) { b.state.TopicCreated(c.TopicName, c.ReadQueueNums) },
-		Expanded: b.startInNewQueues,
-		Changed:  b.topicsChanged,
+		Record:    b.state.Recorder(statelog.Topic),
+		Committed: b.state.WaitCommitted,
+		LogEnd:    b.store.LogEnd,
+		Created:   func(c *topic.Config) { b.state.TopicCreated(c.TopicName, c.ReadQueueNums) },
+		Expanded:  b.startInNewQueues,
+		Changed:   b.topicsChanged,
 	})
 	return nil
 }
@@ -405,12 +450,32 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{fs: d.inventory.FS, sharing: b.sharing, inherited: b.inherited, cfg: b.cfg, gate: b.Gate(), log: b.log, apply: b.applySettings, registered: b.WaitRegistered, applyRole: b.role.ApplyIdentity, clock: d.Clock, version: protocol.NewDataVersion(d.Clock.Now())}
+	b.settings = &settingsHandler{
+		fs:         d.inventory.FS,
+		sharing:    b.sharing,
+		inherited:  b.inherited,
+		cfg:        b.cfg,
+		gate:       b.Gate(),
+		log:        b.log,
+		apply:      b.applySettings,
+		registered: b.WaitRegistered,
+		applyRole:  b.role.ApplyIdentity,
+		clock:      d.Clock,
+		version:    protocol.NewDataVersion(d.Clock.Now()),
+	}
 	main, fast := b.routes(d)
 	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
-	rc := router.Config{Logger: b.log, Role: "broker", Observer: b.metrics.requests, Gate: b.Gate(), Forwarder: b.role.Forwarder(b.Gate())}
-	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config { return b.connectionConfig(d) })
+	rc := router.Config{
+		Logger:    b.log,
+		Role:      "broker",
+		Observer:  b.metrics.requests,
+		Gate:      b.Gate(),
+		Forwarder: b.role.Forwarder(b.Gate()),
+	}
+	b.ports = newPorts(router.New(rc, main), router.New(rc, fast), func() remoting.Config {
+		return b.connectionConfig(d)
+	})
 	return nil
 }
 
@@ -425,10 +490,13 @@ const (
 
 func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c := remoting.DefaultConfig()
-	c.Logger, c.Memory = b.log, d.Memory
-	c.TLS, c.AcceptPlain = d.Key.ServerConfig(), d.Key.AcceptPlain
+	c.Logger = b.log
+	c.Memory = d.Memory
+	c.TLS = d.Key.ServerConfig()
+	c.AcceptPlain = d.Key.AcceptPlain
 	c.AfterBatch = b.store.Commit
-	c.EventLoops, c.EventLoopsFrom = min(runtime.GOMAXPROCS(0), maxEventLoops), eventLoopsFrom
+	c.EventLoops = min(runtime.GOMAXPROCS(0), maxEventLoops)
+	c.EventLoopsFrom = eventLoopsFrom
 	c.ConnClosed = func(conn *remoting.Conn, _ error) {
 		b.pendingPulls.DropConn(conn.ID())
 		b.members.Disconnect(connPeer{conn})

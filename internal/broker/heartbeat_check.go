@@ -35,19 +35,27 @@ func checkHeartbeat(hb *protocol.HeartbeatData) error {
 	case hb.ClientID == "":
 		return protocol.Errorf(protocol.SystemError, "the heartbeat has no clientID")
 	case len(hb.ClientID) > maxClientID:
-		return protocol.Errorf(protocol.InvalidParameter, "the client id has %d bytes, at most %d are allowed: set a shorter instance name", len(hb.ClientID), maxClientID)
+		return protocol.Errorf(protocol.InvalidParameter,
+			"the client id has %d bytes, at most %d are allowed: set a shorter instance name", len(hb.ClientID),
+			maxClientID)
 	case n > maxHeartbeatGroups:
-		return protocol.Errorf(protocol.InvalidParameter, "the client is in %d groups, at most %d are allowed: use fewer groups or several clients", n, maxHeartbeatGroups)
+		return protocol.Errorf(protocol.InvalidParameter,
+			"the client is in %d groups, at most %d are allowed: use fewer groups or several clients", n,
+			maxHeartbeatGroups)
 	}
 	for _, p := range hb.ProducerDataSet {
 		if n := len(p.GroupName); n > maxProducerGroup {
-			return protocol.Errorf(protocol.InvalidParameter, "the name of producer group %.64s... has %d bytes, at most %d are allowed", p.GroupName, n, maxProducerGroup)
+			return protocol.Errorf(protocol.InvalidParameter,
+				"the name of producer group %.64s... has %d bytes, at most %d are allowed", p.GroupName, n,
+				maxProducerGroup)
 		}
 	}
 	for i := range hb.ConsumerDataSet {
 		c := &hb.ConsumerDataSet[i]
 		if n := subscriptionBytes(c.SubscriptionDataSet); n > maxSubscriptionBytes {
-			return protocol.Errorf(protocol.InvalidParameter, "the subscriptions of group %.255s take %d bytes, at most %d are allowed: subscribe to fewer topics or tags",
+			return protocol.Errorf(protocol.InvalidParameter,
+				"the subscriptions of group %.255s take %d bytes, at most %d are allowed: "+
+					"subscribe to fewer topics or tags",
 				c.GroupName, n, maxSubscriptionBytes)
 		}
 	}

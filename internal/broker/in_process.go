@@ -26,7 +26,8 @@ type InProcess struct{ b *Broker }
 // is forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
-	return InProcess{b}, b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
+	ok = b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
+	return InProcess{b}, ok
 }
 
 var (
@@ -47,13 +48,17 @@ func (p InProcess) begin(from netip.AddrPort, access router.Access, what string)
 }
 
 // Send stores a message.
-func (p InProcess) Send(_ context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte) (protocol.SendResponse, error) {
+func (p InProcess) Send(
+	_ context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte,
+) (protocol.SendResponse, error) {
 	if err := p.begin(from, sendAccess, "send"); err != nil {
 		return protocol.SendResponse{}, err
 	}
 	defer p.b.background.Done()
 	r, err := p.b.sender.Send(p.b.background.Context(), &produce.Request{
-		SendRequest: *req, Body: body, Origin: produce.Origin{Addr: from, Version: protocol.CurrentVersion, Arrived: time.Now()},
+		SendRequest: *req,
+		Body:        body,
+		Origin:      produce.Origin{Addr: from, Version: protocol.CurrentVersion, Arrived: time.Now()},
 	})
 	if r == nil {
 		return protocol.SendResponse{}, err
@@ -86,7 +91,9 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	callers := budget.FromContext(ctx)
 	// The pop gets its own reservation, because it may still run after this call has returned.
 	memory := callers.Account().Reservation()
-	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) { done <- outcome{r, err} })
+	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
+		done <- outcome{r, err}
+	})
 	for gone := ctx.Done(); ; gone = nil {
 		select {
 		case o := <-done:
@@ -128,7 +135,9 @@ func (p InProcess) Ack(_ context.Context, from netip.AddrPort, req *protocol.Ack
 }
 
 // ChangeInvisible changes the invisible time of a message.
-func (p InProcess) ChangeInvisible(_ context.Context, from netip.AddrPort, req *protocol.ChangeInvisibleHeader) (protocol.ChangeInvisibleResponse, error) {
+func (p InProcess) ChangeInvisible(
+	_ context.Context, from netip.AddrPort, req *protocol.ChangeInvisibleHeader,
+) (protocol.ChangeInvisibleResponse, error) {
 	if err := p.begin(from, popAccess, "change invisible time"); err != nil {
 		return protocol.ChangeInvisibleResponse{}, err
 	}

@@ -41,7 +41,11 @@ func newLanes(c *LaneConfig) *lanes {
 			wait = 0
 		}
 		return router.NewLane(router.LaneConfig{
-			Name: name, Workers: workers, Capacity: capacity, MaxWait: wait, ForClient: forClient,
+			Name:      name,
+			Workers:   workers,
+			Capacity:  capacity,
+			MaxWait:   wait,
+			ForClient: forClient,
 		})
 	}
 	return &lanes{
@@ -64,7 +68,13 @@ func newLanes(c *LaneConfig) *lanes {
 // byProcessor returns the lanes by the names of the corresponding thread pools in RocketMQ.
 func (l *lanes) byProcessor() map[string]*router.Lane {
 	return map[string]*router.Lane{
-		"send": l.send, "pull": l.pull, "reply": l.reply, "query_message": l.query, "admin": l.admin, "transaction": l.transaction,
-		"heartbeat": l.heartbeat, "consumer_manager": l.offset,
+		"send":             l.send,
+		"pull":             l.pull,
+		"reply":            l.reply,
+		"query_message":    l.query,
+		"admin":            l.admin,
+		"transaction":      l.transaction,
+		"heartbeat":        l.heartbeat,
+		"consumer_manager": l.offset,
 	}
 }

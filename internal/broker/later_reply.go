@@ -31,7 +31,8 @@ var laterReplies = sync.Pool{New: func() any { return new(laterReply) }}
 
 func newLaterReply(x *remoting.Exchange, inline bool) *laterReply {
 	r := laterReplies.Get().(*laterReply)
-	r.to, r.inline = x.ReplyTo(), inline
+	r.to = x.ReplyTo()
+	r.inline = inline
 	return r
 }
 
@@ -54,7 +55,13 @@ func (r *laterReply) Flush(many bool) {
 
 // Answer implements consume.Reply. It sends the response to a pull.
 func (r *laterReply) Answer(a *consume.Result) {
-	r.command = remoting.Command{Code: a.Code, Remark: a.Remark, Header: &a.Header, EmptyFields: a.Header.Refused, Body: a.Body}
+	r.command = remoting.Command{
+		Code:        a.Code,
+		Remark:      a.Remark,
+		Header:      &a.Header,
+		EmptyFields: a.Header.Refused,
+		Body:        a.Body,
+	}
 	if a.InPlace != nil {
 		r.command.File = a.InPlace
 	}

@@ -39,7 +39,8 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		registry: r,
 		requests: newRequestMetrics(),
 		deadLetters: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "goddard_broker_dead_letters_total", Help: "Messages stored in dead-letter topics.",
+			Name: "goddard_broker_dead_letters_total",
+			Help: "Messages stored in dead-letter topics.",
 		}),
 		filterFaults: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "goddard_broker_filter_failures_total",
@@ -47,20 +48,26 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		}),
 		droppedDelayed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "goddard_broker_dropped_delayed_messages_total",
-			Help: "Delayed and retried messages that were dropped because their topic was deleted before they were due.",
+			Help: "Delayed and retried messages that were dropped " +
+				"because their topic was deleted before they were due.",
 		}),
 		unconsumed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "goddard_broker_removed_unconsumed_messages_total",
-			Help: "Messages that were deleted, because of their age or to free disk space, before a group had consumed them. Includes messages that the group's filter does not match.",
+			Help: "Messages that were deleted, because of their age or to free disk space, " +
+				"before a group had consumed them. Includes messages that the group's filter does not match.",
 		}, []string{"consumer_group", "topic"}),
 		timers: newTimerMetrics(),
 	}
 	transactions := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "goddard_broker_transactions_total",
-		Help: "Transactions that ended, by outcome. undecided: no producer has committed it or rolled it back; the message is in TRANS_CHECK_MAX_TIME_TOPIC.",
+		Help: "Transactions that ended, by outcome. undecided: no producer has committed it or rolled it back; " +
+			"the message is in TRANS_CHECK_MAX_TIME_TOPIC.",
 	}, []string{"outcome"})
-	m.committed, m.rolledBack, m.undecided = transactions.WithLabelValues("committed"), transactions.WithLabelValues("rolled_back"), transactions.WithLabelValues("undecided")
-	return m, m.register(m.requests, m.deadLetters, m.filterFaults, m.droppedDelayed, m.unconsumed, m.timers.enqueued, m.timers.delivered, m.timers.delays, transactions)
+	m.committed = transactions.WithLabelValues("committed")
+	m.rolledBack = transactions.WithLabelValues("rolled_back")
+	m.undecided = transactions.WithLabelValues("undecided")
+	return m, m.register(m.requests, m.deadLetters, m.filterFaults, m.droppedDelayed, m.unconsumed, m.timers.enqueued,
+		m.timers.delivered, m.timers.delays, transactions)
 }
 
 func (m *metrics) register(all ...prometheus.Collector) error {
@@ -90,24 +97,35 @@ func (m *metrics) registerGauges(b *Broker) error {
 		b.transactionMetrics(limit),
 		b.dedupMetrics(limit),
 		groupFaultMetrics(func() []protocol.GroupFault { return b.checker.Faults("").Faults }),
-		gauge("goddard_broker_held_pulls", "Pulls that wait for new messages.", func() float64 { return float64(b.pendingPulls.Held()) }),
-		gauge("goddard_broker_sends_in_flight", "Sends that wait for the store.", func() float64 { return float64(b.sender.InFlight()) }),
-		gauge("rocketmq_broker_permission", "Permission of the broker: 2 write, 4 read, 6 both.", func() float64 { return float64(b.cfg.Load().Identity.Perm) }),
-		gauge("goddard_upgrade_pending", "1 until goddard cluster upgrade finish lets the broker use its newest data format, otherwise 0.", func() float64 {
-			return float64(min(dataformat.Current-b.format.Finished(), 1))
+		gauge("goddard_broker_held_pulls", "Pulls that wait for new messages.", func() float64 {
+			return float64(b.pendingPulls.Held())
 		}),
+		gauge("goddard_broker_sends_in_flight", "Sends that wait for the store.", func() float64 {
+			return float64(b.sender.InFlight())
+		}),
+		gauge("rocketmq_broker_permission", "Permission of the broker: 2 write, 4 read, 6 both.", func() float64 {
+			return float64(b.cfg.Load().Identity.Perm)
+		}),
+		gauge("goddard_upgrade_pending",
+			"1 until goddard cluster upgrade finish lets the broker use its newest data format, otherwise 0.",
+			func() float64 {
+				return float64(min(dataformat.Current-b.format.Finished(), 1))
+			}),
 		gauge("rocketmq_topic_number", "Topics.", func() float64 { return float64(b.topics.Len()) }),
 		gauge("rocketmq_consumer_group_number", "Consumer groups.", func() float64 { return float64(b.groups.Len()) }),
 	}
 	for _, kind := range protocol.FaultKinds {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "goddard_broker_group_faults", Help: "Faults that the last check of consumer groups found, see goddard group check.",
+			Name:        "goddard_broker_group_faults",
+			Help:        "Faults that the last check of consumer groups found, see goddard group check.",
 			ConstLabels: prometheus.Labels{"kind": kind},
 		}, func() float64 { return float64(b.checker.Count(kind)) }))
 	}
 	for name, l := range b.lanes.byProcessor() {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rocketmq_processor_watermark", Help: "Requests that wait in the queue of a lane.", ConstLabels: prometheus.Labels{"processor": name},
+			Name:        "rocketmq_processor_watermark",
+			Help:        "Requests that wait in the queue of a lane.",
+			ConstLabels: prometheus.Labels{"processor": name},
 		}, func() float64 { return float64(l.Size()) }))
 	}
 	return m.register(all...)
@@ -175,7 +193,9 @@ func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {
 	if len(all) <= limit {
 		return all
 	}
-	l.exceeded.Failed(l.log, slog.LevelWarn, "metrics do not contain all topics and groups: there are more than metricsOtelCardinalityLimit", "limit", limit, "count", len(all))
+	l.exceeded.Failed(l.log, slog.LevelWarn,
+		"metrics do not contain all topics and groups: there are more than metricsOtelCardinalityLimit", "limit", limit,
+		"count", len(all))
 	slices.SortFunc(all, func(a, b E) int {
 		x, y := name(a), name(b)
 		return cmp.Or(cmp.Compare(topicRank(x[0]), topicRank(y[0])), cmp.Compare(x[0], y[0]), cmp.Compare(x[1], y[1]))

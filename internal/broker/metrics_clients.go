@@ -24,13 +24,16 @@ func kindOf(c *group.Client) clientKind {
 
 // consumeModes maps each consume type to its value of the label consume_mode.
 var consumeModes = map[protocol.ConsumeType]string{
-	protocol.ConsumeActively: "pull", protocol.ConsumePassively: "push", protocol.ConsumePop: "pop",
+	protocol.ConsumeActively:  "pull",
+	protocol.ConsumePassively: "push",
+	protocol.ConsumePop:       "pop",
 }
 
 // connectionMetrics returns a collector for the numbers of connected producers and consumers.
 func (b *Broker) connectionMetrics(limit *seriesLimit) prometheus.Collector {
 	s := new(scraped)
-	producers := s.describe("rocketmq_producer_connections", "Connected producers.", "language", "version", "protocol_type")
+	producers := s.describe("rocketmq_producer_connections", "Connected producers.", "language", "version",
+		"protocol_type")
 	consumers := s.describe("rocketmq_consumer_connections", "Connected members of consumer groups.",
 		"consumer_group", "language", "version", "consume_mode", "protocol_type", "is_system")
 	s.collect = func(c chan<- prometheus.Metric) {
@@ -50,12 +53,14 @@ func (b *Broker) connectionMetrics(limit *seriesLimit) prometheus.Collector {
 			}
 			for i := range g.Members {
 				k := kindOf(&g.Members[i])
-				k.group, k.mode = g.Group, consumeModes[g.Type]
+				k.group = g.Group
+				k.mode = consumeModes[g.Type]
 				counts[k]++
 			}
 		})
 		for k, n := range counts {
-			c <- gaugeOf(consumers, n, k.group, k.language, k.version, k.mode, "remoting", strconv.FormatBool(protocol.IsSystemGroup(k.group)))
+			c <- gaugeOf(consumers, n, k.group, k.language, k.version, k.mode, "remoting",
+				strconv.FormatBool(protocol.IsSystemGroup(k.group)))
 		}
 	}
 	return s
@@ -66,12 +71,14 @@ func (b *Broker) connectionMetrics(limit *seriesLimit) prometheus.Collector {
 func (b *Broker) stuckMetrics() prometheus.Collector {
 	s := new(scraped)
 	stuck := s.describe("goddard_broker_stuck_queues",
-		"Queues with waiting messages in which a group with members makes no progress, see goddard group check.", "consumer_group", "topic", "kind")
+		"Queues with waiting messages in which a group with members makes no progress, see goddard group check.",
+		"consumer_group", "topic", "kind")
 	s.collect = func(c chan<- prometheus.Metric) {
 		type place struct{ group, topic, kind string }
 		queues := map[place]int{}
 		for _, f := range b.checker.Faults("").Faults {
-			if f.Kind == protocol.FaultStuckMember || f.Kind == protocol.FaultUnconsumedQueue || f.Kind == protocol.FaultBlockingMessage {
+			if f.Kind == protocol.FaultStuckMember || f.Kind == protocol.FaultUnconsumedQueue ||
+				f.Kind == protocol.FaultBlockingMessage {
 				// Lite topics have no queue ids, so their blocking messages are counted instead.
 				queues[place{f.Group, f.Topic, f.Kind}] += cmp.Or(len(f.Queues), len(f.Blocking))
 			}
@@ -87,9 +94,11 @@ func (b *Broker) stuckMetrics() prometheus.Collector {
 // reports whether it is connected to its master.
 func (b *Broker) replicationMetrics() prometheus.Collector {
 	s := new(scraped)
-	behind := s.describe("goddard_broker_replica_lag_bytes", "Bytes of the log that a connected slave does not have yet.", "replica")
+	behind := s.describe("goddard_broker_replica_lag_bytes",
+		"Bytes of the log that a connected slave does not have yet.", "replica")
 	slaves := s.describe("goddard_broker_replicas", "Connected slaves that are in sync, and the others.", "in_sync")
-	copying := s.describe("goddard_broker_replication_connected", "1 if this slave copies the log of its master, otherwise 0.")
+	copying := s.describe("goddard_broker_replication_connected",
+		"1 if this slave copies the log of its master, otherwise 0.")
 	s.collect = func(c chan<- prometheus.Metric) {
 		status := b.role.HAStatus()
 		if !status.Master {

@@ -18,10 +18,14 @@ import (
 func (b *Broker) deprecatedMetrics() prometheus.Collector {
 	s := new(scraped)
 	requests := s.describe("goddard_broker_requests_total",
-		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Responses to requests; deferred: to stored messages and held pulls.", "request_code", "response_code")
-	sends := s.describe("goddard_broker_sends_total", "Deprecated: use rocketmq_rpc_latency_milliseconds_count. Appends of messages and batches.", "status")
-	pulled := s.describe("goddard_broker_pulled_messages_total", "Deprecated: use rocketmq_messages_out_total. Messages that consumers received.")
-	pulledBytes := s.describe("goddard_broker_pulled_bytes_total", "Deprecated: use rocketmq_throughput_out_total. Bytes of messages that consumers received.")
+		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Responses to requests; deferred: "+
+			"to stored messages and held pulls.", "request_code", "response_code")
+	sends := s.describe("goddard_broker_sends_total",
+		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Appends of messages and batches.", "status")
+	pulled := s.describe("goddard_broker_pulled_messages_total",
+		"Deprecated: use rocketmq_messages_out_total. Messages that consumers received.")
+	pulledBytes := s.describe("goddard_broker_pulled_bytes_total",
+		"Deprecated: use rocketmq_throughput_out_total. Bytes of messages that consumers received.")
 	s.collect = func(c chan<- prometheus.Metric) {
 		for code, r := range b.metrics.requests.routes {
 			for name, n := range r.byResponse(code) {
@@ -41,7 +45,8 @@ func (b *Broker) deprecatedMetrics() prometheus.Collector {
 // byResponse returns the number of responses to one request code. The key is the value of the label response_code in
 // goddard_broker_requests_total.
 func (r *routeMetrics) byResponse(request int32) map[string]int64 {
-	isSend := request == protocol.SendMessage || request == protocol.SendMessageV2 || request == protocol.SendBatchMessage
+	isSend := request == protocol.SendMessage || request == protocol.SendMessageV2 ||
+		request == protocol.SendBatchMessage
 	counts := map[string]int64{}
 	add := func(kind response, h *histogram.Histogram) {
 		name := strings.ToLower(protocol.ResponseName(kind.code))

@@ -51,12 +51,16 @@ func (b *Broker) lagMetrics(limit *seriesLimit) prometheus.Collector {
 	m := &lagMetrics{b: b, limit: limit, times: map[position]int64{}}
 	labels := []string{"consumer_group", "topic", "is_retry", "is_system"}
 	m.messages = m.describe("rocketmq_consumer_lag_messages", "Messages that a group has not consumed.", labels...)
-	m.latency = m.describe("rocketmq_consumer_lag_latency_milliseconds", "Age of the first message that a group has not consumed; 0 if there is none.", labels...)
-	m.inflight = m.describe("rocketmq_consumer_inflight_messages", "Messages that a group has pulled and not consumed.", labels...)
-	m.queueing = m.describe("rocketmq_consumer_queueing_latency_milliseconds", "Age of the first message that a group has not pulled; 0 if there is none.", labels...)
+	m.latency = m.describe("rocketmq_consumer_lag_latency_milliseconds",
+		"Age of the first message that a group has not consumed; 0 if there is none.", labels...)
+	m.inflight = m.describe("rocketmq_consumer_inflight_messages", "Messages that a group has pulled and not consumed.",
+		labels...)
+	m.queueing = m.describe("rocketmq_consumer_queueing_latency_milliseconds",
+		"Age of the first message that a group has not pulled; 0 if there is none.", labels...)
 	m.ready = m.describe("rocketmq_consumer_ready_messages", "Messages that a group has not pulled.", labels...)
 	m.matching = m.describe("goddard_consumer_lag_matching_messages",
-		"Estimate of the messages that a group has not consumed and that its filter selects. Without a filter or members: all of them.", labels...)
+		"Estimate of the messages that a group has not consumed and that its filter selects. "+
+			"Without a filter or members: all of them.", labels...)
 	m.collect = m.read
 	return m
 }
@@ -77,7 +81,8 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 		if !ok {
 			continue
 		}
-		retry, system := protocol.IsRetryTopic(c.topic), m.b.topics.IsSystem(c.topic) || protocol.IsSystemGroup(c.group)
+		retry := protocol.IsRetryTopic(c.topic)
+		system := m.b.topics.IsSystem(c.topic) || protocol.IsSystemGroup(c.group)
 		labels := []string{c.group, c.topic, strconv.FormatBool(retry), strconv.FormatBool(system)}
 		out <- gaugeOf(m.messages, l.messages, labels...)
 		out <- gaugeOf(m.inflight, l.messages-l.ready, labels...)
@@ -107,7 +112,8 @@ func (m *lagMetrics) consumed() []consumed {
 	_, groups := m.b.groups.All()
 	for _, g := range groups {
 		members := m.b.members.Consumers(g.GroupName)
-		if members != nil && members.Model == protocol.Broadcasting || isBrokerGroup(g.GroupName) {
+		broadcasting := members != nil && members.Model == protocol.Broadcasting
+		if broadcasting || isBrokerGroup(g.GroupName) {
 			continue // broadcasting clients store their own offsets, and the broker's own group has no lag
 		}
 		topics := m.b.view.TopicsOf(g.GroupName, true)
@@ -156,11 +162,17 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 		sum := r.b.lite.Lag(c.group, c.topic, began.Add(lagTime-r.summing))
 		r.summing += time.Since(began)
 		return lag{
-			messages: sum.Unread(), ready: sum.Unread() - sum.InFlight, consumedTo: sum.OldestUnread, pulledTo: sum.OldestReady,
-			matching: sum.Unread(), timesKnown: !sum.TimesMissing, matchingKnown: true,
+			messages:      sum.Unread(),
+			ready:         sum.Unread() - sum.InFlight,
+			consumedTo:    sum.OldestUnread,
+			pulledTo:      sum.OldestReady,
+			matching:      sum.Unread(),
+			timesKnown:    !sum.TimesMissing,
+			matchingKnown: true,
 		}, true
 	}
-	l.timesKnown, l.matchingKnown = true, true
+	l.timesKnown = true
+	l.matchingKnown = true
 	selecting := r.estimator.Filter(c.group, c.topic)
 	for q := range r.b.view.Queues(c.group, c.topic) {
 		l.messages += q.Unread()
@@ -189,9 +201,11 @@ func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	}
 	stored, ok := r.times[at]
 	if !ok {
-		if stored, ok = r.seen[at]; !ok && time.Since(r.now)-r.estimating-r.summing < lagTime {
-			stored, ok = r.b.store.TimeOf(at.topic, at.queue, at.offset), true
-		}
+		stored, ok = r.seen[at]
+	}
+	if !ok && time.Since(r.now)-r.estimating-r.summing < lagTime {
+		stored = r.b.store.TimeOf(at.topic, at.queue, at.offset)
+		ok = true
 	}
 	if !ok {
 		l.timesKnown = false

@@ -22,7 +22,8 @@ import (
 // latencyBounds holds the buckets of the latency histogram: RocketMQ's buckets, and three more below one millisecond.
 var latencyBounds = histogram.Bounds{
 	int64(100 * time.Microsecond), int64(250 * time.Microsecond), int64(500 * time.Microsecond),
-	int64(time.Millisecond), int64(3 * time.Millisecond), int64(5 * time.Millisecond), int64(7 * time.Millisecond), int64(10 * time.Millisecond),
+	int64(time.Millisecond), int64(3 * time.Millisecond), int64(5 * time.Millisecond), int64(7 * time.Millisecond),
+	int64(10 * time.Millisecond),
 	int64(100 * time.Millisecond), int64(time.Second), int64(2 * time.Second), int64(3 * time.Second),
 }
 
@@ -37,10 +38,12 @@ type requestMetrics struct {
 
 func newRequestMetrics() *requestMetrics {
 	m := &requestMetrics{routes: map[int32]*routeMetrics{}}
-	m.latency = m.describe("rocketmq_rpc_latency_milliseconds", "Histogram of the time from reading a request to its response.",
+	m.latency = m.describe("rocketmq_rpc_latency_milliseconds",
+		"Histogram of the time from reading a request to its response.",
 		"protocol_type", "request_code", "response_code", "is_long_polling", "result")
 	m.refused = m.describe("goddard_broker_refused_requests_total",
-		"Requests that were refused because of load, permissions or limits, by the word in brackets in the response's remark or, without one, its code.",
+		"Requests that were refused because of load, permissions or limits, "+
+			"by the word in brackets in the response's remark or, without one, its code.",
 		"request_code", "reason")
 	m.collect = m.read
 	return m
@@ -78,7 +81,8 @@ type response struct {
 
 // Answered implements remoting.Observer. It counts a response.
 func (r *routeMetrics) Answered(resp *remoting.Command, a remoting.Answer) {
-	kind, h := response{resp.Code, a.Held, a.Oneway}, &r.success
+	kind := response{resp.Code, a.Held, a.Oneway}
+	h := &r.success
 	if kind != (response{}) {
 		// Some requests pass on the response of a client, which may contain any code.
 		if !protocol.IsResponseCode(kind.code) {
@@ -105,7 +109,8 @@ func loadOrNew[V any](m *sync.Map, key any) *V {
 // another client.
 func isRefusal(code int32) bool {
 	switch code {
-	case protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.NoPermission, protocol.MessageIllegal, protocol.GoAway:
+	case protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.NoPermission,
+		protocol.MessageIllegal, protocol.GoAway:
 		return true
 	}
 	return false
@@ -151,7 +156,8 @@ func (r *routeMetrics) read(d *prometheus.Desc, kind response, h *histogram.Hist
 	if h.Count(latencyBounds) == 0 {
 		return
 	}
-	code, result := strings.ToLower(protocol.ResponseName(kind.code)), "success"
+	code := strings.ToLower(protocol.ResponseName(kind.code))
+	result := "success"
 	if kind.code == otherCode {
 		code = "other"
 	}

@@ -23,7 +23,8 @@ func (b *Broker) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 	out := []string{"topic", "consumer_group", "is_system"}
 	messagesOut := s.describe("rocketmq_messages_out_total", "Messages that consumers received.", out...)
 	bytesOut := s.describe("rocketmq_throughput_out_total", "Bytes of messages that consumers received.", out...)
-	dead := s.describe("rocketmq_send_to_dlq_messages_total", "Messages that were stored in the dead-letter topic of a group.", out...)
+	dead := s.describe("rocketmq_send_to_dlq_messages_total",
+		"Messages that were stored in the dead-letter topic of a group.", out...)
 
 	s.collect = func(c chan<- prometheus.Metric) {
 		puts := atMost(limit, b.stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} })
@@ -36,8 +37,14 @@ func (b *Broker) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 				c <- h.Metric(stats.SizeBounds, 1, size, labels...)
 			}
 		}
-		for name, d := range map[string]*prometheus.Desc{stats.GroupGetNums: messagesOut, stats.GroupGetSize: bytesOut, stats.DeadNums: dead} {
-			counts := atMost(limit, b.stats.Groups(name), func(g stats.GroupCount) [2]string { return [2]string{g.Topic, g.Group} })
+		for name, d := range map[string]*prometheus.Desc{
+			stats.GroupGetNums: messagesOut,
+			stats.GroupGetSize: bytesOut,
+			stats.DeadNums:     dead,
+		} {
+			counts := atMost(limit, b.stats.Groups(name), func(g stats.GroupCount) [2]string {
+				return [2]string{g.Topic, g.Group}
+			})
 			for _, g := range counts {
 				system := b.topics.IsSystem(g.Topic) || protocol.IsSystemGroup(g.Group)
 				c <- counterOf(d, g.Value, g.Topic, g.Group, strconv.FormatBool(system))
@@ -53,8 +60,10 @@ func (b *Broker) transactionMetrics(limit *seriesLimit) prometheus.Collector {
 	commits := s.describe("rocketmq_commit_messages_total", "Committed transactions.", "topic")
 	rollbacks := s.describe("rocketmq_rollback_messages_total", "Transactions that were rolled back.", "topic")
 	took := s.describe("rocketmq_finish_message_latency_milliseconds",
-		"Histogram of the time from storing a half message to its commit, in seconds. The name says milliseconds, as in RocketMQ.", "topic")
-	pending := s.describe("rocketmq_half_messages", "Transactions that are neither committed nor rolled back. The topic is empty until the first check.", "topic")
+		"Histogram of the time from storing a half message to its commit, in seconds. The name says milliseconds, "+
+			"as in RocketMQ.", "topic")
+	pending := s.describe("rocketmq_half_messages",
+		"Transactions that are neither committed nor rolled back. The topic is empty until the first check.", "topic")
 	s.collect = func(c chan<- prometheus.Metric) {
 		for _, p := range atMost(limit, b.stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} }) {
 			if p.Commits != nil {

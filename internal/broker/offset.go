@@ -66,7 +66,7 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	// RocketMQ 4 answers 0 for an empty queue, and the MQTT gateway relies on that. After "not found", the gateway
 	// would ask for the end of the queue later, and so skip the first message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
-	if emptyLight || first <= 0 && h.store.Recent(name, req.QueueID, 0) {
+	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
 	}
 	return refusal(protocol.QueryNotFound, "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"), nil
@@ -77,7 +77,11 @@ func offsetAnswer(offset int64) *remoting.Command {
 }
 
 // resetPending is the response to a commit that is ignored because the consumer has not yet received an offset reset.
-var resetPending = &remoting.Command{Code: protocol.Success, Remark: "Offset has been previously reset", EmptyFields: true}
+var resetPending = &remoting.Command{
+	Code:        protocol.Success,
+	Remark:      "Offset has been previously reset",
+	EmptyFields: true,
+}
 
 // isBrokerGroup reports whether the broker itself commits the offsets of a consumer group. That is the group that
 // tracks transactions. At the next start, all transactions before its offset count as ended, so nobody else may change
@@ -85,7 +89,8 @@ var resetPending = &remoting.Command{Code: protocol.Success, Remark: "Offset has
 func isBrokerGroup[T string | []byte](group T) bool { return string(group) == protocol.GroupSysTrans }
 
 var errBrokerGroup = protocol.Errorf(protocol.NoPermission,
-	"the broker itself commits the offsets of group %s. With other offsets, pending transactions would be lost", protocol.GroupSysTrans)
+	"the broker itself commits the offsets of group %s. With other offsets, pending transactions would be lost",
+	protocol.GroupSysTrans)
 
 func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.UpdateOffsetHeader
@@ -98,7 +103,11 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 		return nil, errBrokerGroup
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
-			Topic: string(req.Topic), Group: string(req.ConsumerGroup), Queue: req.QueueID, Offset: req.CommitOffset, Generation: req.Generation,
+			Topic:      string(req.Topic),
+			Group:      string(req.ConsumerGroup),
+			Queue:      req.QueueID,
+			Offset:     req.CommitOffset,
+			Generation: req.Generation,
 		})
 		return h.whenCommitted(x), nil
 	case h.groups.GetBytes(req.ConsumerGroup) == nil:
@@ -106,21 +115,25 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case t == nil:
 		return refusal(protocol.TopicNotExist, "Topic "+string(req.Topic)+" not exist!"), nil
 	case hasAmbiguousKey(t.TopicName, req.ConsumerGroup):
-		return refusal(protocol.InvalidParameter, fmt.Sprintf("the offset cannot be saved, because its key %s@%s would be read as other names: remove the @ from the name of the queue",
-			req.Topic, req.ConsumerGroup)), nil
+		return refusal(protocol.InvalidParameter,
+			fmt.Sprintf("the offset cannot be saved, because its key %s@%s would be read as other names: "+
+				"remove the @ from the name of the queue",
+				req.Topic, req.ConsumerGroup)), nil
 	case !req.HasQueueID:
 		return refusal(protocol.InvalidParameter, "QueueId is null, topic is "+string(req.Topic)), nil
 	case !req.HasOffset:
 		return refusal(protocol.InvalidParameter, "Offset is null, topic is "+string(req.Topic)), nil
-	case h.cfg.Load().Groups.ServerSideReset && h.offsets.ResetOverrules(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset):
+	case h.cfg.Load().Groups.ServerSideReset &&
+		h.offsets.ResetOverrules(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset):
 		return resetPending, nil
 	}
 	queues := t.Queues()
 	if req.QueueID >= 0 && req.QueueID < queues {
 		h.offsets.CommitBytes(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset)
 	} else if !h.offsets.CommitStray(req.Topic, req.ConsumerGroup, req.QueueID, queues, req.CommitOffset) {
-		return refusal(protocol.InvalidParameter, fmt.Sprintf("QueueId %d is not one of the %d queues of topic %s, and offsets of %d others are kept already",
-			req.QueueID, queues, req.Topic, offset.MaxStray)), nil
+		return refusal(protocol.InvalidParameter,
+			fmt.Sprintf("QueueId %d is not one of the %d queues of topic %s, and offsets of %d others are kept already",
+				req.QueueID, queues, req.Topic, offset.MaxStray)), nil
 	}
 	h.state.Keep(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset)
 	return h.whenCommitted(x), nil
@@ -153,7 +166,8 @@ func (h *offsetHandler) search(x *remoting.Exchange) (*remoting.Command, error) 
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	offset, err := h.tier.OffsetByTime(context.Background(), req.Topic, req.QueueID, req.Timestamp, strings.EqualFold(req.BoundaryType, "upper"))
+	offset, err := h.tier.OffsetByTime(context.Background(), req.Topic, req.QueueID, req.Timestamp,
+		strings.EqualFold(req.BoundaryType, "upper"))
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +192,8 @@ func (h *offsetHandler) earliest(x *remoting.Exchange) (*remoting.Command, error
 		return nil, err
 	}
 	return &remoting.Command{
-		Code: protocol.Success, Header: header.Of(protocol.TimestampResponse{Timestamp: h.store.EarliestTime(req.Topic, req.QueueID)}),
+		Code:   protocol.Success,
+		Header: header.Of(protocol.TimestampResponse{Timestamp: h.store.EarliestTime(req.Topic, req.QueueID)}),
 	}, nil
 }
 
@@ -189,7 +204,11 @@ func (h *offsetHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	if req.Complete != nil && *req.Complete {
 		body, next := h.offsets.Snapshot(req.After)
-		return &remoting.Command{Code: protocol.Success, Header: header.Of(protocol.AllOffsetsResponse{Next: next}), Body: body}, nil
+		return &remoting.Command{
+			Code:   protocol.Success,
+			Header: header.Of(protocol.AllOffsetsResponse{Next: next}),
+			Body:   body,
+		}, nil
 	}
 	return &remoting.Command{Code: protocol.Success, Body: h.offsets.Encode()}, nil
 }

@@ -20,25 +20,49 @@ import (
 
 func (b *Broker) newPullHandler() *pullHandler {
 	return &pullHandler{consume.New(consume.Deps{
-		Refusal:  b.stall.refusal.Load,
-		Settings: derived(b.cfg, pullSettings), Role: b.role, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
-		PendingPulls: b.pendingPulls, Filters: b.newReadFilters(), Stats: b.stats, Rates: b.rates, Broadcast: b.broadcast, KeepStart: b.state.KeepStart,
+		Refusal:      b.stall.refusal.Load,
+		Settings:     derived(b.cfg, pullSettings),
+		Role:         b.role,
+		Topics:       b.topics,
+		Groups:       b.groups,
+		Members:      b.members,
+		Offsets:      b.offsets,
+		Store:        b.store,
+		PendingPulls: b.pendingPulls,
+		Filters:      b.newReadFilters(),
+		Stats:        b.stats,
+		Rates:        b.rates,
+		Broadcast:    b.broadcast,
+		KeepStart:    b.state.KeepStart,
 	})}
 }
 
 // newReadFilters returns the part that turns subscriptions into message filters for reads.
 func (b *Broker) newReadFilters() *consume.Filters {
 	return consume.NewFilters(consume.FilterDeps{
-		Settings: derived(b.cfg, pullSettings), Registered: b.filters, Expressions: b.expressions, Logger: b.log, Fault: b.metrics.filterFaults.Inc,
+		Settings:    derived(b.cfg, pullSettings),
+		Registered:  b.filters,
+		Expressions: b.expressions,
+		Logger:      b.log,
+		Fault:       b.metrics.filterFaults.Inc,
 	})
 }
 
 func pullSettings(c *Config) consume.Settings {
 	return consume.Settings{
-		Broker: c.Identity.Name, IP: c.Identity.IP, Perm: c.Identity.Perm,
-		LongPolling: c.Pull.LongPolling, ShortPolling: c.Pull.ShortPolling, LitePull: c.Pull.LitePull, SlaveRead: c.Pull.SlaveRead, InPlace: !c.Pull.ByHeap,
-		RejectPull: c.Groups.RejectPull, Broadcast: c.Offsets.Broadcast, CheckOffsets: c.Replication.CheckOffsets,
-		FilterProperties: c.Filter.Properties, FilterRetry: c.Filter.Retry,
+		Broker:           c.Identity.Name,
+		IP:               c.Identity.IP,
+		Perm:             c.Identity.Perm,
+		LongPolling:      c.Pull.LongPolling,
+		ShortPolling:     c.Pull.ShortPolling,
+		LitePull:         c.Pull.LitePull,
+		SlaveRead:        c.Pull.SlaveRead,
+		InPlace:          !c.Pull.ByHeap,
+		RejectPull:       c.Groups.RejectPull,
+		Broadcast:        c.Offsets.Broadcast,
+		CheckOffsets:     c.Replication.CheckOffsets,
+		FilterProperties: c.Filter.Properties,
+		FilterRetry:      c.Filter.Retry,
 	}
 }
 
@@ -58,7 +82,13 @@ func (h *pullHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, erro
 }
 
 func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
-	req := consume.Request{Peer: x.Conn, Account: x.Conn.Account(), Arrived: x.Arrived, Lite: x.Request.Code == protocol.LitePullMessage, Inline: inline}
+	req := consume.Request{
+		Peer:    x.Conn,
+		Account: x.Conn.Account(),
+		Arrived: x.Arrived,
+		Lite:    x.Request.Code == protocol.LitePullMessage,
+		Inline:  inline,
+	}
 	req.SendsFiles = !inline && x.Conn.SendsFiles()
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err

@@ -126,7 +126,8 @@ func (s *Server) Serve(main, fast net.Listener) error {
 	}
 	for {
 		s.mu.Lock()
-		b, changed := s.broker, s.changed
+		b := s.broker
+		changed := s.changed
 		s.mu.Unlock()
 		held := newHeldListener(s.ctx, main)
 		var heldFast net.Listener
@@ -163,7 +164,8 @@ func (s *Server) Run(ctx context.Context) error {
 		again := s.next
 		s.next = nil
 		s.mu.Unlock()
-		if cause, ok := errors.AsType[*role.ReopenError](err); again == nil && ok {
+		cause, mustReopen := errors.AsType[*role.ReopenError](err)
+		if again == nil && mustReopen {
 			again = &reopening{cause: cause}
 		} else if again == nil {
 			if s.ctx.Err() != nil || ctx.Err() != nil || !vfs.Exhausted(err) {
@@ -187,7 +189,9 @@ func (s *Server) JoinGroup(nameServers, controllers []string, controllerCluster 
 	defer s.mu.Unlock()
 	s.reopening = true
 	s.next = &reopening{cause: &role.ReopenError{Reason: "it joins a group with controllers"}, change: func(c *Config) {
-		c.Replication.Controller, c.Replication.Controllers, c.Names.Addrs = true, controllers, nameServers
+		c.Replication.Controller = true
+		c.Replication.Controllers = controllers
+		c.Names.Addrs = nameServers
 		c.Replication.ControllerCluster = controllerCluster
 	}}
 	if s.cancel != nil {
@@ -224,12 +228,13 @@ func (s *Server) reopen(b *Broker, e *reopening) {
 	}
 	s.cfg = cfg
 	next, err := s.open(s.ctx, e.cause)
-	for ; err != nil; next, err = s.open(s.ctx, e.cause) { // retry, because the disk may work again later
+	for err != nil { // retry, because the disk may work again later
 		if s.ctx.Err() != nil {
 			return
 		}
 		s.unopened.Failed(b.log, slog.LevelError, "the broker cannot be opened, retrying", "err", err)
 		background.Wait(s.ctx, s.deps.timings().Reopen, nil)
+		next, err = s.open(s.ctx, e.cause)
 	}
 	next.log.Info("the broker is open again", "took", time.Since(began).Round(time.Millisecond))
 	s.replace(next)
@@ -241,7 +246,9 @@ func (s *Server) replace(next *Broker) {
 	if err := next.ChangeSettings(s.late); err != nil {
 		next.log.Error("cannot apply changed settings", "err", err)
 	}
-	s.broker, s.late, s.reopening = next, nil, false
+	s.broker = next
+	s.late = nil
+	s.reopening = false
 	close(s.changed)
 	s.changed = make(chan struct{})
 }

@@ -9,6 +9,7 @@ package broker
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -68,8 +69,11 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-var errTooManyPushed = &protocol.Error{Code: protocol.SystemBusy,
-	Remark: "[OVERLOAD]system busy, start flow control for a while, too many replies wait for the clients that they were pushed to"}
+var errTooManyPushed = &protocol.Error{
+	Code: protocol.SystemBusy,
+	Remark: "[OVERLOAD]system busy, start flow control for a while, " +
+		"too many replies wait for the clients that they were pushed to",
+}
 
 // push sends the reply to the client that waits for it. It calls r.pushed when that client has responded, or when the
 // push has failed.
@@ -87,15 +91,26 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 	// The space before "fail" is missing in RocketMQ's text, too.
 	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client)
 	now := h.clock.Now().UnixMilli()
+	properties := message.AppendProperty(slices.Clip(m.Properties), message.PropPushReplyTime,
+		strconv.FormatInt(now, 10))
 	callClient(conn, &remoting.Command{
-		Code: protocol.PushReplyMessageToClient, Body: m.Body,
+		Code: protocol.PushReplyMessageToClient,
+		Body: m.Body,
 		Header: header.Of(protocol.PushReplyRequest{
-			ProducerGroup: string(req.ProducerGroup), Topic: m.Topic,
-			DefaultTopic: string(req.DefaultTopic), DefaultTopicQueueNums: req.DefaultTopicQueueNums,
-			QueueID: m.QueueID, SysFlag: m.SysFlag, BornTimestamp: m.BornTimestamp, Flag: m.Flag,
-			Properties:     string(message.AppendProperty(m.Properties[:len(m.Properties):len(m.Properties)], message.PropPushReplyTime, strconv.FormatInt(now, 10))),
-			ReconsumeTimes: m.ReconsumeTimes, UnitMode: req.UnitMode,
-			BornHost: m.BornHost.String(), StoreHost: m.StoreHost.String(), StoreTimestamp: now,
+			ProducerGroup:         string(req.ProducerGroup),
+			Topic:                 m.Topic,
+			DefaultTopic:          string(req.DefaultTopic),
+			DefaultTopicQueueNums: req.DefaultTopicQueueNums,
+			QueueID:               m.QueueID,
+			SysFlag:               m.SysFlag,
+			BornTimestamp:         m.BornTimestamp,
+			Flag:                  m.Flag,
+			Properties:            string(properties),
+			ReconsumeTimes:        m.ReconsumeTimes,
+			UnitMode:              req.UnitMode,
+			BornHost:              m.BornHost.String(),
+			StoreHost:             m.StoreHost.String(),
+			StoreTimestamp:        now,
 		}),
 	}, pushReplyTimeout, func(answer *remoting.Command, err error) {
 		switch {

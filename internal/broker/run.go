@@ -21,8 +21,20 @@ func (b *Broker) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(b.background.Context(), cancel)()
 	return background.RunAll(ctx,
-		b.pendingPulls.Run, b.members.Run, b.offsets.Run, b.filters.Run, b.stats.Run, b.broadcast.Run, b.checker.Run, b.lite.Run, b.role.Run,
-		b.windows.Run, b.rates.Run, b.tier.Compactor.Run, b.upgrade.Run, b.reopenForSettings,
+		b.pendingPulls.Run,
+		b.members.Run,
+		b.offsets.Run,
+		b.filters.Run,
+		b.stats.Run,
+		b.broadcast.Run,
+		b.checker.Run,
+		b.lite.Run,
+		b.role.Run,
+		b.windows.Run,
+		b.rates.Run,
+		b.tier.Compactor.Run,
+		b.upgrade.Run,
+		b.reopenForSettings,
 		func(ctx context.Context) error { return b.sharing.settings.Run(ctx, b.settings.setShared) },
 	)
 }
@@ -52,7 +64,8 @@ func (b *Broker) Leave() {
 	b.registrar.Stop()
 	b.ports.goAway()
 	sends, last := b.metrics.requests.sends(), time.Now()
-	for end := last.Add(c.Wait); time.Now().Before(end) && time.Since(last) < leaveQuiet && b.ports.hasOldClients(); {
+	end := last.Add(c.Wait)
+	for time.Now().Before(end) && time.Since(last) < leaveQuiet && b.ports.hasOldClients() {
 		time.Sleep(min(leaveInterval, time.Until(end)))
 		if n := b.metrics.requests.sends(); n != sends {
 			sends, last = n, time.Now()

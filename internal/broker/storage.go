@@ -60,18 +60,40 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	b.createTransactions(d.FS, filepath.Join(dir, "transactions.json"))
 	b.createTimers(d)
 	b.stats = stats.New(stats.Options{
-		Cluster: cfg.Identity.Cluster, Store: b.storeTotals, Details: cfg.Send.DetailStats, IsSystem: b.topics.IsSystem,
-		Commits: b.offsets.TakeAdvances,
+		Cluster:  cfg.Identity.Cluster,
+		Store:    b.storeTotals,
+		Details:  cfg.Send.DetailStats,
+		IsSystem: b.topics.IsSystem,
+		Commits:  b.offsets.TakeAdvances,
 	})
 	b.state = state.New(state.Deps{
 		MoveSettings: func() move.Settings {
 			c := b.cfg.Load()
-			return move.Settings{PropertyLimit: c.Store.PropertyLimit(), TimersEnabled: c.Timer.Enable, TimerPrecision: c.Timer.Precision}
+			return move.Settings{
+				PropertyLimit:  c.Store.PropertyLimit(),
+				TimersEnabled:  c.Timer.Enable,
+				TimerPrecision: c.Timer.Precision,
+			}
 		},
-		Moved:  func(first int64, count int) { b.windows.Moved(first, count) },
-		Logger: b.log, FS: d.FS, Dir: dir, Host: b.storeHost(), Replica: cfg.Identity.Role == Slave, CopyPause: d.timings().Copy,
-		Topics: b.topics, Groups: b.groups, Modes: b.modes, Members: b.members, Locks: b.locks, Offsets: b.offsets,
-		Delay: b.delay, Timers: b.timers, Transactions: b.transactions, LogFileBytes: cfg.Store.LogFileBytes, Format: b.format, Inventory: d.inventory,
+		Moved:        func(first int64, count int) { b.windows.Moved(first, count) },
+		Logger:       b.log,
+		FS:           d.FS,
+		Dir:          dir,
+		Host:         b.storeHost(),
+		Replica:      cfg.Identity.Role == Slave,
+		CopyPause:    d.timings().Copy,
+		Topics:       b.topics,
+		Groups:       b.groups,
+		Modes:        b.modes,
+		Members:      b.members,
+		Locks:        b.locks,
+		Offsets:      b.offsets,
+		Delay:        b.delay,
+		Timers:       b.timers,
+		Transactions: b.transactions,
+		LogFileBytes: cfg.Store.LogFileBytes,
+		Format:       b.format,
+		Inventory:    d.inventory,
 	})
 	b.offsets.CheckDeleted(func(name string) (logEnd int64, queues int32, ok bool) {
 		c := b.topics.Get(name)
@@ -87,11 +109,20 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 	cfg := b.cfg.Load()
 	b.topics, err = topic.Open(topic.Options{
-		FS: d.FS, Path: filepath.Join(dir, "topics.json"), Now: d.Clock.Now, Logger: b.log, Cluster: cfg.Identity.Cluster, Broker: cfg.Identity.Name,
+		FS:      d.FS,
+		Path:    filepath.Join(dir, "topics.json"),
+		Now:     d.Clock.Now,
+		Logger:  b.log,
+		Cluster: cfg.Identity.Cluster,
+		Broker:  cfg.Identity.Name,
 		System: topic.System{
-			Template: cfg.Topics.AutoCreate, TemplateQueues: cfg.Topics.DefaultQueues, ClusterTopic: cfg.Topics.ClusterTopic,
-			BrokerTopic: cfg.Topics.BrokerTopic, TraceTopic: cfg.Topics.traceTopic(), ReviveQueues: cfg.Topics.ReviveQueues,
-			TimerWheel: cfg.Timer.Enable,
+			Template:       cfg.Topics.AutoCreate,
+			TemplateQueues: cfg.Topics.DefaultQueues,
+			ClusterTopic:   cfg.Topics.ClusterTopic,
+			BrokerTopic:    cfg.Topics.BrokerTopic,
+			TraceTopic:     cfg.Topics.traceTopic(),
+			ReviveQueues:   cfg.Topics.ReviveQueues,
+			TimerWheel:     cfg.Timer.Enable,
 		},
 		AutoCreate: func() bool { return b.cfg.Load().Topics.AutoCreate },
 		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
@@ -107,8 +138,11 @@ func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 // openGroups opens the settings, request modes and filters of consumer groups. The topic table must be open already.
 func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	cfg := b.cfg.Load()
-	if b.groups, err = group.Open(group.Options{
-		FS: d.FS, Path: filepath.Join(dir, "subscriptionGroup.json"), Now: d.Clock.Now, Logger: b.log,
+	b.groups, err = group.Open(group.Options{
+		FS:           d.FS,
+		Path:         filepath.Join(dir, "subscriptionGroup.json"),
+		Now:          d.Clock.Now,
+		Logger:       b.log,
 		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
 		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
 		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
@@ -123,7 +157,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 				b.lite.CheckBinding(c)
 			}
 		},
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	// Create the retry topics before recovery, which ignores the messages of unknown topics.
@@ -135,9 +170,14 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	}
 	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
 	b.filters = group.OpenFilters(group.FiltersOptions{
-		FS: d.FS, Path: filepath.Join(dir, "consumerFilter.json"), Now: d.Clock.Now, Logger: b.log, Compile: b.expressions.Compile, Consumers: b.members.Consumers,
-		Keep:  func() time.Duration { return b.cfg.Load().Filter.Keep },
-		Bloom: filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
+		FS:        d.FS,
+		Path:      filepath.Join(dir, "consumerFilter.json"),
+		Now:       d.Clock.Now,
+		Logger:    b.log,
+		Compile:   b.expressions.Compile,
+		Consumers: b.members.Consumers,
+		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
+		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
 		// Only heartbeats cause a call of LogEnd, and the store is open by then.
 		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
@@ -149,12 +189,17 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 func (b *Broker) openDelay(d *Deps, dir string) (err error) {
 	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
 	b.delay, err = delay.Open(delay.Config{
-		FS: d.FS, Path: filepath.Join(dir, "delayOffset.json"), Now: d.Clock.Now, Levels: b.levels.current, Logger: b.log,
+		FS:            d.FS,
+		Path:          filepath.Join(dir, "delayOffset.json"),
+		Now:           d.Clock.Now,
+		Levels:        b.levels.current,
+		Logger:        b.log,
 		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.DelayFlushInterval },
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
-		Delivered:     b.countDelayed, Dropped: b.metrics.droppedDelayed.Inc,
-		TopicExists: b.topics.Existed,
-		QueueFor:    b.topics.QueueFor,
+		Delivered:     b.countDelayed,
+		Dropped:       b.metrics.droppedDelayed.Inc,
+		TopicExists:   b.topics.Existed,
+		QueueFor:      b.topics.QueueFor,
 	})
 	return err
 }
@@ -166,8 +211,13 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 	if lmq { // with LMQ enabled, a Java broker also uses the other file
 		path, before = before, path
 	}
-	if b.offsets, err = offset.Open(offset.Options{
-		FS: d.FS, Path: path, Now: d.Clock.Now, Before: before, LMQ: lmq, Logger: b.log,
+	b.offsets, err = offset.Open(offset.Options{
+		FS:           d.FS,
+		Path:         path,
+		Now:          d.Clock.Now,
+		Before:       before,
+		LMQ:          lmq,
+		Logger:       b.log,
 		Sync:         func() error { return b.state.Sync() },
 		Recorded:     func() bool { return b.state.Recording() },
 		LogOffset:    func() int64 { return b.state.LogOffset() },
@@ -185,11 +235,14 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 		},
 		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.FlushInterval },
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.VersionStep },
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	b.broadcast = offset.NewBroadcast(offset.BroadcastOptions{
-		Offsets: b.offsets, Online: b.isMemberID, Begin: b.firstBroadcastOffset,
+		Offsets:   b.offsets,
+		Online:    b.isMemberID,
+		Begin:     b.firstBroadcastOffset,
 		Expiry:    func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
 		MaxExpiry: func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
 	})
@@ -199,7 +252,8 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 // countDelayed adds a delayed message that has just been delivered to the statistics.
 func (b *Broker) countDelayed(level int, m *store.Message) {
 	if b.cfg.Load().Send.DelayStats {
-		b.stats.Delayed(protocol.GroupSchedule, protocol.TopicSchedule, int32(level-1), m.Topic, 1, produce.RecordSize(m))
+		b.stats.Delayed(protocol.GroupSchedule, protocol.TopicSchedule, int32(level-1), m.Topic, 1,
+			produce.RecordSize(m))
 	}
 }
 
@@ -215,22 +269,33 @@ func (c *TopicConfig) traceTopic() string {
 // its own copy of these parts.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	lost := &unconsumed{
-		logger: b.log, count: b.metrics.unconsumed, lost: map[consumption]*loss{},
-		groups: b.offsets.GroupsOf, next: b.offsets.Query, delay: b.delay.Offset,
+		logger: b.log,
+		count:  b.metrics.unconsumed,
+		lost:   map[consumption]*loss{},
+		groups: b.offsets.GroupsOf,
+		next:   b.offsets.Query,
+		delay:  b.delay.Offset,
 	}
 	b.state.Add(state.Table{
-		Name: "held pulls", Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
+		Name:    "held pulls",
+		Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
 	}, state.Table{
-		Name: "filters of groups", Files: []string{"consumerFilter.json"}, Derived: true, Close: b.filters.Flush,
+		Name:    "filters of groups",
+		Files:   []string{"consumerFilter.json"},
+		Derived: true,
+		Close:   b.filters.Flush,
 	}, b.retryTable(), state.Table{
-		Name: "offsets of broadcasting consumers", RemoveTopic: b.broadcast.RemoveTopic,
+		Name:        "offsets of broadcasting consumers",
+		RemoveTopic: b.broadcast.RemoveTopic,
 		RemoveGroup: func(name string, progress bool) {
 			if progress {
 				b.broadcast.RemoveGroup(name)
 			}
 		},
 	}, state.Table{
-		Name: "statistics", Expired: lost.removed, Cleaned: lost.report,
+		Name:    "statistics",
+		Expired: lost.removed,
+		Cleaned: lost.report,
 		RemoveTopic: func(name string) {
 			// Skip lite topics. They have no counters of their own, and each removal searches all counters.
 			if stats.CountedAs(name) == name {
@@ -248,10 +313,19 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 
 // openStore opens the message store.
 func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
-	cfg, tables := b.cfg.Load(), state.ForStore{State: b.state}
+	cfg := b.cfg.Load()
+	tables := state.ForStore{State: b.state}
 	deps := store.Deps{
-		FS: d.FS, Logger: b.log, Metrics: d.Metrics, Clock: d.Clock, Recovering: d.Recovering,
-		Topics: tables, State: tables, Tier: b.tier, DelayOf: b.levels.delayOf, FilterBits: b.filterBits,
+		FS:         d.FS,
+		Logger:     b.log,
+		Metrics:    d.Metrics,
+		Clock:      d.Clock,
+		Recovering: d.Recovering,
+		Topics:     tables,
+		State:      tables,
+		Tier:       b.tier,
+		DelayOf:    b.levels.delayOf,
+		FilterBits: b.filterBits,
 	}
 	if err := b.createRole(d, &deps); err != nil {
 		return err
@@ -268,7 +342,9 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	// The offset table must also see the topic creations that are replayed now. A replayed deletion marks the groups
 	// that read the topic, and the creation that follows clears the mark. If the mark stayed, the next start would send
 	// these groups back to the first message.
-	b.topics.SetHooks(topic.Hooks{Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) }})
+	b.topics.SetHooks(topic.Hooks{
+		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
+	})
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}

@@ -112,7 +112,9 @@ func (p *pulling) requested() int64 {
 func (h *Reader) Pull(req *Request, reply Reply) error {
 	p := pullings.Get().(*pulling)
 	defer p.release()
-	p.req, p.reply, p.cold = *req, reply, !req.Inline
+	p.req = *req
+	p.reply = reply
+	p.cold = !req.Inline
 	p.memory = req.Account.Reservation()
 	return h.serve(p)
 }
@@ -135,7 +137,8 @@ func (h *Reader) serve(p *pulling) error {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
 	if slow {
-		switch err := h.d.PendingPulls.ResumeNow(&h.newHeld(p).Pull); {
+		err := h.d.PendingPulls.ResumeNow(&h.newHeld(p).Pull)
+		switch {
 		case err == nil:
 			return nil
 		case errors.Is(err, longpoll.ErrFull):
@@ -147,7 +150,8 @@ func (h *Reader) serve(p *pulling) error {
 		if errors.Is(p.result.Err, budget.ErrNoMemory) {
 			return h.awaitMemory(p)
 		}
-		return fmt.Errorf("read topic %s, queue %d, offset %d: %w", p.topic.TopicName, p.req.QueueID, p.req.QueueOffset, p.result.Err)
+		return fmt.Errorf("read topic %s, queue %d, offset %d: %w", p.topic.TopicName, p.req.QueueID, p.req.QueueOffset,
+			p.result.Err)
 	}
 	h.complete(p)
 	h.recordBroadcast(p)
@@ -158,7 +162,8 @@ func (h *Reader) serve(p *pulling) error {
 		p.refuse(&pullRefusal{Error: *err})
 		return nil
 	}
-	if held, err := h.hold(p, wait); held || err != nil {
+	held, err := h.hold(p, wait)
+	if held || err != nil {
 		return err
 	}
 	p.send()
@@ -168,63 +173,84 @@ func (h *Reader) serve(p *pulling) error {
 // find sets p.result, usually by reading the store. If slow is true, find has read nothing: the filter is so slow that
 // the pull must run on a separate goroutine, where it does not delay other pulls.
 func (h *Reader) find(p *pulling) (slow bool, err error) {
-	first, heldSlow := p.held == nil, p.held != nil && p.held.Slow
-	if !p.req.Inline && p.req.Peer.Backlogged() || heldSlow && h.d.PendingPulls.Closing() {
+	first := p.held == nil
+	heldSlow := !first && p.held.Slow
+	peerNotReading := !p.req.Inline && p.req.Peer.Backlogged()
+	if peerNotReading || (heldSlow && h.d.PendingPulls.Closing()) {
 		h.setNoMessage(p)
-	} else if offset, reset := h.d.Offsets.ResetForPull(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.req.QueueOffset)); reset {
-		h.setMoved(p, offset)
-	} else if offset, moved := h.broadcastStart(p); moved {
-		h.setMoved(p, offset)
-	} else if first && p.filter.Slow() {
-		return true, nil
-	} else if p.req.Inline && !h.inMemory(p) {
-		return false, ErrWouldBlock
-	} else if h.throttle(p) {
-		h.setNoMessage(p)
-		h.setPulled(p)
-	} else {
-		p.cold = p.cold || heldSlow && !h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
-		if p.cfg.InPlace && first && p.req.SendsFiles {
-			p.read.InPlace = &p.inPlace
-		}
-		p.read.Memory = &p.memory
-		p.body, p.result = h.d.Store.Read(p.body[:0], &p.read)
-		p.wasRead = true
-		if p.limited {
-			h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
-		}
-		h.keepOffset(p)
-		h.setPulled(p)
+		return false, nil
 	}
+	offset, moved := h.d.Offsets.ResetForPull(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.req.QueueOffset))
+	if !moved {
+		offset, moved = h.broadcastStart(p)
+	}
+	if moved {
+		h.setMoved(p, offset)
+		return false, nil
+	}
+	if first && p.filter.Slow() {
+		return true, nil
+	}
+	if p.req.Inline && !h.inMemory(p) {
+		return false, ErrWouldBlock
+	}
+	if h.throttle(p) {
+		h.setNoMessage(p)
+		h.setPulled(p)
+		return false, nil
+	}
+
+	if heldSlow && !p.cold {
+		p.cold = !h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
+	}
+	if p.cfg.InPlace && first && p.req.SendsFiles {
+		p.read.InPlace = &p.inPlace
+	}
+	p.read.Memory = &p.memory
+	p.body, p.result = h.d.Store.Read(p.body[:0], &p.read)
+	p.wasRead = true
+	if p.limited {
+		h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
+	}
+	h.keepOffset(p)
+	h.setPulled(p)
 	return false, nil
 }
 
 // throttle limits the read to the number of messages that the group's rate limit allows. It reports whether the pull
 // has to wait.
 func (h *Reader) throttle(p *pulling) bool {
-	if p.limited = h.d.Rates.Limits(p.group.GroupName); p.limited {
+	p.limited = h.d.Rates.Limits(p.group.GroupName)
+	if p.limited {
 		_, end := h.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
-		p.read.MaxCount, p.pause = h.d.Rates.Allow(p.group.GroupName, grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}, end-p.read.Offset, p.read.MaxCount)
+		queue := grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}
+		p.read.MaxCount, p.pause = h.d.Rates.Allow(p.group.GroupName, queue, end-p.read.Offset, p.read.MaxCount)
 	}
 	return p.pause > 0
 }
 
 // send passes p.answer to the reply.
 func (p *pulling) send() {
-	p.answer.Resumed, p.answer.Waited = p.held != nil, p.held != nil && p.held.waiting
+	p.answer.Resumed = p.held != nil
+	p.answer.Waited = p.held != nil && p.held.waiting
 	p.reply.Answer(&p.answer)
 }
 
 // refuse answers the pull with a refusal.
 func (p *pulling) refuse(r *pullRefusal) {
-	p.answer = Result{Code: r.Code, Remark: r.Remark, Header: protocol.PullResponse{Refused: true, Forbidden: r.forbidden}}
+	p.answer = Result{
+		Code:   r.Code,
+		Remark: r.Remark,
+		Header: protocol.PullResponse{Refused: true, Forbidden: r.forbidden},
+	}
 	p.send()
 }
 
 // inMemory reports whether the pull can be served without reading the disk.
 func (h *Reader) inMemory(p *pulling) bool {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
-	return p.req.QueueOffset < first || p.req.QueueOffset >= end || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
+	outside := p.req.QueueOffset < first || p.req.QueueOffset >= end
+	return outside || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 }
 
 // setPulled records how far the group has read the queue, and through which connection.
@@ -263,7 +289,8 @@ func (h *Reader) keepOffset(p *pulling) {
 	}
 	// A slave may already have delivered a message that is stored here, but not readable yet.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
-	if unconfirmed || !h.d.Role.IsMaster() && !p.cfg.CheckOffsets || h.d.Role.Settling() || h.d.Role.Isolation() != nil {
+	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
+	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {
 		p.result.Status, p.result.Next = store.OffsetOverflowOne, p.read.Offset
 	}
 }
@@ -277,8 +304,12 @@ func (h *Reader) complete(p *pulling) {
 	}
 	p.answer = Result{Code: pullCode(status, p.requested()), Remark: status.String()}
 	p.answer.Header = protocol.PullResponse{
-		NextBeginOffset: r.Next, MinOffset: r.Min, MaxOffset: r.Max, HasSysFlags: true,
-		TopicSysFlag: p.topic.TopicSysFlag, GroupSysFlag: p.group.GroupSysFlag,
+		NextBeginOffset: r.Next,
+		MinOffset:       r.Min,
+		MaxOffset:       r.Max,
+		HasSysFlags:     true,
+		TopicSysFlag:    p.topic.TopicSysFlag,
+		GroupSysFlag:    p.group.GroupSysFlag,
 	}
 	if p.cfg.SlaveRead {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
@@ -291,7 +322,8 @@ func (h *Reader) complete(p *pulling) {
 		p.answer.Remark = r.Err.Error()
 	}
 	if r.Status == store.Found {
-		if p.answer.Body = p.body; p.inPlace.Len() > 0 {
+		p.answer.Body = p.body
+		if p.inPlace.Len() > 0 {
 			p.answer.InPlace = &p.inPlace
 		}
 		h.count(p)
@@ -300,7 +332,10 @@ func (h *Reader) complete(p *pulling) {
 
 // count adds the messages of the response to the statistics.
 func (h *Reader) count(p *pulling) {
-	group, topic, messages, bytes := p.group.GroupName, p.topic.TopicName, p.result.Count, len(p.body)+p.inPlace.Len()
+	group := p.group.GroupName
+	topic := p.topic.TopicName
+	messages := p.result.Count
+	bytes := len(p.body) + p.inPlace.Len()
 	h.d.Stats.Get(group, topic, messages, bytes)
 	h.d.Stats.GetTook(group, topic, p.read.QueueID, time.Since(p.req.Arrived))
 	if p.cold {

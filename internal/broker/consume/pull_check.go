@@ -55,11 +55,15 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 		return refusal
 	}
 	p.read = store.ReadRequest{
-		Topic: p.topic.TopicName, QueueID: p.req.QueueID, Offset: p.req.QueueOffset, MaxCount: int(p.req.MaxMessages),
+		Topic:      p.topic.TopicName,
+		QueueID:    p.req.QueueID,
+		Offset:     p.req.QueueOffset,
+		MaxCount:   int(p.req.MaxMessages),
 		Inspection: p.group.GroupName == protocol.GroupTools,
 	}
 	if p.req.LargeMessages > max(p.req.MaxMessages, 0) {
-		p.read.MaxCount, p.read.Large = int(min(p.req.LargeMessages, store.MaxLargeCount)), true
+		p.read.MaxCount = int(min(p.req.LargeMessages, store.MaxLargeCount))
+		p.read.Large = true
 	}
 	if !p.filter.MatchesAll() {
 		p.read.Filter = &p.filter
@@ -72,7 +76,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	}
 	if p.held != nil {
 		p.read.FilterTime = maxFilterTime
-	} else if p.req.QueueOffset == 0 && !h.d.Role.IsMaster() && h.d.Offsets.PulledAtStart(p.req.Topic, p.req.Group, p.req.QueueID) {
+	} else if p.req.QueueOffset == 0 && !h.d.Role.IsMaster() &&
+		h.d.Offsets.PulledAtStart(p.req.Topic, p.req.Group, p.req.QueueID) {
 		h.d.KeepStart(p.req.Topic, p.req.Group, p.req.QueueID)
 	}
 	return nil
@@ -91,7 +96,8 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 	if p.req.Lite && !cfg.LitePull {
 		return forbidPull(protocol.ForbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", cfg.IP)
 	}
-	p.group, p.topic = h.d.Groups.FindFor(p.req.Peer, p.req.Group), nil
+	p.group = h.d.Groups.FindFor(p.req.Peer, p.req.Group)
+	p.topic = nil
 	if p.group != nil && p.group.ConsumeEnable {
 		p.topic = h.d.Topics.GetBytes(p.req.Topic)
 	}
@@ -99,7 +105,8 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 		return refusal
 	}
 	if p.req.QueueID < 0 || p.req.QueueID >= p.topic.ReadQueueNums {
-		return refusePull(protocol.InvalidParameter, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d] consumer:[%s]",
+		return refusePull(protocol.InvalidParameter,
+			"queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d] consumer:[%s]",
 			p.req.QueueID, p.req.Topic, p.topic.ReadQueueNums, p.req.Peer.RemoteAddr())
 	}
 	consumers := h.d.Members.ConsumersBytes(p.req.Group)
@@ -117,14 +124,17 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 
 // readable returns a refusal if the group or topic of a pull does not exist or may not be read.
 func readable(p *pulling) *pullRefusal {
-	group, topic := p.req.Group, p.req.Topic
+	group := p.req.Group
+	topic := p.req.Topic
 	switch {
 	case p.group == nil:
-		return refusePull(protocol.SubscriptionGroupNotExist, "subscription group [%s] does not exist, %s", group, protocol.HelpSuffix)
+		return refusePull(protocol.SubscriptionGroupNotExist, "subscription group [%s] does not exist, %s", group,
+			protocol.HelpSuffix)
 	case !p.group.ConsumeEnable:
 		return forbidPull(protocol.ForbiddenGroup, "subscription group no permission, %s", group)
 	case p.topic == nil:
-		return refusePull(protocol.TopicNotExist, "topic[%s] not exist, apply first please!%s", topic, protocol.HelpSuffix)
+		return refusePull(protocol.TopicNotExist, "topic[%s] not exist, apply first please!%s", topic,
+			protocol.HelpSuffix)
 	case !protocol.CanRead(p.topic.Perm):
 		return forbidPull(protocol.ForbiddenTopic, "the topic[%s] pulling message is forbidden", topic)
 	}
@@ -166,23 +176,27 @@ func groupOffline() *pullRefusal {
 func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefusal {
 	if p.req.SysFlag&protocol.PullSubscription != 0 {
 		var err *protocol.Error
-		p.filter, err = h.d.Filters.Parse(p.group.GroupName, p.topic.TopicName, p.req.ExpressionType, p.req.Subscription)
+		p.filter, err = h.d.Filters.Parse(p.group.GroupName, p.topic.TopicName, p.req.ExpressionType,
+			p.req.Subscription)
 		return refusalOf(err)
 	}
 	if consumers == nil {
 		return groupOffline()
 	}
-	group, topic := p.group.GroupName, p.topic.TopicName
+	group := p.group.GroupName
+	topic := p.topic.TopicName
 	sub := consumers.Subscription(p.req.Topic)
 	own, differ := consumers.OwnSubscription(p.req.Peer.ID(), topic)
 	switch {
 	case !p.group.ConsumeBroadcastEnable && consumers.Model == protocol.Broadcasting:
 		return forbidPull(protocol.ForbiddenBroadcast, "the consumer group[%s] can not consume by broadcast way", group)
 	case !h.d.Groups.Readable(p.req.Group, p.req.Topic):
-		return forbidPull(protocol.ForbiddenSubscription, "the consumer group[%s] is forbidden for topic[%s]", group, topic)
+		return forbidPull(protocol.ForbiddenSubscription, "the consumer group[%s] is forbidden for topic[%s]", group,
+			topic)
 	case sub == nil:
 		return refusePull(protocol.SubscriptionNotExist, "the consumer's subscription not exist%s", protocol.HelpSuffix)
-	case (differ && own == nil || cmp.Or(own, sub).SubVersion < p.req.SubVersion) && filtersItself(&p.req.PullRequest):
+	case ((differ && own == nil) || cmp.Or(own, sub).SubVersion < p.req.SubVersion) &&
+		filtersItself(&p.req.PullRequest):
 		p.filter = Filter{Filter: filter.All()}
 		return nil
 	case sub.SubVersion < p.req.SubVersion:

@@ -17,7 +17,10 @@ import (
 // maxHold is the longest time that a pull is held. RocketMQ's clients request 15 to 30 s.
 const maxHold = 10 * time.Minute
 
-var errTooManyHeld = &protocol.Error{Code: protocol.SystemBusy, Remark: "[OVERLOAD]system busy, start flow control for a while, too many pulls are held"}
+var errTooManyHeld = &protocol.Error{
+	Code:   protocol.SystemBusy,
+	Remark: "[OVERLOAD]system busy, start flow control for a while, too many pulls are held",
+}
 
 // heldPull is a pull that waits, for example for a message to arrive, and is answered later.
 type heldPull struct {
@@ -49,13 +52,28 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		timeout = p.cfg.ShortPolling
 	}
 	held := &heldPull{
-		reader: h, peer: p.req.Peer, account: p.req.Account, reply: p.reply, group: p.group.GroupName, filter: p.filter, maxCount: p.req.MaxMessages, large: p.req.LargeMessages,
-		client: p.puller.Client, proxied: p.puller.Proxied, requested: p.req.QueueOffset, maySuspend: p.req.SysFlag&protocol.PullSuspend != 0,
+		reader:     h,
+		peer:       p.req.Peer,
+		account:    p.req.Account,
+		reply:      p.reply,
+		group:      p.group.GroupName,
+		filter:     p.filter,
+		maxCount:   p.req.MaxMessages,
+		large:      p.req.LargeMessages,
+		client:     p.puller.Client,
+		proxied:    p.puller.Proxied,
+		requested:  p.req.QueueOffset,
+		maySuspend: p.req.SysFlag&protocol.PullSuspend != 0,
 	}
 	held.Pull = longpoll.Pull{
-		Topic: p.topic.TopicName, QueueID: p.req.QueueID, ConnID: p.req.Peer.ID(), Offset: p.req.QueueOffset,
-		Deadline: longpoll.Now() + int64(timeout), DeadlineOnly: !p.cfg.LongPolling, Owner: held,
-		Slow: p.filter.Slow(),
+		Topic:        p.topic.TopicName,
+		QueueID:      p.req.QueueID,
+		ConnID:       p.req.Peer.ID(),
+		Offset:       p.req.QueueOffset,
+		Deadline:     longpoll.Now() + int64(timeout),
+		DeadlineOnly: !p.cfg.LongPolling,
+		Owner:        held,
+		Slow:         p.filter.Slow(),
 	}
 	held.until = held.Deadline
 	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() {
@@ -92,14 +110,17 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		return false, nil
 	}
 	if p.pause > 0 {
-		held.Deadline, held.DeadlineOnly = min(held.until, longpoll.Now()+int64(p.pause)), true
+		held.Deadline = min(held.until, longpoll.Now()+int64(p.pause))
+		held.DeadlineOnly = true
 	}
 	wasWaiting := held.waiting
 	held.waiting = true
-	if err = h.addPending(held); err == nil {
+	err = h.addPending(held)
+	if err == nil {
 		return true, nil
 	}
-	if held.waiting = wasWaiting; !wasWaiting && errors.Is(err, longpoll.ErrFull) {
+	held.waiting = wasWaiting
+	if !wasWaiting && errors.Is(err, longpoll.ErrFull) {
 		return false, errTooManyHeld
 	}
 	return false, nil // answer now, because the pull has already waited or the broker is stopping
@@ -109,7 +130,9 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 // between the read and the addition.
 func (h *Reader) addPending(held *heldPull) error {
 	// Copy these fields first, because another goroutine may change them after Hold.
-	conn, offset, quiet := held.peer, held.Offset, held.DeadlineOnly
+	conn := held.peer
+	offset := held.Offset
+	quiet := held.DeadlineOnly
 	if err := h.d.PendingPulls.Hold(&held.Pull); err != nil {
 		return err
 	}
@@ -134,17 +157,29 @@ func (held *heldPull) Resume() {
 	}
 	p := pullings.Get().(*pulling)
 	defer p.release()
-	p.held, p.reply, p.filter = held, held.reply, held.filter
+	p.held = held
+	p.reply = held.reply
+	p.filter = held.filter
 	p.memory = held.takeMemory()
 	p.names = append(append(p.names, held.group...), held.Topic...)
 	p.req = Request{Peer: held.peer, Arrived: time.Now(), PullRequest: protocol.PullRequest{
-		Group: p.names[:len(held.group)], Topic: p.names[len(held.group):], QueueID: held.QueueID, QueueOffset: held.Offset, MaxMessages: held.maxCount,
+		Group:         p.names[:len(held.group)],
+		Topic:         p.names[len(held.group):],
+		QueueID:       held.QueueID,
+		QueueOffset:   held.Offset,
+		MaxMessages:   held.maxCount,
 		LargeMessages: held.large,
 	}}
 	if held.maySuspend {
 		p.req.SysFlag = protocol.PullSuspend
 	}
-	p.puller = offset.Puller{Topic: held.Topic, Group: held.group, Client: held.client, Queue: held.QueueID, Proxied: held.proxied}
+	p.puller = offset.Puller{
+		Topic:   held.Topic,
+		Group:   held.group,
+		Client:  held.client,
+		Queue:   held.QueueID,
+		Proxied: held.proxied,
+	}
 	if err := held.reader.serve(p); err != nil {
 		refusal, ok := errors.AsType[*protocol.Error](err)
 		if !ok {

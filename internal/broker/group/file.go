@@ -20,12 +20,14 @@ type file struct {
 	SubscriptionGroupTable map[string]*Config          `json:"subscriptionGroupTable"`
 }
 
-// change is a record of the journal: the new settings of a group, the name of a deleted one, or the topics that a group may not read.
+// change is a record of the journal: the new settings of a group, the name of a deleted one, or the topics that a group
+// may not read.
 type change struct {
-	Deleted        string               `json:"deleted,omitempty"`
-	Forbidden      map[string]int32     `json:"forbidden"`
-	ForbiddenGroup string               `json:"forbiddenGroup,omitempty"`
-	ForbiddenTopic string               `json:"forbiddenTopic,omitempty"` // the only topic that changes; "": Forbidden has all topics of the group
+	Deleted        string           `json:"deleted,omitempty"`
+	Forbidden      map[string]int32 `json:"forbidden"`
+	ForbiddenGroup string           `json:"forbiddenGroup,omitempty"`
+	// ForbiddenTopic is the only topic that changes. If it is "", Forbidden holds all topics of the group.
+	ForbiddenTopic string               `json:"forbiddenTopic,omitempty"`
 	Group          *Config              `json:"group"`
 	Version        protocol.DataVersion `json:"version"`
 }

@@ -81,9 +81,12 @@ type connGroups struct {
 // clients whose heartbeats have timed out.
 func NewMembers(o MembersOptions) *Members {
 	return &Members{
-		o: o, consumers: nametable.New[consumerGroup](), producers: nametable.New[producerGroup](),
-		notify: notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
-		conns:  map[Peer]*connGroups{}, producing: map[string]Peer{},
+		o:         o,
+		consumers: nametable.New[consumerGroup](),
+		producers: nametable.New[producerGroup](),
+		notify:    notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
+		conns:     map[Peer]*connGroups{},
+		producing: map[string]Peer{},
 	}
 }
 
@@ -147,10 +150,12 @@ func (m *Members) Expire(now time.Time) {
 	})
 	for conn, client := range timedOut {
 		if m.known(conn) {
-			m.o.Logger.Info("client heartbeat timed out for some of its groups", "client", client, "addr", conn.RemoteAddr())
+			m.o.Logger.Info("client heartbeat timed out for some of its groups", "client", client,
+				"addr", conn.RemoteAddr())
 			continue
 		}
-		m.o.Logger.Warn("client heartbeat timed out; closing its connection", "client", client, "addr", conn.RemoteAddr())
+		m.o.Logger.Warn("client heartbeat timed out; closing its connection", "client", client,
+			"addr", conn.RemoteAddr())
 		_ = conn.Close()
 	}
 }

@@ -105,7 +105,8 @@ var predefined = []string{
 
 func (t *Table) addPredefined() (added bool) {
 	for _, name := range predefined {
-		if _, made := t.names.GetOrPut(name, func() *Config { return protocol.NewSubscriptionGroupConfig(name) }); made {
+		_, made := t.names.GetOrPut(name, func() *Config { return protocol.NewSubscriptionGroupConfig(name) })
+		if made {
 			added = true
 		}
 	}
@@ -161,8 +162,8 @@ func (t *Table) FindFor(client Asker, name []byte) *Config {
 }
 
 func (t *Table) create(name string) *Config {
-	byUse := t.o.AutoCreate() || protocol.IsSystemGroup(name) && t.o.CreateSystem()
-	if !byUse || !creatable(name) {
+	allowed := t.o.AutoCreate() || (protocol.IsSystemGroup(name) && t.o.CreateSystem())
+	if !allowed || !creatable(name) {
 		return nil
 	}
 	t.mu.Lock()
@@ -171,7 +172,8 @@ func (t *Table) create(name string) *Config {
 		return c
 	}
 	if err := t.Full(); err != nil {
-		t.full.Failed(t.o.Logger, slog.LevelWarn, "no more consumer groups are created by use", "group", name, "err", err)
+		t.full.Failed(t.o.Logger, slog.LevelWarn, "no more consumer groups are created by use", "group", name,
+			"err", err)
 		t.mu.Unlock()
 		return nil
 	}
@@ -189,8 +191,10 @@ func (t *Table) Full() error {
 	if t.o.Limit == nil || t.names.Len() < t.o.Limit() {
 		return nil
 	}
-	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "the group does not exist and is not created, because the broker has %d consumer groups: "+
-		"delete unused ones, create it with an administration tool, or raise autoCreateSubscriptionGroupLimit", t.names.Len())
+	return protocol.Errorf(protocol.SubscriptionGroupNotExist,
+		"the group does not exist and is not created, because the broker has %d consumer groups: "+
+			"delete unused ones, create it with an administration tool, or raise autoCreateSubscriptionGroupLimit",
+		t.names.Len())
 }
 
 func (t *Table) changed(c *Config) {
@@ -244,11 +248,13 @@ func (t *Table) Update(list ...*Config) error {
 // checkSize returns an error for settings that exceed a limit.
 func checkSize(c *Config) error {
 	if c.RetryQueueNums > protocol.MaxQueues {
-		return protocol.Errorf(protocol.InvalidParameter, "group %s: %d retry queues are too many, at most %d are allowed",
+		return protocol.Errorf(protocol.InvalidParameter,
+			"group %s: %d retry queues are too many, at most %d are allowed",
 			c.GroupName, c.RetryQueueNums, protocol.MaxQueues)
 	}
 	if n := len(javajson.Marshal(c, javajson.Bare)); n > maxConfigBytes {
-		return protocol.Errorf(protocol.InvalidParameter, "group %s: its settings have %d bytes, at most %d are allowed", c.GroupName, n, maxConfigBytes)
+		return protocol.Errorf(protocol.InvalidParameter,
+			"group %s: its settings have %d bytes, at most %d are allowed", c.GroupName, n, maxConfigBytes)
 	}
 	return nil
 }

@@ -74,9 +74,11 @@ func New(cfg Config) *PendingPulls {
 	}
 	l := &PendingPulls{cfg: cfg, seed: maphash.MakeSeed(), kick: make(chan struct{}, 1)}
 	l.nextDue.Store(math.MaxInt64)
-	l.runner.limit, l.slow.limit = max(cfg.Workers, 1), max(cfg.SlowWorkers, 1)
+	l.runner.limit = max(cfg.Workers, 1)
+	l.slow.limit = max(cfg.SlowWorkers, 1)
 	for i := range l.shards {
-		l.shards[i].queues, l.shards[i].conns = map[queueKey]*Pull{}, map[uint64]*Pull{}
+		l.shards[i].queues = map[queueKey]*Pull{}
+		l.shards[i].conns = map[uint64]*Pull{}
 	}
 	return l
 }
@@ -98,7 +100,8 @@ func (l *PendingPulls) Hold(p *Pull) error {
 		return ErrFull
 	}
 	due := p.Deadline // a copy, because another goroutine may change p after the unlock
-	p.due, p.missed = due, false
+	p.due = due
+	p.missed = false
 	s := l.shard(p.Topic, p.QueueID)
 	s.mu.Lock()
 	if s.closed {

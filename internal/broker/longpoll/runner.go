@@ -64,7 +64,8 @@ func (r *runner) work() {
 			r.mu.Unlock()
 			return
 		}
-		r.first, p.next = p.next, nil
+		r.first = p.next
+		p.next = nil
 		r.waiting--
 		if r.first == nil {
 			r.last = nil

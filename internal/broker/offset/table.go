@@ -150,7 +150,8 @@ func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int
 func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, gone bool) {
 	e.mu.Lock()
 	_, known := e.findLocked(queue).get(committed)
-	gone, kept = e.gone, known || e.strayLocked(queues) < MaxStray
+	gone = e.gone
+	kept = known || e.strayLocked(queues) < MaxStray
 	if !gone && kept {
 		e.setLocked(t, e.ensureLocked(queue), offset, true)
 	}
@@ -192,12 +193,14 @@ func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 }
 
 func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
+	if q.restarts() {
+		return // the offset belongs to a deleted topic of the same name
+	}
+	changed := t.put(q, committed, offset)
 	switch {
-	case q.restarts(): // ignore the offset, which belongs to a deleted topic of the same name
-	case !t.put(q, committed, offset):
-	case revises:
+	case changed && revises:
 		t.revisedLocked(e)
-	default:
+	case changed:
 		t.changedLocked(e)
 	}
 }
@@ -256,7 +259,8 @@ func (t *Table) Clone(topic, from, to string) (changed bool) {
 		return false
 	}
 	e := t.lock(topic, to)
-	if changed = e.replaceLocked(t, committed, offsets); changed {
+	changed = e.replaceLocked(t, committed, offsets)
+	if changed {
 		t.revisedLocked(e)
 	}
 	e.mu.Unlock()
@@ -274,7 +278,7 @@ func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, 
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	collect := func(from, to string) {
 		for e := range t.walk(&t.byGroup, group, from) {
-			if e.group != group || to != "" && e.topic >= to {
+			if e.group != group || (to != "" && e.topic >= to) {
 				return
 			}
 			if e.used() {
@@ -324,7 +328,8 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 			if _, ok := d.Groups[group]; ok {
 				t.markChangedLocked(topic)
 			}
-			if delete(d.Groups, group); len(d.Groups) == 0 {
+			delete(d.Groups, group)
+			if len(d.Groups) == 0 {
 				delete(t.deleted, topic)
 			}
 		}
@@ -363,7 +368,8 @@ func (t *Table) removeLocked(entries ...*entry) bool {
 func (t *Table) removeEntryLocked(e *entry) {
 	e.mu.Lock()
 	e.replaceLocked(t, reset, nil)
-	e.gone, e.queues = true, nil
+	e.gone = true
+	e.queues = nil
 	t.revisedLocked(e)
 	e.mu.Unlock()
 	t.unindexLocked(e)
@@ -416,7 +422,8 @@ func (t *Table) find(topic, group string) *entry {
 // entryOf is like find, for names that are byte slices of a request. It does not copy the names, which is safe because
 // find does not keep them.
 func (t *Table) entryOf(topic, group []byte) *entry {
-	return t.find(unsafe.String(unsafe.SliceData(topic), len(topic)), unsafe.String(unsafe.SliceData(group), len(group)))
+	return t.find(unsafe.String(unsafe.SliceData(topic), len(topic)),
+		unsafe.String(unsafe.SliceData(group), len(group)))
 }
 
 // entryForClient returns the entry of a group in a topic, and adds the entry if necessary. It returns nil instead of

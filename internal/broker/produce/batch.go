@@ -25,7 +25,8 @@ var errBatchTooLarge = errors.New("batch is too large")
 // consumer's client splits that record. Deduplication and compaction need single messages, so in topics that use them
 // each message gets its own record.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
-	p, m := &s.sent, &s.message
+	p := &s.sent
+	m := &s.message
 	if len(t.TopicName) > protocol.MaxTopicLength {
 		return protocol.Errorf(protocol.MessageIllegal, "message topic length too long %d", len(t.TopicName))
 	}
@@ -39,7 +40,7 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	compacted := t.CleanupPolicy == topic.Compaction
 	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0 && !t.Dedup.On() && !compacted
 	flagged := p.innerNum || m.SysFlag&message.FlagInnerBatch != 0
-	if level > 0 || message.Transaction(m.SysFlag) != 0 || flagged && !m.InnerBatch {
+	if level > 0 || message.Transaction(m.SysFlag) != 0 || (flagged && !m.InnerBatch) {
 		return h.illegal(s.cfg)
 	}
 	if t.TopicFilterType == protocol.MultiTag {
@@ -57,9 +58,13 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 		m.NoWait = p.noWait
 		return s.writeProperties()
 	}
-	switch err := checkItems(m.Body, recordOverhead+len(t.TopicName), limit+batchOverhead); {
+	err = checkItems(m.Body, recordOverhead+len(t.TopicName), limit+batchOverhead)
+	switch {
 	case errors.Is(err, errBatchTooLarge) || len(m.Body) > limit:
-		return protocol.Errorf(protocol.SystemError, "the batch is too large: the limit is %d bytes for all bodies, and %d more for the other fields of the stored messages", limit, batchOverhead)
+		return protocol.Errorf(protocol.SystemError,
+			"the batch is too large: the limit is %d bytes for all bodies, "+
+				"and %d more for the other fields of the stored messages",
+			limit, batchOverhead)
 	case err != nil:
 		return &protocol.Error{Code: protocol.MessageIllegal, Remark: err.Error()}
 	}
@@ -75,7 +80,8 @@ const recordOverhead = 91 + 1 + 2*12
 func checkItems(body []byte, overhead, limit int) error {
 	total := 0
 	return message.EachBatchItem(body, func(it message.BatchItem) error {
-		if total += overhead + len(it.Body) + len(it.Properties); total > limit {
+		total += overhead + len(it.Body) + len(it.Properties)
+		if total > limit {
 			return errBatchTooLarge
 		}
 		return nil

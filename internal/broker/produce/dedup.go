@@ -42,16 +42,19 @@ func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Re
 			w.Flush()
 			return nil, nil
 		}
-		if h.d.Windows.Append(once, w) {
+		appended := h.d.Windows.Append(once, w)
+		if appended {
 			if !s.req.Inline {
 				h.d.Store.Commit()
 			}
 			return nil, nil
 		}
 		h.inFlight.Add(-1)
-		if err := h.d.Windows.Verify(once, deadline); errors.Is(err, dedup.ErrWouldBlock) {
+		err := h.d.Windows.Verify(once, deadline)
+		if errors.Is(err, dedup.ErrWouldBlock) {
 			return nil, ErrWouldBlock
-		} else if err != nil {
+		}
+		if err != nil {
 			refused = s.refuse(err)
 			refused.Header.MaybeStored = errors.Is(err, dedup.ErrUnconfirmed)
 			return refused, nil
@@ -77,7 +80,12 @@ func (d *duplicates) answer(p *Pending, a *store.Appended, r *Result) {
 	for i, place := range d.places {
 		at := place.First
 		if at == nil {
-			at = &dedup.First{StoreHost: p.sender.d.StoreHost, PhysicalOffset: a.PhysicalOffset, QueueID: p.queueID, QueueOffset: a.QueueOffset + int64(place.Index)}
+			at = &dedup.First{
+				StoreHost:      p.sender.d.StoreHost,
+				PhysicalOffset: a.PhysicalOffset,
+				QueueID:        p.queueID,
+				QueueOffset:    a.QueueOffset + int64(place.Index),
+			}
 			if place.Index > 0 {
 				at.PhysicalOffset = a.PhysicalOffsets[place.Index]
 			}
@@ -89,14 +97,21 @@ func (d *duplicates) answer(p *Pending, a *store.Appended, r *Result) {
 		}
 		h.MessageID = message.AppendOffsetID(h.MessageID, at.StoreHost, at.PhysicalOffset)
 		h.Duplicates = protocol.AppendSentPlace(h.Duplicates,
-			protocol.SentPlace{QueueID: at.QueueID, QueueOffset: at.QueueOffset, FirstID: place.FirstID, Duplicate: place.Duplicate})
+			protocol.SentPlace{
+				QueueID:     at.QueueID,
+				QueueOffset: at.QueueOffset,
+				FirstID:     place.FirstID,
+				Duplicate:   place.Duplicate,
+			})
 	}
 	if len(d.places) > 1 {
 		return
 	}
 	first := d.places[0].First
-	h.TransactionID, h.RecallHandle = []byte(first.ID), nil
+	h.TransactionID = []byte(first.ID)
+	h.RecallHandle = nil
 	if first.Slot > 0 {
-		h.RecallHandle = protocol.AppendRecallHandle(nil, d.topic, p.cfg.Broker, RecallTime(first.Slot), h.TransactionID)
+		h.RecallHandle = protocol.AppendRecallHandle(nil, d.topic, p.cfg.Broker, RecallTime(first.Slot),
+			h.TransactionID)
 	}
 }

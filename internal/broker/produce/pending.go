@@ -34,16 +34,25 @@ type Pending struct {
 
 // set copies from s what the result of the send needs. It keeps no reference to s.
 func (p *Pending) set(s *sending) {
-	p.sender, p.cfg, p.began, p.oneway = s.sender, s.cfg, s.req.Arrived, s.req.Oneway
-	p.topic, p.storedQueueID, p.queueID = s.message.Topic, s.message.QueueID, s.queueID
-	p.messageType, p.innerBatch, p.duplicates = s.messageType(), s.message.InnerBatch, nil
-	p.uniqueID, p.handle = append(p.uniqueID[:0], s.uniqueID...), append(p.handle[:0], s.handle...)
+	p.sender = s.sender
+	p.cfg = s.cfg
+	p.began = s.req.Arrived
+	p.oneway = s.req.Oneway
+	p.topic = s.message.Topic
+	p.storedQueueID = s.message.QueueID
+	p.queueID = s.queueID
+	p.messageType = s.messageType()
+	p.innerBatch = s.message.InnerBatch
+	p.duplicates = nil
+	p.uniqueID = append(p.uniqueID[:0], s.uniqueID...)
+	p.handle = append(p.handle[:0], s.handle...)
 }
 
 // Finish adds the message to the statistics, and sets r to the result of the send. It reuses the memory of
 // r.Header.MessageID. r is valid until p is used again.
 func (p *Pending) Finish(a *store.Appended, r *Result) {
-	h, stored := p.sender, a.Status.Stored()
+	h := p.sender
+	stored := a.Status.Stored()
 	h.inFlight.Add(-1)
 	p.many = a.GroupSize >= manyAnswers
 	if p.duplicates == nil || !p.duplicates.only {
@@ -53,10 +62,17 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 		}
 	}
 	r.Code, r.Remark = h.outcome(a)
-	r.Header = protocol.SendResponse{MessageID: r.Header.MessageID[:0], Region: p.cfg.RegionID, TraceOn: p.cfg.TraceOn, Refused: !stored}
+	r.Header = protocol.SendResponse{
+		MessageID: r.Header.MessageID[:0],
+		Region:    p.cfg.RegionID,
+		TraceOn:   p.cfg.TraceOn,
+		Refused:   !stored,
+	}
 	r.Header.MaybeStored = a.Unconfirmed() || a.Undecided() || h.d.Role.Deposed(a.Err)
 	if stored && !p.oneway {
-		r.Header.MessageID, r.Header.TransactionID, r.Header.RecallHandle = appendIDs(r.Header.MessageID, h.d.StoreHost, a), p.uniqueID, p.handle
+		r.Header.MessageID = appendIDs(r.Header.MessageID, h.d.StoreHost, a)
+		r.Header.TransactionID = p.uniqueID
+		r.Header.RecallHandle = p.handle
 		r.Header.QueueID, r.Header.QueueOffset = p.queueID, a.QueueOffset
 		if p.innerBatch {
 			r.Header.BatchUniqueID = p.uniqueID

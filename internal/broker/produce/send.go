@@ -91,7 +91,8 @@ func (h *Sender) prepare(s *sending) error {
 	if err != nil {
 		return err
 	}
-	s.topic, s.queueID = t, s.req.QueueID
+	s.topic = t
+	s.queueID = s.req.QueueID
 	if s.queueID < 0 {
 		if t.WriteQueueNums <= 0 {
 			return illegalQueue(s.req.QueueID, t, s.req.Addr.String())
@@ -99,16 +100,24 @@ func (h *Sender) prepare(s *sending) error {
 		s.queueID = rand.Int32N(t.WriteQueueNums)
 	}
 	s.message = store.Message{
-		Topic: t.TopicName, QueueID: s.queueID, Flag: s.req.Flag, SysFlag: s.req.SysFlag,
-		BornTimestamp: s.req.BornTimestamp, BornHost: s.req.Addr, StoreHost: h.d.StoreHost,
-		ReconsumeTimes: s.req.ReconsumeTimes, Body: s.req.Body, Batch: s.req.Batch,
+		Topic:          t.TopicName,
+		QueueID:        s.queueID,
+		Flag:           s.req.Flag,
+		SysFlag:        s.req.SysFlag,
+		BornTimestamp:  s.req.BornTimestamp,
+		BornHost:       s.req.Addr,
+		StoreHost:      h.d.StoreHost,
+		ReconsumeTimes: s.req.ReconsumeTimes,
+		Body:           s.req.Body,
+		Batch:          s.req.Batch,
 	}
 	s.sent.read(s.req.Properties, &s.all)
 	if s.req.Batch {
 		return h.prepareBatch(s, t)
 	}
 	if id, ok := s.sent.priorityQueue(t); ok {
-		s.queueID, s.message.QueueID = id, id
+		s.queueID = id
+		s.message.QueueID = id
 	}
 	if err := s.addLiteQueue(t); err != nil {
 		return err
@@ -122,7 +131,8 @@ func (h *Sender) prepare(s *sending) error {
 // check returns the topic of a request, or an error if the send is not allowed. It makes the same checks as RocketMQ's
 // msgCheck, in the same order.
 func (h *Sender) check(s *sending) (*topic.Config, error) {
-	req, identity := &s.req.SendRequest, s.cfg
+	req := &s.req.SendRequest
+	identity := s.cfg
 	if identity.Accept > 0 && h.d.Timers.Now().UnixMilli() < identity.Accept {
 		return nil, protocol.Errorf(protocol.SystemError, "broker unable to service, until %s",
 			time.UnixMilli(identity.Accept).Format("2006-01-02 15:04:05,000"))
@@ -178,7 +188,11 @@ func (h *Sender) create(req *protocol.SendRequest, addr string) (*topic.Config, 
 		}
 	}
 	t, err := h.d.Topics.AutoCreate(topic.FirstSend{
-		Topic: name, Template: string(req.DefaultTopic), Queues: req.DefaultTopicQueueNums, SysFlag: flag, Addr: addr,
+		Topic:    name,
+		Template: string(req.DefaultTopic),
+		Queues:   req.DefaultTopicQueueNums,
+		SysFlag:  flag,
+		Addr:     addr,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("create topic %s: %w", name, err)
@@ -193,7 +207,8 @@ func (h *Sender) create(req *protocol.SendRequest, addr string) (*topic.Config, 
 }
 
 func topicMissing(name string) *protocol.Error {
-	return protocol.Errorf(protocol.TopicNotExist, "topic[%s] not exist, apply first please!%s", name, protocol.HelpSuffix)
+	return protocol.Errorf(protocol.TopicNotExist, "topic[%s] not exist, apply first please!%s", name,
+		protocol.HelpSuffix)
 }
 
 func sendForbidden(identity *Settings) *protocol.Error {
@@ -202,7 +217,8 @@ func sendForbidden(identity *Settings) *protocol.Error {
 
 // illegalQueue returns the error for a queue id that the topic does not have.
 func illegalQueue(queueID int32, t *topic.Config, addr string) *protocol.Error {
-	return protocol.Errorf(protocol.InvalidParameter, "request queueId[%d] is illegal, %s Producer: %s", queueID, topicText(t), addr)
+	return protocol.Errorf(protocol.InvalidParameter, "request queueId[%d] is illegal, %s Producer: %s", queueID,
+		topicText(t), addr)
 }
 
 // topicText returns the settings of a topic in the format of Java's TopicConfig.toString.
@@ -212,7 +228,9 @@ func topicText(t *topic.Config) string {
 		attributes = append(attributes, k+"="+v)
 	}
 	slices.Sort(attributes)
-	return fmt.Sprintf("TopicConfig [topicName=%s, readQueueNums=%d, writeQueueNums=%d, perm=%s, topicFilterType=%s, topicSysFlag=%d, order=%t, attributes={%s}]",
-		t.TopicName, t.ReadQueueNums, t.WriteQueueNums, protocol.PermText(t.Perm), t.TopicFilterType, t.TopicSysFlag, t.Order,
-		strings.Join(attributes, ", "))
+	return fmt.Sprintf(
+		"TopicConfig [topicName=%s, readQueueNums=%d, writeQueueNums=%d, perm=%s, topicFilterType=%s, "+
+			"topicSysFlag=%d, order=%t, attributes={%s}]",
+		t.TopicName, t.ReadQueueNums, t.WriteQueueNums, protocol.PermText(t.Perm), t.TopicFilterType, t.TopicSysFlag,
+		t.Order, strings.Join(attributes, ", "))
 }

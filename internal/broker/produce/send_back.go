@@ -49,7 +49,8 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return false, err
 	}
 	if !protocol.CanWrite(retry.Perm) {
-		return false, protocol.Errorf(protocol.NoPermission, "the topic[%s] sending message is forbidden", retry.TopicName)
+		return false, protocol.Errorf(protocol.NoPermission, "the topic[%s] sending message is forbidden",
+			retry.TopicName)
 	}
 	original, err := redelivery.Read(h.d.Store, req.Offset)
 	if err != nil {
@@ -69,8 +70,10 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return false, err
 	}
 	request := &redelivery.Request{
-		ID: redelivery.RequestID{Topic: to.Topic, TopicSince: since, PhysicalOffset: req.Offset}, Reply: reply,
-		CopyExists: h.copyExists(to), Answer: func(a *store.Appended) (int32, string) { return h.answer(m, a) },
+		ID:         redelivery.RequestID{Topic: to.Topic, TopicSince: since, PhysicalOffset: req.Offset},
+		Reply:      reply,
+		CopyExists: h.copyExists(to),
+		Answer:     func(a *store.Appended) (int32, string) { return h.answer(m, a) },
 	}
 	if !h.sentBack.Begin(request) {
 		return true, nil
@@ -125,7 +128,8 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 		if unit {
 			flag = protocol.TopicFlagUnitSub
 		}
-		if t = h.d.Topics.EnsureRetryIf(h.d.Groups.Exists, g.GroupName, g.RetryQueueNums, g.ConsumeMessageOrderly, flag); t == nil {
+		t = h.d.Topics.EnsureRetryIf(h.d.Groups.Exists, g.GroupName, g.RetryQueueNums, g.ConsumeMessageOrderly, flag)
+		if t == nil {
 			return nil, cmp.Or[error](nametable.CheckRetries(g.GroupName), groupMissing(g.GroupName))
 		}
 	}
@@ -135,7 +139,9 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 // target returns where the copy of a message goes. That is the retry topic, after a delay. It is the dead-letter topic
 // if the message has used up its retries, or if the client asks for that. since is the topic.Config.Since of the chosen
 // topic.
-func (h *Sender) target(req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32) (to redelivery.Target, since int64, err error) {
+func (h *Sender) target(
+	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
+) (to redelivery.Target, since int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
 	limit := g.RetryMaxTimes
 	if version >= protocol.V3_4_9 && req.MaxReconsumeTimes != nil {
@@ -149,7 +155,9 @@ func (h *Sender) target(req *protocol.SendBackRequest, r *message.Record, g *gro
 		to.Topic = dead.TopicName
 		return to, dead.Since, nil
 	}
-	to.Topic, to.QueueID, to.Level = retry.TopicName, rand.Int32N(max(g.RetryQueueNums, 1)), int(req.DelayLevel)
+	to.Topic = retry.TopicName
+	to.QueueID = rand.Int32N(max(g.RetryQueueNums, 1))
+	to.Level = int(req.DelayLevel)
 	if to.Level == 0 {
 		to.Level = firstRetryLevel + int(r.ReconsumeTimes)
 	}

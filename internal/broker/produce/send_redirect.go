@@ -23,7 +23,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 			return err
 		}
 		if dead != nil {
-			t, s.dead = dead, true
+			t = dead
+			s.dead = true
 			s.message.Topic, s.message.QueueID = dead.TopicName, 0
 		}
 	}
@@ -132,8 +133,10 @@ func (h *Sender) checkLimits(s *sending) error {
 func (h *Sender) checkLMQs(s *sending) error {
 	m := &s.message
 	err := store.CheckLMQs(m.Topic, s.sent.lmqs)
-	if size := len(m.Body) + len(s.req.Properties); err == nil && size > int(s.cfg.Store.MaxMessageBytes) {
-		err = fmt.Errorf("%d bytes of body and properties for light queues, %d are allowed (maxMessageSize)", size, s.cfg.Store.MaxMessageBytes)
+	size := len(m.Body) + len(s.req.Properties)
+	if err == nil && size > int(s.cfg.Store.MaxMessageBytes) {
+		err = fmt.Errorf("%d bytes of body and properties for light queues, %d are allowed (maxMessageSize)", size,
+			s.cfg.Store.MaxMessageBytes)
 	}
 	if err != nil {
 		e := h.illegal(s.cfg)
@@ -145,5 +148,6 @@ func (h *Sender) checkLMQs(s *sending) error {
 
 // groupMissing returns the error for a retry of a group that does not exist.
 func groupMissing(name string) *protocol.Error {
-	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group not exist, %s%s", name, protocol.HelpSuffix)
+	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group not exist, %s%s", name,
+		protocol.HelpSuffix)
 }

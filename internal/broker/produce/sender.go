@@ -122,8 +122,11 @@ func (h *Sender) admit() error {
 			"[OVERLOAD]system busy, start flow control for a while, lane send has %d waiting", waiting)
 	}
 	if h.d.Store.WriteElapsed() > c.BusyAfter {
-		return &protocol.Error{Code: protocol.SystemBusy,
-			Remark: string(protocol.ErrRejected) + "system busy, start flow control for a while, an append to the store is stuck"}
+		return &protocol.Error{
+			Code: protocol.SystemBusy,
+			Remark: string(protocol.ErrRejected) +
+				"system busy, start flow control for a while, an append to the store is stuck",
+		}
 	}
 	return nil
 }

@@ -44,14 +44,22 @@ var sendings = sync.Pool{New: func() any { return new(sending) }}
 
 func newSending(h *Sender, req *Request) *sending {
 	s := sendings.Get().(*sending)
-	s.sender, s.cfg, s.req = h, h.d.Settings(), *req
-	s.level, s.dead, s.half, s.due, s.handle = 0, false, false, 0, s.handle[:0]
+	s.sender = h
+	s.cfg = h.d.Settings()
+	s.req = *req
+	s.level = 0
+	s.dead = false
+	s.half = false
+	s.due = 0
+	s.handle = s.handle[:0]
 	return s
 }
 
 // done returns s to the pool.
 func (s *sending) done() {
-	s.req, s.message, s.topic = Request{}, store.Message{}, nil
+	s.req = Request{}
+	s.message = store.Message{}
+	s.topic = nil
 	s.all.Reset()
 	s.sent = sentProperties{} // lets the garbage collector free a large request
 	sendings.Put(s)
@@ -81,7 +89,8 @@ func (s *sending) writeProperties() error {
 		s.uniqueID = message.AppendUniqueID(s.uniqueID)
 		all.PutText(message.PropUniqueKey, string(s.uniqueID))
 	}
-	drop, topic := notStored, s.message.Topic
+	drop := notStored
+	topic := s.message.Topic
 	if s.sent.origin != nil && redelivery.HoldsCopies(topic) {
 		all.PutText(message.PropRetryTopic, retry.ClaimedOrigin(s.sender.d.Topics, topic, string(s.sent.origin)))
 	}
@@ -128,6 +137,8 @@ func (s *sending) writeProperties() error {
 func (s *sending) refuse(err error) *Result {
 	e := errorAnswer(err)
 	return &Result{Code: e.Code, Remark: e.Remark, Header: protocol.SendResponse{
-		Region: s.cfg.RegionID, TraceOn: s.cfg.TraceOn, Refused: true,
+		Region:  s.cfg.RegionID,
+		TraceOn: s.cfg.TraceOn,
+		Refused: true,
 	}}
 }

@@ -40,7 +40,8 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 func (h *Sender) schedule(s *sending) error {
 	c := &s.cfg.Timer
 	if !c.Enable {
-		return protocol.Errorf(protocol.SystemError, "accurate timer message is not enabled, timerWheelEnable is %t", c.Enable)
+		return protocol.Errorf(protocol.SystemError, "accurate timer message is not enabled, timerWheelEnable is %t",
+			c.Enable)
 	}
 	now := h.d.Timers.Now().UnixMilli()
 	due, err := s.sent.deliverAt(now)
@@ -54,8 +55,9 @@ func (h *Sender) schedule(s *sending) error {
 }
 
 func illegalTime(c *TimerSettings) error {
-	return protocol.Errorf(protocol.MessageIllegal, "timer message illegal, "+string(protocol.ErrDelayTooLong)+" %dms; "+
-		"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
+	return protocol.Errorf(protocol.MessageIllegal,
+		"timer message illegal, "+string(protocol.ErrDelayTooLong)+" %dms; "+
+			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
 // RecallTime returns the delivery time to put into the recall handle of a message whose property TIMER_OUT_MS is slot.
@@ -64,7 +66,8 @@ func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.
 func (s *sending) writeTimed() {
-	all, m := &s.all, &s.message
+	all := &s.all
+	m := &s.message
 	slot := timer.SlotOf(s.due, s.cfg.Timer.Precision)
 	all.PutText(message.PropTimerOutMs, strconv.FormatInt(slot, 10))
 	all.PutText(message.PropRealTopic, m.Topic)
@@ -72,5 +75,7 @@ func (s *sending) writeTimed() {
 	if !protocol.IsRetryTopic(m.Topic) {
 		s.handle = protocol.AppendRecallHandle(s.handle, m.Topic, s.cfg.Broker, RecallTime(slot), s.uniqueID)
 	}
-	m.Topic, m.QueueID, m.PreparedOffset = protocol.TopicWheelTimer, 0, s.due
+	m.Topic = protocol.TopicWheelTimer
+	m.QueueID = 0
+	m.PreparedOffset = s.due
 }

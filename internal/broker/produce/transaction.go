@@ -27,12 +27,16 @@ var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(proto
 // which is the record that marks the transaction as ended.
 func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if !h.d.Role.IsMaster() {
-		return false, &protocol.Error{Code: protocol.SlaveNotAvailable, Remark: "Transaction message is not supported by a slave"}
+		return false, &protocol.Error{
+			Code:   protocol.SlaveNotAvailable,
+			Remark: "Transaction message is not supported by a slave",
+		}
 	}
 	for waited := time.Duration(0); ; waited += movePoll {
 		at := h.d.Transactions.Locate(req.CommitLogOffset)
 		taken, err = h.endAt(at, req, from, reply)
-		moved := err != nil && (errors.Is(err, transaction.ErrMoving) || at != h.d.Transactions.Locate(req.CommitLogOffset))
+		moved := err != nil &&
+			(errors.Is(err, transaction.ErrMoving) || at != h.d.Transactions.Locate(req.CommitLogOffset))
 		switch {
 		case !moved || waited >= moveWait:
 			return taken, err
@@ -52,14 +56,18 @@ const (
 )
 
 // endAt does the work of End for the half message at the physical offset at.
-func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
+func (h *Sender) endAt(
+	at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply,
+) (taken bool, err error) {
 	if from.Inline && !h.d.Store.RecordInMemory(at) {
 		return false, ErrWouldBlock
 	}
 	e := endings.Get().(*ending)
 	defer e.done()
 	e.users.Store(1)
-	e.handler, e.reply, e.inline = h, reply, from.Inline
+	e.handler = h
+	e.reply = reply
+	e.inline = from.Inline
 	half, err := e.read(at, req)
 	if err != nil {
 		return false, err
@@ -71,7 +79,9 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 		return false, nil
 	case transaction.Commit, transaction.Rollback:
 	default:
-		return false, protocol.Errorf(protocol.SystemError, "commitOrRollback is %d; want %d to commit, %d to roll back, or 0", decision, transaction.Commit, transaction.Rollback)
+		return false, protocol.Errorf(protocol.SystemError,
+			"commitOrRollback is %d; want %d to commit, %d to roll back, or 0", decision, transaction.Commit,
+			transaction.Rollback)
 	}
 	if !req.FromTransactionCheck && h.late(&half, h.d.Timers.Now()) {
 		return false, &protocol.Error{Code: protocol.IllegalOperation}
@@ -79,12 +89,14 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 	if err := h.admit(); err != nil {
 		return false, err
 	}
-	if taken, err = e.begin(&half, decision); err != nil {
+	taken, err = e.begin(&half, decision)
+	if err != nil {
 		// A Java broker may have checked the transaction while the producer was still executing it, and stored a copy
 		// of the half message. The producer knows only the position of the original, so end the copy.
 		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
 			ofCopy := *req
-			ofCopy.TranStateTableOffset, ofCopy.CommitLogOffset = queueOffset, physicalOffset
+			ofCopy.TranStateTableOffset = queueOffset
+			ofCopy.CommitLogOffset = physicalOffset
 			return h.End(&ofCopy, from, reply)
 		}
 	}
@@ -95,7 +107,8 @@ func (h *Sender) endAt(at int64, req *protocol.EndTransactionRequest, from Origi
 // RocketMQ, the producer must then wait for the check, and cannot end the transaction on its own.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
-	return ok && now.UnixMilli()-half.Record.BornTimestamp > max(immunity, h.d.Settings().TransactionTimeout).Milliseconds()
+	return ok &&
+		now.UnixMilli()-half.Record.BornTimestamp > max(immunity, h.d.Settings().TransactionTimeout).Milliseconds()
 }
 
 func rejectTransaction(c *Settings) *protocol.Error {
@@ -105,11 +118,14 @@ func rejectTransaction(c *Settings) *protocol.Error {
 // writeHalf moves a half message to RMQ_SYS_TRANS_HALF_TOPIC. It returns a function that reports which properties must
 // not be stored.
 func (s *sending) writeHalf() (drop func(name []byte) bool) {
-	m, all := &s.message, &s.all
+	m := &s.message
+	all := &s.all
 	all.PutText(message.PropTransactionID, string(s.uniqueID))
 	all.PutText(message.PropRealTopic, m.Topic)
 	all.PutText(message.PropRealQueueID, strconv.Itoa(int(m.QueueID)))
-	m.Topic, m.QueueID, m.SysFlag = protocol.TopicTransHalf, 0, message.WithTransaction(m.SysFlag, 0)
+	m.Topic = protocol.TopicTransHalf
+	m.QueueID = 0
+	m.SysFlag = message.WithTransaction(m.SysFlag, 0)
 	return notStoredHalf
 }
 
@@ -156,9 +172,12 @@ func (e *ending) done() {
 	if e.users.Add(-1) != 0 {
 		return
 	}
-	memory, properties, op := e.memory, e.properties, e.op
+	memory := e.memory
+	properties := e.properties
+	op := e.op
 	if cap(memory) > maxKeptRecord {
-		memory, properties = nil, nil
+		memory = nil
+		properties = nil
 	}
 	*e = ending{memory: memory[:0], properties: properties[:0], op: op[:0]}
 	endings.Put(e)
@@ -189,14 +208,16 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 // begin starts the append that stores the decision. If the same transaction is already being ended, the request may
 // join that attempt instead. See End for the results.
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
-	h, r := e.handler, half.Record
+	h := e.handler
+	r := half.Record
 	t := h.d.Topics.GetBytes(half.Topic)
 	if t != nil && t.Since <= half.First.PhysicalOffset {
 		e.topic = t.TopicName
 	} else if d == transaction.Commit {
 		return false, topicMissing(string(half.Topic))
 	}
-	e.committed, e.halfStored = d == transaction.Commit, half.First.StoreTimestamp
+	e.committed = d == transaction.Commit
+	e.halfStored = half.First.StoreTimestamp
 	started, joined, err := h.d.Transactions.Begin(r.QueueOffset, r.PhysicalOffset, d, e.reply)
 	if !started {
 		return joined, err

@@ -54,9 +54,11 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		return nil, err
 	}
 	template := t.names.Get(s.Template)
-	if template == nil || !protocol.CanInherit(template.Perm) || s.Template == protocol.TopicDefault && !t.o.AutoCreate() {
+	switchedOff := s.Template == protocol.TopicDefault && !t.o.AutoCreate()
+	if template == nil || !protocol.CanInherit(template.Perm) || switchedOff {
 		t.mu.Unlock()
-		t.missing.Failed(t.o.Logger, slog.LevelWarn, "topic does not exist and is not created", "topic", s.Topic, "template", s.Template, "templateExists", template != nil, "addr", s.Addr)
+		t.missing.Failed(t.o.Logger, slog.LevelWarn, "topic does not exist and is not created", "topic", s.Topic,
+			"template", s.Template, "templateExists", template != nil, "addr", s.Addr)
 		return nil, nil
 	}
 	if refusal != nil {
@@ -75,14 +77,16 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	created := newConfig(c)
 	n := t.putLocked(created)
 	t.mu.Unlock()
-	t.o.Logger.Info("topic created by its first message", "topic", s.Topic, "template", s.Template, "queues", c.WriteQueueNums, "addr", s.Addr)
+	t.o.Logger.Info("topic created by its first message", "topic", s.Topic, "template", s.Template,
+		"queues", c.WriteQueueNums, "addr", s.Addr)
 	return created, t.settle(n, s.Topic)
 }
 
 // fullLocked logs and returns the error that the broker has too many topics to auto-create another.
 func (t *Table) fullLocked() error {
-	err := protocol.Errorf(protocol.TopicNotExist, "the topic does not exist and is not created, because the broker has %d topics: "+
-		"delete unused ones, create it with an administration tool, or raise autoCreateTopicLimit", t.names.Len())
+	err := protocol.Errorf(protocol.TopicNotExist,
+		"the topic does not exist and is not created, because the broker has %d topics: "+
+			"delete unused ones, create it with an administration tool, or raise autoCreateTopicLimit", t.names.Len())
 	t.full.Failed(t.o.Logger, slog.LevelWarn, "no more topics are created by use", "topics", t.names.Len(), "err", err)
 	return err
 }
@@ -99,7 +103,9 @@ func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int3
 // EnsureRetryIf is like EnsureRetry, but creates the topic only if exists reports that the group still exists.
 // Otherwise it returns nil. exists is called with the table's lock held. Both methods return nil for a group whose name
 // does not allow a retry topic.
-func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queues int32, order bool, sysFlag int32) *Config {
+func (t *Table) EnsureRetryIf(
+	exists func(group string) bool, group string, queues int32, order bool, sysFlag int32,
+) *Config {
 	name := protocol.RetryTopic(group)
 	queues = min(queues, protocol.MaxQueues)
 	fits := func(c *Config) bool {
@@ -110,12 +116,14 @@ func (t *Table) EnsureRetryIf(exists func(group string) bool, group string, queu
 	}
 	t.mu.Lock()
 	have := t.names.Get(name)
-	if fits(have) || have == nil && (!exists(group) || nametable.CheckRetries(group) != nil) {
+	if fits(have) || (have == nil && (!exists(group) || nametable.CheckRetries(group) != nil)) {
 		t.mu.Unlock()
 		return have
 	}
 	c := protocol.NewTopicConfig(name)
-	c.ReadQueueNums, c.WriteQueueNums, c.TopicSysFlag = queues, queues, sysFlag
+	c.ReadQueueNums = queues
+	c.WriteQueueNums = queues
+	c.TopicSysFlag = sysFlag
 	if have != nil {
 		*c = have.TopicConfig
 		c.ReadQueueNums, c.WriteQueueNums = max(c.ReadQueueNums, queues), max(c.WriteQueueNums, queues)

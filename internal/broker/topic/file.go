@@ -68,7 +68,9 @@ func (t *Table) load() error {
 		AdvanceIfAdded: true, // name servers ignore a table whose version they know
 	})
 	if err == nil && large.Len() > 0 {
-		t.o.Logger.Warn("topics have more queues than clients read: lower their number with 'goddard topic update TOPIC --queues N'",
+		t.o.Logger.Warn(
+			"topics have more queues than clients read: "+
+				"lower their number with 'goddard topic update TOPIC --queues N'",
 			"limit", protocol.MaxQueues, "topics", &large)
 	}
 	return err

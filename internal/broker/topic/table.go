@@ -234,7 +234,8 @@ func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 			break
 		}
 		if n != 0 {
-			last, changed = n, append(changed, c.TopicName)
+			last = n
+			changed = append(changed, c.TopicName)
 		}
 	}
 	if last != 0 {
@@ -265,21 +266,26 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes, keepReadable bo
 		return 0, nil
 	}
 	n = t.putLocked(newConfig(next))
-	t.o.Logger.Info("topic settings changed by an administrator", "topic", c.TopicName, "read", c.ReadQueueNums, "write", c.WriteQueueNums, "perm", c.Perm)
+	t.o.Logger.Info("topic settings changed by an administrator", "topic", c.TopicName, "read", c.ReadQueueNums,
+		"write", c.WriteQueueNums, "perm", c.Perm)
 	return n, nil
 }
 
 // updated returns the settings that a topic has after an update. before is nil for a new topic.
-func (t *Table) updated(before *Config, c *protocol.TopicConfig, changes Changes) (next *protocol.TopicConfig, err error) {
+func (t *Table) updated(
+	before *Config, c *protocol.TopicConfig, changes Changes,
+) (next *protocol.TopicConfig, err error) {
 	if changes.setsMixed() && !t.o.AllowMixed() {
 		return nil, &protocol.Error{Code: protocol.InvalidParameter, Remark: "MIXED message type is not supported."}
 	}
 	if tooManyQueues(c, before) {
-		return nil, protocol.Errorf(protocol.InvalidParameter, "topic %s: %d queues to read and %d to write are too many, at most %d are allowed",
+		return nil, protocol.Errorf(protocol.InvalidParameter,
+			"topic %s: %d queues to read and %d to write are too many, at most %d are allowed",
 			c.TopicName, c.ReadQueueNums, c.WriteQueueNums, protocol.MaxQueues)
 	}
 	next = c.Clone()
-	if next.Attributes, err = changes.apply(attributesOf(before), before == nil); err == nil {
+	next.Attributes, err = changes.apply(attributesOf(before), before == nil)
+	if err == nil {
 		err = cmp.Or(checkCompaction(attributesOf(before), next.Attributes), checkTieredTimes(next))
 	}
 	if err != nil {

@@ -26,7 +26,8 @@ type View[V any] interface {
 	Version() protocol.DataVersion
 	// All returns the data version of the table, and all entries sorted by name.
 	All() (protocol.DataVersion, []*V)
-	// Page returns a part of the result of All, and the total number of entries. See the function Page for the arguments.
+	// Page returns a part of the result of All, and the total number of entries. See the function Page for the
+	// arguments.
 	Page(first, size int, known *protocol.DataVersion) (version protocol.DataVersion, part []*V, total int)
 	// After returns up to limit entries whose names sort after name. If more entries follow, next is the last returned
 	// name, otherwise "". The entries include all changes that were recorded before the call, and may include later
@@ -45,8 +46,8 @@ type Options[V any] struct {
 	File File
 	Now  func() time.Time
 
-	// Entries holds the entries by name. The owner changes them while it holds Lock, and calls Table.AppendLocked for each
-	// change before it unlocks. So the entries, the version and the journal always agree.
+	// Entries holds the entries by name. The owner changes them while it holds Lock, and calls Table.AppendLocked for
+	// each change before it unlocks. So the entries, the version and the journal always agree.
 	Entries *nametable.Table[V]
 	Lock    sync.Locker
 
@@ -68,8 +69,8 @@ type Table[V any] struct {
 // New returns an empty table. The caller must call Load before it uses the table.
 func New[V any](o Options[V]) *Table[V] { return &Table[V]{o: o} }
 
-// Loader holds the steps of Load that depend on the format. F is the content of the state file, and C is a record of the
-// journal.
+// Loader holds the steps of Load that depend on the format. F is the content of the state file, and C is a record of
+// the journal.
 type Loader[F any, C Change] struct {
 	// Complete reports whether a decoded file has all of its tables, see Read.
 	Complete func(content *F) bool
@@ -113,7 +114,8 @@ func Load[V, F any, C Change](t *Table[V], l Loader[F, C]) error {
 	return nil
 }
 
-// Restore stores an entry that a Loader has read. It skips an entry with an invalid name, for which Load logs a warning.
+// Restore stores an entry that a Loader has read. It skips an entry with an invalid name, for which Load logs a
+// warning.
 func (t *Table[V]) Restore(entry *V) {
 	name := t.o.NameOf(entry)
 	if !t.o.ValidName(name) {
