@@ -252,6 +252,7 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 			continue
 		}
 		if errors.Is(t.err, context.DeadlineExceeded) && time.Since(t.begin) >= suspectAfter && t.conn.Received() == t.received {
+			t.conn.DiscardUnsentOnClose()
 			s.conns.Retire(t.addr, t.conn)
 		}
 		if t.err == nil {
@@ -367,6 +368,7 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 	if !s.seeking.CompareAndSwap(false, true) {
 		return
 	}
+	received := silent.Received()
 	s.work.Go(func() {
 		defer s.seeking.Store(false)
 		for addr, conn := range s.conns.All() {
@@ -374,7 +376,7 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 				continue
 			}
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
-				s.closeUnlessMaster(addr, conn)
+				s.closeUnlessMaster(addr, conn, received)
 			}
 			return
 		}
@@ -409,13 +411,23 @@ func (s *session) refreshRoutesOf(addr string) {
 	}
 }
 
-// closeUnlessMaster requests the routes of a silent broker. If it is no longer a master, it closes the connection.
-func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn) {
+// closeUnlessMaster requests the routes of a silent broker. It closes the connection if the broker is no longer a
+// master and stays silent. received is the number of bytes that conn had received when the silence was noticed.
+func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received uint64) {
+	noticed := time.Now()
 	s.refreshRoutesOf(addr)
-	if !hasMaster(s.routes.Brokers(), addr) {
-		s.cfg.logger.Warn("a broker does not respond and is not a master, closing the connection", "addr", addr)
-		_ = conn.Close()
+	if hasMaster(s.routes.Brokers(), addr) {
+		return
 	}
+	// An idle connection counts as silent as soon as a call begins on it. A healthy former master forwards that call,
+	// so closing the connection at once would make the producer repeat a send that is being stored.
+	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
+	if conn.Received() != received || s.ctx.Err() != nil {
+		return
+	}
+	s.cfg.logger.Warn("a broker does not respond and is not a master, closing the connection", "addr", addr)
+	conn.DiscardUnsentOnClose()
+	_ = conn.Close()
 }
 
 // responds reports whether a broker that holds pulls answers a heartbeat.

@@ -24,6 +24,7 @@ type conn struct {
 	incoming         []packet
 	deadline         time.Time
 	closed, timedOut bool
+	discardsUnsent   bool // see SetLinger
 
 	writing       vsync.Mutex // held during a Write; locked before the network
 	wakeWriter    chan struct{}
@@ -129,9 +130,20 @@ func (c *conn) closeLocked() {
 		c.closed = true
 		delete(c.owner.conns, c)
 		notify(c.wakeWriter)
+		if c.discardsUnsent && c.owner.dropsLocked(c.owner.host, c.peer.owner.host) {
+			c.peer.incoming = nil
+		}
 		c.sendLocked(nil)
 		notify(c.wake)
 	}
+}
+
+// SetLinger with 0 seconds makes Close drop the data that a cut holds back, as with a TCP socket.
+func (c *conn) SetLinger(seconds int) error {
+	c.owner.mu.Lock()
+	defer c.owner.mu.Unlock()
+	c.discardsUnsent = seconds == 0
+	return nil
 }
 
 // PeerClosed reports whether the end of the connection has arrived, also behind unread data, as TCP_INFO does on Linux.
