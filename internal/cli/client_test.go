@@ -16,6 +16,7 @@ import (
 
 // A member whose handler hangs is found by the commands for people on call, and a message is tried in it.
 func TestStuckConsumer(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "-q", "1")
 	hang, hanging := make(chan struct{}), make(chan struct{}, 10)

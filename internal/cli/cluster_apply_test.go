@@ -11,6 +11,7 @@ import (
 )
 
 func TestApplyRefusesWithTheReason(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	const longer = "topics: [{name: t, queues: 1, attributes: {reserve.time: 720}}, {name: plain, queues: 1}]"
 	must(t, c, longer, "cluster", "apply", "-")
@@ -40,6 +41,7 @@ func TestApplyRefusesWithTheReason(t *testing.T) {
 }
 
 func TestChangesOfOrderedTopicsWarnOfMovingKeys(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "ordered", "--order", "-q", "2")
 	must(t, c, "", "topic", "create", "plain", "-q", "2")

@@ -33,12 +33,28 @@ type said struct {
 // run runs a command line against the cluster.
 func run(t *testing.T, c *testcluster.Cluster, in string, args ...string) said {
 	t.Helper()
-	t.Setenv("NAMESRV_ADDR", c.NameServerText())
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	var out, errOut bytes.Buffer
-	code := Run(ctx, args, strings.NewReader(in), &out, &errOut)
+	code := Run(ctx, against(c, args), strings.NewReader(in), &out, &errOut)
 	return said{code, out.String(), errOut.String()}
+}
+
+// against returns a command line with the name servers of a cluster, if its command has the flag --nameserver. An
+// address that is already in args takes precedence. Tests that set NAMESRV_ADDR instead cannot run in parallel.
+func against(c *testcluster.Cluster, args []string) []string {
+	root, _ := newRoot()
+	cmd, _, err := root.Find(args)
+	if err != nil {
+		return args
+	}
+	at := strings.Count(cmd.CommandPath(), " ")
+	if cmd.Name() == "mqadmin" && len(args) > 1 && !slices.Contains(args, "-n") {
+		at++ // The options follow the name of RocketMQ's command.
+	} else if cmd.Flags().Lookup("nameserver") == nil {
+		return args
+	}
+	return slices.Concat(args[:at], []string{"-n", c.NameServerText()}, args[at:])
 }
 
 // must runs a command line that must succeed, and returns what it printed.
@@ -62,6 +78,7 @@ func bodies(t *testing.T, c *testcluster.Cluster, topic string, args ...string) 
 }
 
 func TestTopicCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	a, b := c.Brokers[0], c.Brokers[1]
 	for _, step := range []struct {
@@ -137,6 +154,7 @@ func TestTopicCommands(t *testing.T) {
 }
 
 func TestChangeThatOneBrokerMisses(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	// The name server still returns broker-b for a while: the broker was not unregistered there.
 	must(t, c, "", "topic", "create", "before")
@@ -156,6 +174,7 @@ func kill(t *testing.T, c *testcluster.Cluster, broker int) {
 }
 
 func TestGroupCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	at := "broker-a (" + c.Brokers[0].Addr + ")"
 	for _, step := range []struct {
@@ -203,6 +222,7 @@ func TestGroupCommands(t *testing.T) {
 }
 
 func TestProduce(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	file := filepath.Join(t.TempDir(), "messages")
 	if err := os.WriteFile(file, []byte("from\r\n\na\nfile"), 0o600); err != nil {
@@ -269,6 +289,7 @@ func TestProduce(t *testing.T) {
 }
 
 func TestProduceTellsWhere(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "two", "-q", "1")
 	if out := must(t, c, "", "produce", "two", "a"); !strings.HasSuffix(out, "  queue broker-a:0  offset 0\n") {
@@ -296,6 +317,7 @@ func TestProduceTellsWhere(t *testing.T) {
 }
 
 func TestConsume(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "news", "-q", "2")
 	must(t, c, "", "produce", "news", "one", "--tag", "A", "--keys", "k1,k2", "-p", "x=y", "--queue", "broker-a:0")
@@ -337,6 +359,7 @@ func TestConsume(t *testing.T) {
 }
 
 func TestConsumeExplainsSilence(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "news")
 	must(t, c, "", "produce", "news", "one", "--tag", "A")
@@ -351,6 +374,7 @@ func TestConsumeExplainsSilence(t *testing.T) {
 }
 
 func TestConsumeRefusesWhatItCanNotDo(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "news")
 	must(t, c, "", "produce", "news", "one")
@@ -413,6 +437,7 @@ func (o *output) await(t *testing.T, part string) {
 }
 
 func TestConsumeFollowsUntilInterrupted(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "live", "-q", "1")
 	must(t, c, "", "produce", "live", "before")
@@ -444,6 +469,7 @@ func TestConsumeFollowsUntilInterrupted(t *testing.T) {
 }
 
 func TestConsumeAsMemberStopsAfterItsMessages(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "some", "-q", "1")
 	must(t, c, "", "produce", "some", "a", "b", "c", "d")

@@ -76,6 +76,7 @@ func TestDeleteAsksAtATerminal(t *testing.T) {
 
 // Changes of offsets show their effect before they ask.
 func TestOffsetsAskAtATerminal(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "-q", "1")
 	must(t, c, "", "group", "create", "billing")
@@ -87,7 +88,7 @@ func TestOffsetsAskAtATerminal(t *testing.T) {
 	}{{"n\n", exitFailed, `"lag":2,"waitingMs"`}, {"y\n", exitOK, `"lag":0,"waitingMs"`}} {
 		must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning")
 		var out, errOut bytes.Buffer
-		code := Run(t.Context(), []string{"offset", "skip", "billing", "orders"}, terminal(t, test.typed), &out, &errOut)
+		code := Run(t.Context(), against(c, []string{"offset", "skip", "billing", "orders"}), terminal(t, test.typed), &out, &errOut)
 		if code != test.code || !strings.Contains(errOut.String(), "Change the offsets? [y/N]") || !strings.Contains(out.String(), "0 messages consumed again, 2 messages skipped") {
 			t.Errorf("%q: exit %d, printed %q, said %q", test.typed, code, &out, &errOut)
 		}

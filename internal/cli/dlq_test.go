@@ -74,6 +74,7 @@ func awaitTopic(t *testing.T, c *testcluster.Cluster, topic string) {
 }
 
 func TestDLQCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	ids := deadLetters(t, c, 3)
 	for _, step := range []struct {
@@ -146,14 +147,14 @@ func TestDLQCommands(t *testing.T) {
 
 // Ctrl-C ends a resend between two messages, and says where to go on.
 func TestResendIsInterrupted(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	deadLetters(t, c, 3)
-	t.Setenv("NAMESRV_ADDR", c.NameServerText())
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	out := &watched{found: cancel, text: "resent to orders"}
 	var errOut bytes.Buffer
-	code := Run(ctx, []string{"dlq", "resend", "billing", "--all", "--to-topic", "--rate", "0.001"}, strings.NewReader(""), out, &errOut)
+	code := Run(ctx, against(c, strings.Fields("dlq resend billing --all --to-topic --rate 0.001")), strings.NewReader(""), out, &errOut)
 	want := "goddard: interrupted; to continue: goddard dlq resend billing --from broker-a:0@1 --to-topic --rate 0.001\n"
 	if code != exitFailed || errOut.String() != want || !strings.Contains(out.String(), "1 dead letter resent") {
 		t.Errorf("exit %d, printed %q, stderr %q, want %q", code, out.String(), errOut.String(), want)
@@ -182,6 +183,7 @@ func (w *watched) Write(p []byte) (int, error) {
 }
 
 func TestMessageGetAndBrowse(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "--queues", "1")
 	var sent []messagecmd.SentLine
@@ -237,6 +239,7 @@ func TestMessageGetAndBrowse(t *testing.T) {
 }
 
 func TestMessageTrace(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	if got := run(t, c, "", "message", "trace", "ID"); got.code != exitFailed || !strings.Contains(got.err, "trace topic RMQ_SYS_TRACE_TOPIC does not exist: set traceTopicEnable=true") {
 		t.Errorf("exit %d, stderr %q", got.code, got.err)

@@ -29,6 +29,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 
 // A consumer whose handler hangs is named, and no more so when it goes on.
 func TestGroupCheck(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Broker: func(cfg *broker.Config) {
 		cfg.Groups.Check = broker.CheckConfig{Every: 5 * time.Millisecond, Unconsumed: time.Hour, Stuck: 20 * time.Millisecond}
 	}})
@@ -91,6 +92,7 @@ func TestGroupCheck(t *testing.T) {
 }
 
 func TestGroupCheckSwitchedOff(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Broker: func(cfg *broker.Config) { cfg.Groups.Check.Every = 0 }})
 	if got := run(t, c, "", "group", "check"); got.code != exitFailed || !strings.Contains(got.err, "consumerGroupCheckInterval is 0") {
 		t.Errorf("exit %d, said %q", got.code, got.err)

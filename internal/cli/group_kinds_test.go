@@ -124,6 +124,7 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 }
 
 func TestEveryOperationOnEveryKindOfGroup(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"pull", "pop", "fifo", "lite"} {
 		for _, member := range []bool{false, true} {
 			for name, operation := range groupOperations {

@@ -26,6 +26,7 @@ func inUTF16(text string) string {
 }
 
 func TestProduceReadsTextOfEditors(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	const text = "k1:a\r\nk2:b\r\n"
 	for topic, content := range map[string]string{"mark": "\ufeff" + text, "joined": "\ufeffk1:a\n\ufeffk2:b", "wide": inUTF16(text), "unmarked": inUTF16(text)[2:]} {
@@ -72,6 +73,7 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 }
 
 func TestCommandsReadTimesAndNumbers(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	if got := must(t, c, "", "topic", "create", "orders", "--queues", "010"); !strings.Contains(got, "10 queues") {
 		t.Errorf("--queues 010: %s", got)

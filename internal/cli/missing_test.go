@@ -100,6 +100,7 @@ func TestCommandsNameWhatIsMissing(t *testing.T) {
 
 // While the brokers of a topic are down, name servers do not know it. Commands must not advise to create it.
 func TestTopicIsMissingDuringOutage(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders")
 	c.Brokers[0].Stop()
@@ -113,6 +114,7 @@ func TestTopicIsMissingDuringOutage(t *testing.T) {
 
 // Addresses of brokers and name servers are easily confused.
 func TestCommandsNameServersOfTheWrongRole(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	broker, nameServer := c.Brokers[0].Addr, c.NameServers[0].Addr
 	must(t, c, "", "topic", "create", "orders")
@@ -138,6 +140,7 @@ func TestCommandsNameServersOfTheWrongRole(t *testing.T) {
 
 // Queues with messages that a group has still to consume are removed only by force.
 func TestTopicIsNotShrunkOverUnreadMessages(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "--queues", "4")
 	for _, queue := range []string{"0", "2", "3", "3"} {

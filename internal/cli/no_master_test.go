@@ -20,6 +20,7 @@ import (
 
 // One of two broker groups has only its slave. No command may leave this group out and report success.
 func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2, Slaves: 1})
 	must(t, c, "", "topic", "create", "orders", "-b", "broker-b", "--queues", "2")
 	must(t, c, "", "group", "create", "billing")
@@ -31,7 +32,7 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 	c.Brokers[1].Stop()
 
 	const noMaster, slave = "broker-b: the broker group has no master now", "broker-b has no master: asking its slave"
-	runTogether(t, []outcome{
+	runTogether(t, c, []outcome{
 		{"group list", exitOK, "local", slave},
 		{"group list --long -o json", exitOK, `"group":"billing","members":0,"lag":3`, slave},
 		{"group describe billing", exitOK, "broker-b", slave},
@@ -52,12 +53,12 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 	must(t, c, "", "produce", "used", "one")
 	c.Brokers[1].Start()
 	const expand = "'goddard topic expand' to add it to broker-b"
-	runTogether(t, []outcome{
+	runTogether(t, c, []outcome{
 		{"topic create jobs", exitFailed, "", expand},
 		{"topic create used", exitFailed, "", expand},
 		{"group create workers --retry-max 2 --retry-queues 3", exitFailed, "", "already exists at broker-a:"},
 	})
-	runTogether(t, []outcome{
+	runTogether(t, c, []outcome{
 		{"topic create jobs --attribute message.type=FIFO --if-not-exists", exitOK, "jobs created at broker-b", ""},
 		{"topic expand used", exitOK, "used expanded at broker-b", ""},
 		{"group create workers --retry-max 2", exitOK, "workers created at broker-b", ""},
@@ -71,13 +72,13 @@ type outcome struct {
 	out, err string
 }
 
-// runTogether runs commands at the same time, because each may wait for a master. NAMESRV_ADDR must be set.
-func runTogether(t *testing.T, all []outcome) {
+// runTogether runs commands at the same time, because each may wait for a master.
+func runTogether(t *testing.T, c *testcluster.Cluster, all []outcome) {
 	var running sync.WaitGroup
 	for _, want := range all {
 		running.Go(func() {
 			var out, err strings.Builder
-			code := Run(t.Context(), strings.Fields(want.args), strings.NewReader(""), &out, &err)
+			code := Run(t.Context(), against(c, strings.Fields(want.args)), strings.NewReader(""), &out, &err)
 			if code != want.code || !strings.Contains(out.String(), want.out) || !strings.Contains(err.String(), want.err) {
 				t.Errorf("exit code %d, output %q and %q, want %+v", code, &out, &err, want)
 			}

@@ -36,6 +36,7 @@ func (s invocation) run(t *testing.T, c *testcluster.Cluster, in string) {
 }
 
 func TestOffsetCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "--queues", "1")
 	must(t, c, "", "group", "create", "billing", "audit")
@@ -67,6 +68,7 @@ func TestOffsetCommands(t *testing.T) {
 }
 
 func TestSettingsAndClusterCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	for _, s := range []invocation{
 		{"a setting", "config get fileReservedTime", exitOK, `SERVER +KEY +VALUE\nbroker-a \(\S+\)  fileReservedTime  72\n`, ""},
@@ -85,6 +87,7 @@ func TestSettingsAndClusterCommands(t *testing.T) {
 }
 
 func TestClusterChanges(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	must(t, c, "", "topic", "create", "orders", "--queues", "2", "-b", "broker-a")
 	must(t, c, "", "group", "create", "billing")
@@ -106,12 +109,11 @@ func TestClusterChanges(t *testing.T) {
 	} {
 		s.run(t, c, "")
 	}
-	t.Setenv("NAMESRV_ADDR", c.NameServerText())
 	ctx, cancel := context.WithCancel(t.Context())
 	var errOut strings.Builder
 	ended := make(chan int)
 	go func() {
-		ended <- Run(ctx, []string{"broker", "drain", "broker-b", "--settle", "1ms"}, strings.NewReader(""), io.Discard, &errOut)
+		ended <- Run(ctx, against(c, []string{"broker", "drain", "broker-b", "--settle", "1ms"}), strings.NewReader(""), io.Discard, &errOut)
 	}()
 	waitFor(t, "the broker is read-only", func() bool {
 		return strings.Contains(must(t, c, "", "topic", "list", "-l"), "broker-b  1     1      r--")
@@ -146,12 +148,13 @@ func (w *endingWriter) Write(text []byte) (int, error) {
 }
 
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	out, errOut := &endingWriter{end: cancel}, new(strings.Builder)
-	if code := Run(ctx, []string{"topic", "describe", "orders", "-o", "json", "--watch=1ms"}, strings.NewReader(""), out, errOut); code != exitOK || errOut.Len() > 0 {
+	if code := Run(ctx, against(c, []string{"topic", "describe", "orders", "-o", "json", "--watch=1ms"}), strings.NewReader(""), out, errOut); code != exitOK || errOut.Len() > 0 {
 		t.Errorf("exit %d, said %q", code, errOut)
 	}
 	if lines := strings.Split(strings.TrimSpace(out.text.String()), "\n"); len(lines) < 3 || lines[0] != lines[1] {
@@ -238,6 +241,7 @@ func TestContexts(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
+	t.Setenv("NAMESRV_ADDR", c.NameServerText())
 	must(t, c, "", "topic", "create", "orders", "invoices")
 	must(t, c, "", "group", "create", "billing")
 	for args, want := range map[string]string{

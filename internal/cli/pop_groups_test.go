@@ -71,6 +71,7 @@ func (g *popGroup) until(args, text string) {
 }
 
 func TestLagAndResetOfPopGroup(t *testing.T) {
+	t.Parallel()
 	g := startPopGroup(t)
 	g.until("group describe workers", "1 member")
 	for _, s := range []invocation{
@@ -94,6 +95,7 @@ func TestLagAndResetOfPopGroup(t *testing.T) {
 }
 
 func TestDrainAndShrinkWaitForPopGroup(t *testing.T) {
+	t.Parallel()
 	g := startPopGroup(t)
 	g.must(g.Ack(g.ctx, g.receives("d")))
 	a, err := admin.New(admin.Config{NameServers: []string{g.cluster.NameServerText()}, Timeout: patience})
@@ -128,6 +130,7 @@ func TestDrainAndShrinkWaitForPopGroup(t *testing.T) {
 }
 
 func TestSkipIncludesRetriesOfPopGroup(t *testing.T) {
+	t.Parallel()
 	g := startPopGroup(t)
 	g.must(g.ChangeInvisible(g.ctx, g.a, time.Millisecond))
 	g.until("group describe workers", "%RETRY%workers_jobs")

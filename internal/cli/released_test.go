@@ -13,6 +13,7 @@ import (
 )
 
 func TestScriptsOfEarlierReleases(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "jobs")
 	for _, flag := range []string{"-b", "--broker"} {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestTimerCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	for _, topic := range []string{"reminders", "bills"} {
 		must(t, c, "", "topic", "create", topic, "--queues", "1")
@@ -67,6 +68,7 @@ func TestTimerCommands(t *testing.T) {
 
 // More messages are due at the same time than one response contains.
 func TestTimerListReadsOn(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "reminders", "--queues", "1")
 	at := time.Now().Add(time.Hour).UnixMilli()
@@ -89,6 +91,7 @@ func TestTimerListReadsOn(t *testing.T) {
 
 // Commands that list nothing report it on standard error, unless their output is for programs.
 func TestEmptyLists(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	for command, want := range map[string]string{
 		"transaction list --group nobody": "no pending transactions found\n",

@@ -11,6 +11,7 @@ import (
 )
 
 func TestChangesOfADeduplicationWindow(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	must(t, c, "", "topic", "create", "pay")
 	for _, flags := range []string{"--dedup-window 8d", "--dedup-window 10", "--dedup-window 1m --dedup-by tag", "--dedup-by key"} {
@@ -43,6 +44,7 @@ func TestChangesOfADeduplicationWindow(t *testing.T) {
 }
 
 func TestCommandsReportDuplicates(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 3})
 	must(t, c, "", "topic", "create", "pay")
 	if s := run(t, c, "", "topic", "update", "pay", "--dedup-window", "1h", "--dedup-by", "key"); s.code != 0 {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestTopicWithDeduplicationWindow(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 3})
 	do := func(args string) said { return run(t, c, "", strings.Fields(args)...) }
 	const warning = "each has its own deduplication window"
@@ -54,6 +55,7 @@ func TestTopicWithDeduplicationWindow(t *testing.T) {
 
 // The dead letter has the id and the keys of a message in the window, and so have its copies.
 func TestResendsPassTheWindow(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	id := deadLetters(t, c, 1)[0]
 	for _, by := range []string{"id", "key"} {

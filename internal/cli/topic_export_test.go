@@ -42,6 +42,7 @@ func exportedLines(t *testing.T, c *testcluster.Cluster, args ...string) (lines 
 }
 
 func TestImportOfAnExportIsEqual(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	for _, topic := range []string{"old", "new"} {
 		must(t, c, "", "topic", "create", topic, "--queues", "2")
@@ -104,6 +105,7 @@ func TestImportOfAnExportIsEqual(t *testing.T) {
 }
 
 func TestImportNamesBadLines(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "t", "--queues", "1", "--dedup-window", "1h")
 	const text = `{"id":"A","body":"a","properties":{"DELAY":"18"}}` + "\n\n" + `{"body":` + "\n" + `{"body":"b"}` + "\n" + `{"bodi":"c"}` + "\n"
@@ -156,6 +158,7 @@ func TestImportNamesBadLines(t *testing.T) {
 }
 
 func TestImportOfDeadLetters(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	ids := deadLetters(t, c, 2)
 	for topic, args := range map[string]string{"shown": "dlq show billing -o json", "exported": "topic export %DLQ%billing", "consumed": "consume orders -o json"} {

@@ -63,6 +63,7 @@ func runSteps(t *testing.T, c *testcluster.Cluster, steps []step) {
 }
 
 func TestTransactionCommands(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	for _, topic := range []string{"orders", "bills"} {
 		must(t, c, "", "topic", "create", topic, "--queues", "1")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestCommandsAndMqadminWarnAlike(t *testing.T) {
+	t.Parallel()
 	const update = "mqadmin updateTopic -c DefaultCluster -t T "
 	for want, lines := range map[string][]string{
 		"can overtake":                {"topic expand T -q 4", "topic update T -q 4", update + "-r 4 -w 4"},
