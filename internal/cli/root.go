@@ -27,11 +27,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/environ"
 )
 
-// Exit codes.
+// These are the exit codes of the program.
 const (
 	exitOK     = 0
-	exitFailed = 1 // the command failed
-	exitUsage  = 2 // invalid arguments; the command did nothing
+	exitFailed = 1 // The command failed.
+	exitUsage  = 2 // The arguments were invalid, and the command did nothing.
 )
 
 // Main runs the command line of this process and returns its exit code.
@@ -70,7 +70,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	}
 }
 
-// Groups of commands in the help.
+// These are the ids of the groups under which the help lists the commands.
 const (
 	groupServers  = "servers"
 	groupMessages = "messages"
@@ -78,7 +78,14 @@ const (
 	groupStore    = "store"
 )
 
-// newRoot returns the root command. began becomes true when the arguments are valid and a command runs.
+// Commands returns the tree of all commands. The reference page of the commands is generated from this tree.
+func Commands() *cobra.Command {
+	root, _ := newRoot()
+	return root
+}
+
+// newRoot returns the root command. The variable that began points to becomes true when the arguments have been
+// accepted and a command starts to run. Run uses that variable to tell invalid arguments from a failed command.
 func newRoot() (root *cobra.Command, began *bool) {
 	began = new(bool)
 	root = &cobra.Command{
@@ -148,6 +155,7 @@ func newRoot() (root *cobra.Command, began *bool) {
 	return root, began
 }
 
+// addTo adds commands to the root command, in one group of the help.
 func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 	for _, c := range commands {
 		c.GroupID = group
@@ -155,7 +163,9 @@ func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 	}
 }
 
-// WithEnv returns a context with which Run uses another network, and gives servers another disk and clock. Several
-// servers can then run in one process: they leave its signals and its garbage collector alone. The commands bench,
-// doctor, proxy and user import always use the real machine.
+// WithEnv returns a context that makes Run use the network of env, and makes servers also use its disk and its clock.
+// Tests use it to run several servers in one process. Such servers do not handle the signals of the process and do not
+// tune its garbage collector.
+//
+// The commands bench, doctor, proxy and user import ignore env and always use the real machine.
 func WithEnv(ctx context.Context, env environ.Env) context.Context { return command.WithEnv(ctx, env) }

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package bench generates load on a broker and measures throughput and latency. It
-// implements the commands goddard bench produce and goddard bench consume.
+// Package bench generates load on a broker and measures throughput and latency. It implements the commands goddard
+// bench produce and goddard bench consume, and works with any RocketMQ broker.
 //
-// It works with any RocketMQ broker. Requests are encoded once and patched, which
-// keeps its own CPU usage small.
+// To use little CPU time itself, the package encodes a request once, and overwrites only the bytes that differ before
+// each send.
 //
-// Depth is the number of requests in flight per connection. A closed loop sends the
-// next request after a response. An open loop sends at a fixed rate and measures the
-// latency from the scheduled time of a request, so that the result includes the time
-// that requests had to wait while the broker stalled (coordinated omission).
+// The depth is the number of requests that are in flight on each connection. There are two ways to generate load:
+//
+//   - A closed loop sends the next request when a response arrives.
+//   - An open loop sends requests at a fixed rate. It measures the latency from the time at which a request was
+//     scheduled. So the result includes the time that requests had to wait while the broker stalled. Leaving that time
+//     out is the error known as coordinated omission.
 package bench

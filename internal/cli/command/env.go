@@ -11,9 +11,7 @@ import (
 
 type envKey struct{}
 
-// WithEnv returns a context with which Run uses another network, and gives servers another disk and clock. Several servers can then run
-// in one process: they leave its signals and its garbage collector alone. The commands bench, doctor, proxy and user import
-// always use the real machine.
+// WithEnv returns a context that makes commands use the network, the disk and the clock of env. See cli.WithEnv.
 func WithEnv(ctx context.Context, env environ.Env) context.Context {
 	return context.WithValue(ctx, envKey{}, env)
 }

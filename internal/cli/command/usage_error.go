@@ -5,8 +5,8 @@ package command
 
 import "fmt"
 
-// UsageError is an invalid argument that a command finds when it has begun to run, but before it has done anything. The exit code is
-// 2.
+// UsageError reports an invalid argument that a command finds after it has started to run, but before it has done
+// anything. The program then exits with code 2.
 //
 // Commands that were released with exit code 1 for such an argument keep that code, because scripts may test it.
 type UsageError struct{ error }

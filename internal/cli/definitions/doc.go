@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package definitions reads and writes the topics, consumer groups and settings of a cluster as a YAML file, and compares a file with a
-// cluster. It sends no requests. See docs/operate/metadata.md.
+// Package definitions reads and writes a YAML file with the topics, consumer groups and settings of a cluster, and
+// compares such a file with a cluster. The package sends no requests. See docs/operate/metadata.md.
 //
-//   - entry: a topic or group in the file. A name has several entries if its settings differ between brokers
-//   - plan: what has to change so that the cluster has the entries. It never deletes anything
+//   - An entry is a topic or a group in the file. A name has several entries if its settings differ between brokers.
+//   - A plan lists the changes that make the cluster match the entries. A plan never deletes anything.
 //
-// RocketMQ: mqadmin exportMetadata, which has no counterpart that applies the file.
+// RocketMQ: mqadmin exportMetadata. RocketMQ has no command that applies the exported file.
 package definitions

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inspect reads the files of a store without a broker. It implements goddard dump, which prints them, and goddard
-// verify, which compares them with each other.
+// Package inspect reads the files of a message store without a broker. It does the work of goddard dump, which prints
+// the files, and of goddard verify, which compares the files with each other.
 //
-// It opens files read-only, does not trust sizes in the files, and continues after damaged parts. The memory does not
-// depend on the size of the log: it needs a block per file and some KiB per queue.
+// The package opens files read-only, does not trust the sizes that it reads from them, and continues after damaged
+// parts. Its memory use does not depend on the size of the commit log: it needs one block for each file and a few KiB
+// for each queue.
 //
-// Queues and index are derived from the commit log, so Rebuild can create them again. A finding is a fault with its position
-// and remedy. A note is a finding that the next start of a broker repairs, or that needs no action.
+// The consume queues and the key index are derived from the commit log, so Rebuild can create them again.
 //
-// The formats are described in docs/internals/formats. The decoders are those of package store. The corresponding commands of
-// RocketMQ's mqadmin are DumpCompactionLogCommand and QueryConsumeQueueCommand.
+// A finding describes a fault, with its position and its remedy. A note is a finding that needs no action, for example
+// because the next start of a broker repairs the fault.
+//
+// The file formats are described in docs/internals/formats. The decoders are those of package store.
+//
+// RocketMQ: DumpCompactionLogCommand and QueryConsumeQueueCommand of mqadmin.
 package inspect

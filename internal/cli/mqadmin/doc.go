@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package mqadmin runs commands of RocketMQ's mqadmin without a JVM: scripts keep their command names, options and columns.
+// Package mqadmin runs the commands of RocketMQ's mqadmin tool without a JVM. Command names, options and output columns
+// are the same, so existing scripts keep working. Unlike in RocketMQ's tool, a command that fails returns an error.
 //
-// Each command is a row of a table with its options and a function, which calls package admin and prints the result.
-// docs/reference/mqadmin.md lists the commands and the differences. Unlike RocketMQ's tool, a command that fails has an error.
+// Each command is a row in a table. The row has the options of the command, and a function that calls package admin and
+// prints the result. The page docs/reference/mqadmin.md lists the commands and their differences from RocketMQ.
 package mqadmin

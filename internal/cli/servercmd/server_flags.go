@@ -20,9 +20,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/environ"
 )
 
-// serverFlags are the flags of the commands that start servers.
+// serverFlags holds the flags of the commands that start servers.
 type serverFlags struct {
-	env environ.Env // see WithEnv
+	env environ.Env // env is the network, the disk and the clock of the server. See cli.WithEnv.
 
 	data             string
 	console          bool
@@ -46,7 +46,7 @@ type serverFlags struct {
 	grpc             grpcFlags
 	set              []string
 	printConfig      bool
-	asScript         bool // see asScriptFlag
+	asScript         bool // asScript is true if the program stands in for a start script of RocketMQ, such as mqbroker.
 	allowUnsupported bool
 	ignored          []string
 	auth             authMode
@@ -59,12 +59,13 @@ type serverFlags struct {
 	logFileSize      uint32
 	logFiles         uint
 
-	loading  sync.Mutex      // held by load
-	byEnv    map[string]bool // flags that an environment variable set
-	envNames []string        // of the variables for flags
+	loading  sync.Mutex      // loading is held while load runs.
+	byEnv    map[string]bool // byEnv has the names of the flags that were set by environment variables.
+	envNames []string        // envNames lists the environment variables that can set flags.
 }
 
-// Where servers listen by default: RocketMQ's ports, on the host of defaultHost.
+// These are the addresses on which servers listen by default. The ports are those of RocketMQ. The method defaultHost
+// supplies the host.
 const (
 	defaultNameServerListen = ":9876"
 	defaultBrokerListen     = ":10911"
@@ -72,6 +73,7 @@ const (
 	defaultControllerListen = ":9878"
 )
 
+// addTo adds the flags that apply to the roles r to a command.
 func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
@@ -114,7 +116,12 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 		f.grpc.addTo(flags, r)
 		flags.StringArrayVar(&f.listeners, "listener", nil, listenerUsage)
 	}
-	flags.StringVar(&f.httpListen, "http-listen", defaultHTTPListen, "`HOST:PORT` for "+map[bool]string{true: "the web console, "}[r.console]+"/healthz, /readyz, /metrics and /debug/pprof; empty: disabled")
+	served := "/healthz, /readyz, /metrics and /debug/pprof"
+	if r.console {
+		served = "the web console, " + served
+	}
+	flags.StringVar(&f.httpListen, "http-listen", defaultHTTPListen,
+		"`HOST:PORT` for "+served+"; an empty value disables the port")
 	f.console = r.console
 	if r.console && r.broker {
 		flags.BoolVar(&f.console, "console", true, "serve the web console")
@@ -148,12 +155,14 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether the roles include a controller, or can include one.
+// canJoin reports whether a process with these roles can join a cluster with --join. That requires a controller, which
+// runs alone or beside a name server.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
-// hasData reports whether the roles store anything.
+// hasData reports whether a process with these roles needs a data directory. Only a proxy that runs alone does not.
 func (r roles) hasData() bool { return r != roles{proxy: true} }
 
+// nameServerDefault returns the end of the help for --nameserver, which names the default if there is one.
 func (r roles) nameServerDefault() string {
 	if r.nameServer {
 		return " (default: the one in this process)"
@@ -161,10 +170,11 @@ func (r roles) nameServerDefault() string {
 	return ""
 }
 
-// fromEnvironment sets flags that are not on the command line from the variables GODDARD_<FLAG>. It returns the names
-// of these variables, which are not settings.
+// fromEnvironment sets each flag that is not on the command line from the environment variable GODDARD_<FLAG>, if that
+// variable exists. It returns the names of all variables that can set flags, so that the caller does not mistake them
+// for settings.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
-	if f.byEnv != nil { // settings are loaded again
+	if f.byEnv != nil { // This is a reload, and the first call has set the flags already.
 		return f.envNames, nil
 	}
 	f.byEnv = map[string]bool{}
@@ -187,7 +197,9 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named returns the settings of the named flags: those set by the environment, or those on the command line.
+// named returns the settings that flags such as --advertise and --broker-listen stand for. If byEnv is true, it
+// considers only the flags that environment variables have set. Otherwise it considers only the flags on the command
+// line.
 func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	if byEnv {
@@ -202,13 +214,14 @@ func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.L
 		}
 		return "--" + name, true
 	}
-	// bindAddress and listenPort apply to the broker if there is one.
+	// The settings bindAddress and listenPort apply to the broker if the process has one, and otherwise to the name
+	// server.
 	listen, addr := "broker-listen", f.brokerListen
 	if !r.broker {
 		listen, addr = "nameserver-listen", f.nameServerListen
 	}
 	if r.controller {
-		return layer, nil // no flag stands for one of its settings
+		return layer, nil // None of these flags stands for a setting of a controller.
 	}
 	if where, ok := given(listen); ok {
 		if err := listenSettings(&layer, where, addr); err != nil {
@@ -216,7 +229,8 @@ func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.L
 		}
 	}
 	if where, ok := given("advertise"); ok {
-		if ip, err := netip.ParseAddr(f.advertise); f.advertise == "" || err == nil && ip.IsUnspecified() {
+		ip, err := netip.ParseAddr(f.advertise)
+		if f.advertise == "" || (err == nil && ip.IsUnspecified()) {
 			return layer, fmt.Errorf("%s=%s: want the address or name of one host", where, f.advertise)
 		}
 		layer.Add(where, "brokerIP1", f.advertise)
@@ -253,37 +267,46 @@ func ParseSetFlags(values []string) (config.Layer, error) {
 	return layer, nil
 }
 
-// listenLayer returns the settings of --listen. Settings of a single server override it.
+// listenLayer returns the setting that --listen stands for. Flags for a single port, such as --broker-listen, override
+// that setting.
 func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
-	layer, where := config.Layer{Source: config.FromFlag}, "--listen"
+	layer := config.Layer{Source: config.FromFlag}
+	where := "--listen"
 	if f.byEnv["listen"] {
-		layer.Source, where = config.FromEnvironment, config.EnvName("listen")
+		layer.Source = config.FromEnvironment
+		where = config.EnvName("listen")
 	}
 	if !flags.Changed("listen") {
 		return layer, nil
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(f.listen, "["), "]")
 	if _, err := netip.ParseAddr(host); err != nil && (host == "" || strings.ContainsAny(host, ":;,/ ")) {
-		return layer, fmt.Errorf("%s=%s: want one address or host name without a port, or 0.0.0.0 for all addresses of this machine", where, f.listen)
+		return layer, fmt.Errorf("%s=%s: want one address or host name without a port, "+
+			"or 0.0.0.0 for all addresses of this machine", where, f.listen)
 	}
 	f.listen = host
 	layer.Add(where, "bindAddress", host)
 	return layer, nil
 }
 
-// defaultHost returns the host on which ports listen without a setting. Access control is off by default, so ports are
-// not open to the network by default. With a configuration file or a script's name they are, as in RocketMQ, and in a cluster of several machines.
+// defaultHost returns the host on which the ports listen if no setting names a host. That is 127.0.0.1, because access
+// control is off by default.
+//
+// The ports listen on all addresses in two cases. First, the server is started in RocketMQ's way, with a configuration
+// file or in place of a start script. Second, the server joins a cluster on other machines.
 func (f *serverFlags) defaultHost() string {
-	if f.asScript || f.configFile != "" || f.grpc.file != "" || slices.ContainsFunc(f.join, func(addr string) bool {
+	joinsOtherMachine := slices.ContainsFunc(f.join, func(addr string) bool {
 		host, _, err := net.SplitHostPort(addr)
 		return err == nil && !isLocal(host)
-	}) {
+	})
+	if f.asScript || f.configFile != "" || f.grpc.file != "" || joinsOtherMachine {
 		return "0.0.0.0"
 	}
 	return "127.0.0.1"
 }
 
-// listenSettings adds HOST:PORT to the layer of a server.
+// listenSettings adds the settings bindAddress and listenPort for the address HOST:PORT to a layer. The parameter where
+// names the flag or variable that the address came from, for error messages.
 func listenSettings(layer *config.Layer, where, addr string) error {
 	host, port, err := splitListen(where, addr)
 	if err != nil {

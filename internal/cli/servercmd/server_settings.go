@@ -22,30 +22,38 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 
-// roles selects the roles that a command starts.
+// roles selects the parts of a server that a command starts in its process.
 type roles struct {
 	nameServer, broker, controller, console, proxy bool
 }
 
-// settings holds the combined settings of a process.
+// settings holds the settings of a server process, merged from all sources.
 type settings struct {
 	node      node.Config
 	extras    extras
 	proxyFile proxyFile
-	targets   []config.Target // of the roles, then the extras
-	loaded    *config.Loaded
-	warnings  []string
-	data      string // absolute
+	// targets lists the structs that receive settings: first those of the roles, then the extras.
+	targets  []config.Target
+	loaded   *config.Loaded
+	warnings []string
+	data     string // data is the absolute path of the data directory.
 
-	firstKey    bool  // the server creates an administrator if there is none
-	accessFault error // why access control cannot be enforced; it stops a start, but no reload
+	// firstKey is true if the server must create an administrator when there is none.
+	firstKey bool
+	// accessFault is the reason why access control cannot be enforced. It prevents a start, but not a reload.
+	accessFault error
 
-	bootLines    bool // the banner ends with the lines of RocketMQ's servers
-	findsAddress bool // no setting says where clients connect
+	// bootLines is true if the startup banner must end with the lines that RocketMQ's servers print after a start.
+	bootLines bool
+	// findsAddress is true if no setting names the address for clients, so that the server chooses the address.
+	findsAddress bool
 }
 
-// load combines defaults, file, changes made at run time, environment and flags; later sources override earlier ones. own overrides all
-// of them: the settings in which the broker of a further group differs.
+// load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
+// configuration file, the changes made at run time, the environment and the flags.
+//
+// A server can run a broker for each of several broker groups. The parameter own holds the settings in which such an
+// additional broker differs from the first broker. They override all other sources.
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -80,7 +88,8 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	}
 	if r.console && !r.broker {
 		s.node.AuditDir = s.node.Console.Dir
-		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata") // a server may use the same data directory
+		// The console gets its own metadata directory, because a server may use the same data directory.
+		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata")
 		return s, f.loadConsole(s, flags, environ)
 	}
 	if err := f.loadServer(s, flags, r, environ, flagNames, own); err != nil {
@@ -90,7 +99,9 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 }
 
 // loadServer completes the settings of a process that runs a name server, a broker or a controller.
-func (f *serverFlags) loadServer(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) error {
+func (f *serverFlags) loadServer(
+	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
+) error {
 	if err := f.checkJoin(r); err != nil {
 		return err
 	}
@@ -114,7 +125,7 @@ func (f *serverFlags) loadServer(s *settings, flags *pflag.FlagSet, r roles, env
 	return nil
 }
 
-// setRoleDefaults sets the defaults that depend on flags, and the targets to which the layers apply.
+// setRoleDefaults sets the defaults that depend on flags. It also lists the structs that receive the settings.
 func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	if s.node.NameServer != nil {
 		s.node.NameServer.Listen.Bind = f.defaultHost()
@@ -127,8 +138,12 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns the layers below and above the changes made at run time. own is the highest layer.
-func (f *serverFlags) layers(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV) (below, above []config.Layer, err error) {
+// layers returns the sources of settings. A layer holds the settings from one source. The changes made at run time
+// override the layers in below, and the layers in above override those changes. The settings in own form the last layer
+// of above.
+func (f *serverFlags) layers(
+	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
+) (below, above []config.Layer, err error) {
 	below, err = f.layersBelow(s, r, environ)
 	if err != nil {
 		return nil, nil, err
@@ -137,7 +152,8 @@ func (f *serverFlags) layers(s *settings, flags *pflag.FlagSet, r roles, environ
 	if err != nil {
 		return nil, nil, err
 	}
-	below, above = f.prepared(s, below), f.prepared(s, above)
+	below = f.prepared(s, below)
+	above = f.prepared(s, above)
 	if len(own) > 0 {
 		layer := config.Layer{Source: config.FromDefault, Only: s.node.Broker}
 		for _, kv := range own {
@@ -148,7 +164,8 @@ func (f *serverFlags) layers(s *settings, flags *pflag.FlagSet, r roles, environ
 	return below, above, nil
 }
 
-// applyLayers loads the layers into the targets, with the changes made at run time between below and above.
+// applyLayers loads the settings into s.targets: first the layers in below, then the changes made at run time, and then
+// the layers in above.
 func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
 	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
 		return err
@@ -156,7 +173,9 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	if err := f.controllerOfFile(s, flags); err != nil {
 		return err
 	}
-	// The file with changes made at run time is a setting itself.
+	// The changes made at run time are stored in a file whose path is a setting itself. So that file can be read only
+	// after the other layers have been loaded. The layers in above are then applied again, because they take
+	// precedence.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -164,12 +183,15 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	return s.loaded.Lay(append(kept, above...)...)
 }
 
-// completeNode sets what depends on the loaded settings: paths, TLS, cluster, mirror, gRPC, listeners and access control.
+// completeNode sets the parts of the configuration that depend on the loaded settings: paths, TLS, cluster, mirror,
+// gRPC, listeners and access control.
 func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, environ []string) (err error) {
 	if s.node.Broker != nil {
 		s.completeBroker()
 	}
-	s.node.Exporter, s.node.AuditDir, s.node.EventsFile = s.exporterAddr(f), s.auditDir(), s.eventsFile()
+	s.node.Exporter = s.exporterAddr(f)
+	s.node.AuditDir = s.auditDir()
+	s.node.EventsFile = s.eventsFile()
 	if err := f.completeTLS(s); err != nil {
 		return err
 	}
@@ -195,22 +217,27 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	return nil
 }
 
-// completeBroker records where the loaded settings of the broker came from, and sets what depends on them.
+// completeBroker records which settings of the broker came from flags, from the environment or from the file. It also
+// sets the values that depend on the loaded settings.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
-	s.extras.exporter.Type = b.Metrics.Exporter // a request may have changed it
+	s.extras.exporter.Type = b.Metrics.Exporter // A request may have changed the exporter at run time.
 	for _, kv := range config.List(b) {
-		if source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key); source == config.FromFlag || source == config.FromEnvironment {
+		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
+		switch source {
+		case config.FromFlag, config.FromEnvironment:
 			s.node.Pinned = append(s.node.Pinned, kv.Key)
-		} else if source == config.FromFile {
+		case config.FromFile:
 			s.node.InFile = append(s.node.InFile, kv.Key)
 		}
 	}
-	if source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost"); source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		b.Identity.MappedHost = "" // --advertise overrides a request for brokerIP1
+	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
+	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
+		b.Identity.MappedHost = "" // --advertise overrides a brokerIP1 that a request has set at run time.
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
-	if b.Store.Root != filepath.Join(s.data, "store") { // several brokers may have the same data directory
+	if b.Store.Root != filepath.Join(s.data, "store") {
+		// Several brokers may share the data directory, so this broker keeps its metadata in its own store.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -219,16 +246,17 @@ func (s *settings) completeBroker() {
 func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r roles) {
 	s.warnings = append(s.warnings, s.proxyFile.unusedAccess(&s.node)...)
 	if r.nameServer && r.broker && isLocal(s.node.NameServer.Listen.Bind) && !isLocal(s.node.Broker.Identity.Bind) {
-		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, which listens on "+
-			s.node.NameServer.Listen.Bind+"; --listen opens both")
+		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, "+
+			"which listens on "+s.node.NameServer.Listen.Bind+"; --listen opens both")
 	}
 	if f.configFile != "" && !flags.Changed("data") {
 		s.warnings = append(s.warnings, s.otherStore()...)
 	}
 }
 
-// auditDir returns the directory of the audit log. The console had its log in its own directory before other entry points had one.
-// Processes with different roles may have the same data directory.
+// auditDir returns the directory of the audit log. Each role has a different directory, because processes with
+// different roles may share a data directory. A process with a console uses the directory of the console, where
+// existing installations have their audit log.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:
@@ -241,7 +269,8 @@ func (s *settings) auditDir() string {
 	return filepath.Join(s.data, "audit", "controller")
 }
 
-// eventsFile returns the file for the events of a process. Processes with different roles may have the same data directory.
+// eventsFile returns the file in which a process stores its events. Each role has a different file, because processes
+// with different roles may share a data directory.
 func (s *settings) eventsFile() string {
 	switch {
 	case s.node.Broker != nil:
@@ -255,14 +284,18 @@ func (s *settings) eventsFile() string {
 // loadConsole completes the settings of a process that runs only the console.
 func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []string) (err error) {
 	s.targets = []config.Target{s.tlsTarget()}
-	if s.node.Console.NameServers, err = f.loadWithoutSettings(s, flags, environ); err == nil && s.node.HTTP == "" {
+	s.node.Console.NameServers, err = f.loadWithoutSettings(s, flags, environ)
+	if err != nil {
+		return err
+	}
+	if s.node.HTTP == "" {
 		return errors.New("--http-listen is empty: the console needs a port")
 	}
-	return err
+	return nil
 }
 
-// otherStore returns a warning if the broker would begin with an empty store although there is one in RocketMQ's default directory.
-// Without storePathRootDir in its file, a Java broker uses that one.
+// otherStore returns a warning if the broker would start with an empty store although RocketMQ's default directory,
+// $HOME/store, has a store. A Java broker uses that directory if its configuration file does not set storePathRootDir.
 func (s *settings) otherStore() []string {
 	b := s.node.Broker
 	home, err := os.UserHomeDir()
@@ -280,11 +313,12 @@ func (s *settings) otherStore() []string {
 	if exists(b.Store.Root) || !exists(other) {
 		return nil
 	}
-	return []string{"the broker starts without messages, in " + b.Store.Root + ": the file does not set storePathRootDir; " +
+	return []string{"the broker starts without messages, in " + b.Store.Root +
+		": the file does not set storePathRootDir; " +
 		"to continue with the store that RocketMQ uses by default, add --set storePathRootDir=" + other}
 }
 
-// layersBelow returns the layers that changes made at run time override.
+// layersBelow returns the sources of settings that have a lower priority than the changes made at run time.
 func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]config.Layer, error) {
 	restored, err := restoredLayer(s)
 	if err != nil {
@@ -298,16 +332,22 @@ func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]con
 	return append(layers, file, s.proxyFile.protection()), err
 }
 
-// layersAbove returns the layers that override changes made at run time.
-func (f *serverFlags) layersAbove(s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string) ([]config.Layer, error) {
+// layersAbove returns the sources of settings that have a higher priority than the changes made at run time: the
+// environment and the flags.
+func (f *serverFlags) layersAbove(
+	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string,
+) ([]config.Layer, error) {
 	listen, err := f.listenLayer(flags)
 	if err != nil {
 		return nil, err
 	}
-	if r.controller { // its port has an own flag
+	if r.controller { // The port of a controller has its own flag, --controller-listen.
 		listen.Settings = nil
 	}
-	env, warnings := config.Environment(environ, s.targets, slices.Concat(flagNames, command.TLSVariables, []string{command.ContextVariable, command.AccessKeyVariable, command.SecretKeyVariable, mirrorSecretVariable}))
+	notSettings := slices.Concat(flagNames, command.TLSVariables, []string{
+		command.ContextVariable, command.AccessKeyVariable, command.SecretKeyVariable, mirrorSecretVariable,
+	})
+	env, warnings := config.Environment(environ, s.targets, notSettings)
 	s.warnings = append(s.warnings, warnings...)
 	namedByEnv, err := f.named(flags, r, true)
 	if err != nil {
@@ -323,7 +363,8 @@ func (f *serverFlags) layersAbove(s *settings, flags *pflag.FlagSet, r roles, en
 	}
 	layers := []config.Layer{listen, env, namedByEnv, set, named}
 	if r.nameServer && r.broker {
-		// bindAddress and listenPort apply to the broker; the name server has its own flag.
+		// The settings bindAddress and listenPort apply to the broker. The name server in the same process takes its
+		// address from --listen and --nameserver-listen.
 		listen.Only = s.node.NameServer
 		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
 		if flags.Changed("nameserver-listen") {
@@ -337,15 +378,18 @@ func (f *serverFlags) layersAbove(s *settings, flags *pflag.FlagSet, r roles, en
 	return layers, nil
 }
 
-// setHTTP sets the port for the console, health and metrics. If the user has not asked for the port, the process also runs without it: several
-// servers may share a machine, and 8080 is the port of many applications.
+// setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics. If the user
+// has not asked for this port, the process starts even if the port is in use. The reason is that several servers may
+// share a machine, and that many other applications use port 8080.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
-	asked := flags.Changed("http-listen") || s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
-	if f.httpListen == "" || f.asScript && !asked {
+	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
+	asked := flags.Changed("http-listen") || askedForConsole
+	if f.httpListen == "" || (f.asScript && !asked) {
 		return nil
 	}
 	host, port, err := splitListen("--http-listen", f.httpListen)
-	s.node.HTTP, s.node.HTTPOptional = net.JoinHostPort(cmp.Or(host, f.listen, f.defaultHost()), port), !asked
+	s.node.HTTP = net.JoinHostPort(cmp.Or(host, f.listen, f.defaultHost()), port)
+	s.node.HTTPOptional = !asked
 	return err
 }
 
@@ -357,13 +401,14 @@ func nameServersOf(environ []string, r roles) config.Layer {
 	layer := config.Layer{Source: config.FromEnvironment}
 	i := slices.IndexFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 	if i >= 0 && r.broker && !r.nameServer {
-		layer.Add(name, "namesrvAddr", strings.Join(command.SplitAddrs(strings.TrimPrefix(environ[i], name+"=")), ";"))
+		addrs := command.SplitAddrs(strings.TrimPrefix(environ[i], name+"="))
+		layer.Add(name, "namesrvAddr", strings.Join(addrs, ";"))
 	}
 	return layer
 }
 
-// checkReach returns an error if the broker listens on loopback by default, but its name server is on another machine:
-// clients would be sent to 127.0.0.1, their own machine.
+// checkReach returns an error if the broker listens on the loopback address by default while its name server is on
+// another machine. That name server would send clients to 127.0.0.1, which is their own machine.
 func (s *settings) checkReach() error {
 	b := s.node.Broker
 	if b == nil || b.Identity.IP != "" || !isLocal(b.Identity.Bind) {
@@ -374,13 +419,14 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	if source == config.FromRequest { // a change by request must not keep a server from starting again
+	if source == config.FromRequest { // A change made at run time must not prevent the next start.
 		return nil
 	}
 	for _, addr := range b.Names.Addrs {
 		if host, _, err := net.SplitHostPort(addr); err == nil && !isLocal(host) {
-			return fmt.Errorf("%s=%s: this name server would send clients to 127.0.0.1, where the broker listens by default; "+
-				"--listen 0.0.0.0 opens the broker to the network, --listen 127.0.0.1 starts it for clients on this machine alone", where, addr)
+			return fmt.Errorf("%s=%s: this name server would send clients to 127.0.0.1, "+
+				"where the broker listens by default; --listen 0.0.0.0 opens the broker to the network, "+
+				"--listen 127.0.0.1 starts it for clients on this machine alone", where, addr)
 		}
 	}
 	return nil
@@ -389,5 +435,5 @@ func (s *settings) checkReach() error {
 // isLocal reports whether a host is a loopback address or "localhost".
 func isLocal(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+	return host == "localhost" || (err == nil && ip.Unmap().IsLoopback())
 }
