@@ -18,11 +18,12 @@ func newBench() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure the throughput and latency of brokers",
-		Long: "Send or read messages as fast as possible, and measure throughput and latency. This works with every broker that\n" +
-			"speaks the RocketMQ protocol. The progress goes to standard error, one line per second, and the result to standard\n" +
-			"output. Ctrl-C ends the run early; the result then covers the time until Ctrl-C.\n\n" +
-			"The commands use the brokers that were masters at the start, and do not look for new ones. To see what clients notice\n" +
-			"when a master changes, use 'goddard produce' and 'goddard consume'.",
+		Long: "Send or read messages as fast as possible, and measure throughput and latency. This works with every\n" +
+			"broker that speaks the RocketMQ protocol. The progress goes to standard error, one line per second,\n" +
+			"and the result to standard output. Ctrl-C ends the run early; the result then covers the time until\n" +
+			"Ctrl-C.\n\n" +
+			"The commands use the brokers that were masters at the start, and do not look for new ones. To see\n" +
+			"what clients notice when a master changes, use 'goddard produce' and 'goddard consume'.",
 	}
 	cmd.AddCommand(newBenchProduce(), newBenchConsume())
 	return cmd
@@ -36,11 +37,11 @@ func newBenchProduce() *cobra.Command {
 		Use:   "produce [TOPIC]",
 		Short: "Send messages as fast as possible, or at a fixed rate",
 		Long: "Send messages to a topic. The topic is created if it does not exist.\n\n" +
-			"Without --rate, each connection has --depth requests in flight and sends the next one after each response.\n" +
-			"With --rate, messages are sent on a schedule, and latency is measured from the scheduled time. It therefore\n" +
-			"includes the time that a message waits because the broker is slow.\n\n" +
-			"With --transactions, latency includes the send and the commit. RocketMQ's own clients do not wait for the response\n" +
-			"to the commit; this command always does, so that results are comparable.",
+			"Without --rate, each connection has --depth requests in flight and sends the next one after each\n" +
+			"response. With --rate, messages are sent on a schedule, and latency is measured from the scheduled\n" +
+			"time. It therefore includes the time that a message waits because the broker is slow.\n\n" +
+			"With --transactions, latency includes the send and the commit. RocketMQ's own clients do not wait\n" +
+			"for the response to the commit; this command always does, so that results are comparable.",
 		Example: "  goddard bench produce\n" +
 			"  goddard bench produce orders --connections 8 --depth 64 --size 512 --duration 1m\n" +
 			"  goddard bench produce --rate 20000 --warm-up 5s --output json\n" +
@@ -60,8 +61,8 @@ func newBenchProduce() *cobra.Command {
 	flags.IntVar(&c.Size, "size", c.Size, "size of a message body in bytes")
 	flags.IntVar(&c.Batch, "batch", c.Batch, "messages per request")
 	flags.Float64Var(&c.Rate, "rate", c.Rate, "messages per second over all connections (default: as many as possible)")
-	flags.IntVar(&c.Keys, "keys", c.Keys, "number of different keys; 0: messages have no key")
-	flags.IntVar(&c.Tags, "tags", c.Tags, "number of different tags; 0: messages have no tag")
+	flags.IntVar(&c.Keys, "keys", c.Keys, "number of different keys; with 0, messages have no key")
+	flags.IntVar(&c.Tags, "tags", c.Tags, "number of different tags; with 0, messages have no tag")
 	flags.IntVar(&c.Properties, "properties", c.Properties, "number of additional properties per message")
 	flags.BoolVar(&c.NoWait, "no-wait", c.NoWait, "request a response before the message is on disk and on replicas")
 	flags.BoolVar(&c.Transactions, "transactions", c.Transactions, "send each message as a half message and commit it; this counts as one message")
@@ -79,9 +80,9 @@ func newBenchConsume() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "consume [TOPIC]",
 		Short: "Read messages as fast as possible",
-		Long: "Read all queues of a topic, with one pull request per queue in flight. Reading starts at the first message, or at\n" +
-			"the end with --follow. The latency, measured only with --follow, is the time from the creation of a message to its\n" +
-			"arrival, by the clocks of the two machines. No offsets are committed.",
+		Long: "Read all queues of a topic, with one pull request per queue in flight. Reading starts at the first\n" +
+			"message, or at the end with --follow. The latency, measured only with --follow, is the time from the\n" +
+			"creation of a message to its arrival, by the clocks of the two machines. No offsets are committed.",
 		Example: "  goddard bench consume --until-end\n" +
 			"  goddard bench consume orders --follow --duration 1m --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -110,10 +111,10 @@ func benchFlags(cmd *cobra.Command, to *command.Connection, t *bench.Target) {
 	flags.StringVarP(&t.Broker, "broker", "b", t.Broker, "use only the broker at `HOST:PORT`, without a name server")
 	flags.IntVar(&t.Queues, "queues", t.Queues, "number of queues per broker if the topic is created")
 	flags.IntVar(&t.Connections, "connections", t.Connections, "number of connections, distributed among the brokers")
-	flags.DurationVar(&t.Duration, "duration", t.Duration, "how long to measure; 0: until interrupted")
+	flags.DurationVar(&t.Duration, "duration", t.Duration, "how long to measure; 0 means until interrupted")
 	flags.DurationVar(&t.WarmUp, "warm-up", t.WarmUp, "how long to run before measuring")
-	flags.DurationVar(&t.Progress, "progress", t.Progress, "interval of the progress lines; 0: none")
-	flags.BoolVar(&t.Binary, "binary", t.Binary, "binary headers instead of JSON")
+	flags.DurationVar(&t.Progress, "progress", t.Progress, "interval between progress lines; 0 turns them off")
+	flags.BoolVar(&t.Binary, "binary", t.Binary, "send binary request headers instead of JSON headers")
 }
 
 func topicArg(t *bench.Target, args []string) {

@@ -25,8 +25,10 @@ func NewACL() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "acl",
 		Short: "Grant, revoke, list and check the rights of users",
-		Long: "Manage the rights of users. An entry allows or denies actions on a resource. The most specific entry decides; without one, the role.\n\n" +
-			"Actions: Pub, Sub, Create, Update, Delete, Get, List, All. Resources: Topic:NAME, Group:NAME, Cluster:*, *. A name that ends with * is a prefix.",
+		Long: "Manage the rights of users. An entry allows or denies actions on a resource. The most specific entry\n" +
+			"decides. If no entry matches, the role of the user decides.\n\n" +
+			"Actions: Pub, Sub, Create, Update, Delete, Get, List, All. Resources: Topic:NAME, Group:NAME,\n" +
+			"Cluster:*, *. A name that ends with * is a prefix.",
 	}
 	cmd.AddCommand(newACLGrant(), newACLRevoke(), newACLList(), newACLCheck(), newACLRefusals())
 	return cmd
@@ -47,7 +49,8 @@ func (f *entryFlags) addTo(cmd *cobra.Command) {
 	flags.StringSliceVarP(&f.groups, "group", "g", nil, "consumer `GROUP`, with its retries and dead letters; can be repeated")
 	flags.StringSliceVar(&f.resources, "resource", nil, "`RESOURCE` such as Topic:orders, for --action; can be repeated")
 	flags.StringSliceVar(&f.actions, "action", nil, "`ACTION` on each --resource; can be repeated")
-	flags.BoolVar(&f.deny, "deny", false, "the entries deny, for example as an exception to a prefix or a role")
+	flags.BoolVar(&f.deny, "deny", false,
+		"deny the actions instead of allowing them, for example as an exception to a prefix or a role")
 }
 
 func (f *entryFlags) entries() (entries []auth.Entry, err error) {
@@ -107,8 +110,8 @@ func newACLGrant() *cobra.Command {
 		Use:   "grant USER",
 		Short: "Give a user what it needs to produce or consume, or other rights",
 		Long: "Add entries to a user. A user that does not exist is created, and its secret key is printed.\n\n" +
-			"--produce and --consume also allow writing traces. --consume without --group allows reading as no member of a group, as\n" +
-			"'goddard consume' does.",
+			"--produce and --consume also allow writing traces. --consume without --group allows reading without\n" +
+			"joining a consumer group, as 'goddard consume' does.",
 		Example: `  goddard acl grant shop --produce orders
   goddard acl grant billing --consume orders --group billing --from 10.1.0.0/16
   goddard acl grant deploy --resource 'Topic:shop_*' --action Create,Get
@@ -154,8 +157,9 @@ func newACLRevoke() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke USER",
 		Short: "Take back what 'goddard acl grant' has given",
-		Long: "Remove actions from the entries of a user that have exactly these resources, whatever their addresses. Waiting pulls and open streams\n" +
-			"that need the right end. A prefix or the role may still allow the action: 'goddard acl check' shows that.",
+		Long: "Remove actions from the entries of a user that have exactly these resources, whatever their\n" +
+			"addresses. The servers end waiting pulls and open streams that depend on a removed right. A prefix\n" +
+			"or the role may still allow the action: 'goddard acl check' shows that.",
 		Example: "  goddard acl revoke billing --consume orders\n  goddard acl revoke alice --resource Topic:salaries --action All --deny",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			entries, err := f.entries()
@@ -189,7 +193,8 @@ func newACLList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [USER...]",
 		Short: "List the entries of users, and those of their roles",
-		Long:  "List the entries of users, and those of their roles. Default entries apply if no custom entry does, and those of the role last.",
+		Long: "List the entries of users, and those of their roles. Custom entries are checked first, then default\n" +
+			"entries, and then the entries of the role.",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -231,8 +236,8 @@ func newACLCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check USER ACTION RESOURCE",
 		Short: "Explain whether a user may do something",
-		Long: "Ask a broker whether a user may do an action with a resource, and which entry decides. The exit code is 1 if it may not.\n" +
-			"A consumer needs Sub on its topic and Sub on its group.",
+		Long: "Ask a broker whether a user may do an action with a resource, and which entry decides. The exit code\n" +
+			"is 1 if it may not. A consumer needs Sub on its topic and Sub on its group.",
 		Example: "  goddard acl check billing Sub Topic:orders --from 10.1.2.3",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			q := auth.Question{User: args[0]}
@@ -281,8 +286,9 @@ func newACLRefusals() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "refusals",
 		Short: "List who was refused, or would be without the log-only mode",
-		Long: "List the latest different refusals since the start of each server, at most 1,000 of each, the newest first. With --auth=log, these\n" +
-			"requests were served: when no new ones appear, the servers can start with --auth.",
+		Long: "List the requests that access control has refused since each server started, the newest first. Equal\n" +
+			"refusals are listed once, and each server keeps at most 1,000. With --auth=log, these requests were\n" +
+			"served anyway. When no new refusals appear, you can start the servers with --auth.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {

@@ -27,8 +27,10 @@ func NewAudit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "audit [TEXT]",
 		Short: "Show who has changed what, and who was refused",
-		Long: "Show the newest entries in the audit logs of all servers, the oldest first. With TEXT, only entries that contain it are shown.\n\n" +
-			"With access control, this needs the role admin. Without it, run the command on the machine of a server, or with the cluster key.",
+		Long: "Show the newest entries in the audit logs of all servers, the oldest first. With TEXT, only entries\n" +
+			"that contain it are shown.\n\n" +
+			"With access control, this needs the role admin. Without access control, run the command on the\n" +
+			"machine of a server, or with the cluster key.",
 		Example: "  goddard audit orders --from 24h\n  goddard audit --refused --user shop\n  goddard audit --max 10000 -o json",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Limit < 1 || q.Limit > audit.MaxLimit {

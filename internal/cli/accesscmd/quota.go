@@ -24,8 +24,9 @@ func NewQuota() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quota",
 		Short: "Limit the messages, bytes and connections of users, topics and consumer groups",
-		Long: "Limit what a user may send and read, the connections of a user, and the traffic of a topic. Each server applies the limits by\n" +
-			"itself. The name * sets the quota of each user or topic that has no own quota. Quotas of users need access control (--auth).",
+		Long: "Limit what a user may send and read, the connections of a user, and the traffic of a topic. Each\n" +
+			"server applies the limits by itself. The name * sets the quota of each user or topic that has no\n" +
+			"quota of its own. Quotas of users need access control (--auth).",
 		Example: "  goddard quota set --topic orders --messages 1000 --bytes 10MiB\n  goddard quota set --user '*' --connections 100\n  goddard quota list",
 	}
 	cmd.AddCommand(newQuotaSet(), newQuotaList(), newQuotaDelete())
@@ -39,8 +40,8 @@ type quotaFlags struct {
 }
 
 func (f *quotaFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user, or * for each user without an own quota")
-	cmd.Flags().StringVar(&f.topic, "topic", "", "`name` of the topic, or * for each topic without an own quota")
+	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user, or * for each user without a quota of its own")
+	cmd.Flags().StringVar(&f.topic, "topic", "", "`name` of the topic, or * for each topic without a quota of its own")
 	cmd.Flags().StringVar(&f.group, "group", "", "`name` of the consumer group")
 	f.ClusterFlags.AddTo(cmd)
 }
@@ -77,9 +78,10 @@ func newQuotaSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set (--user NAME | --topic NAME | --group NAME)",
 		Short: "Set limits of a user, a topic or a consumer group",
-		Long: "Set limits of a user or a topic at each server. The other limits of the quota stay as they are. 0 means no limit.\n" +
-			"Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.\n\n" +
-			"A consumer group has only --messages: what it may get per second from the whole cluster. Its consumers wait instead of failing.",
+		Long: "Set limits of a user or a topic at each server. The other limits of the quota stay as they are. 0\n" +
+			"means no limit. Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.\n\n" +
+			"For a consumer group, only --messages applies. It limits the messages that the group receives per\n" +
+			"second from the whole cluster. At the limit, its consumers wait instead of failing.",
 		Example: "  goddard quota set --user shop --messages 5000 --read-bytes 20MiB --connections 50\n  goddard quota set --topic logs --bytes 1MiB",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c == (quota.Change{}) {

@@ -127,9 +127,10 @@ func newUserCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a user and print its secret key",
-		Long: "Create a user and print its secret key. Without a role it has no rights, until 'goddard acl grant' gives it some.\n\n" +
-			"A viewer sees state, settings and messages. An operator also sends and consumes, and creates and changes topics and groups.\n" +
-			"An admin may do everything.",
+		Long: "Create a user and print its secret key. Without a role it has no rights, until 'goddard acl grant'\n" +
+			"gives it some.\n\n" +
+			"A viewer sees state, settings and messages. An operator also sends and consumes, and creates and\n" +
+			"changes topics and groups. An admin may do everything.",
 		Example: "  goddard user create alice --role operator",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			secret, err := c.secret.read(cmd)
@@ -186,8 +187,9 @@ func newUserRotate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate NAME",
 		Short: "Give a user a new secret key, while the old one still works",
-		Long: "Give a user a new secret key and print it. The old key works for --grace, so that clients can change one after the other.\n" +
-			"When all have the new key, --finish ends the old one. If a key has leaked, use --grace 0.",
+		Long: "Give a user a new secret key and print it. The old key works for --grace, so that clients can change\n" +
+			"one after the other. When all clients have the new key, --finish revokes the old key. If a key has\n" +
+			"leaked, use --grace 0.",
 		Example: "  goddard user rotate billing\n  goddard user rotate billing --finish",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -213,7 +215,7 @@ func newUserRotate() *cobra.Command {
 	c.AddTo(cmd)
 	c.secret.addTo(cmd)
 	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "`time` for which the old key still works")
-	cmd.Flags().BoolVar(&finish, "finish", false, "end the old keys now")
+	cmd.Flags().BoolVar(&finish, "finish", false, "revoke the old keys now")
 	return cmd
 }
 

@@ -45,8 +45,8 @@ func newUserImport() *cobra.Command {
 		Use:   "import",
 		Short: "Copy users with their keys and rights from RocketMQ",
 		Long: "Copy users with their secret keys and rights, so that their clients need no change.\n\n" +
-			"--file reads a plain_acl.yml. Its white lists are not imported. --from asks all masters of a running cluster of RocketMQ 5.3 or later,\n" +
-			"or of Goddard, with the keys of a super user in " + SourceAccessKeyVariable + " and " + SourceSecretKeyVariable + ". A user who differs\n" +
+			"--file reads a plain_acl.yml. Its white lists are not imported. --from asks all masters of a running\n" +
+			"cluster of RocketMQ 5.3 or later, or of Goddard, with the keys of a super user in " + SourceAccessKeyVariable + " and " + SourceSecretKeyVariable + ". A user who differs\n" +
 			"between brokers is reported and left out; --from-broker selects a broker. Users that exist stay as they are, unless --replace is given.",
 		Example: "  goddard user import --file conf/plain_acl.yml\n  goddard user import --from 192.0.2.7:9876 --dry-run",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -22,10 +22,12 @@ func newBackupCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create URL",
 		Short: "Back up a running server or cluster",
-		Long: "Copy messages, topics, groups, users, offsets, timers, transactions and POP state of all broker groups to an archive. The backup has\n" +
-			"every message that was acknowledged before the command began. Only what the archive does not have yet is uploaded, so the same\n" +
-			"command continues an interrupted backup.\n\n" +
-			"This command writes to the archive, not the servers. If the cluster has a key, set GODDARD_CLUSTER_KEY_FILE.\n\n" + archiveHelp,
+		Long: "Copy messages, topics, groups, users, offsets, timers, transactions and POP state of all broker\n" +
+			"groups to an archive. The backup has every message that was acknowledged before the command began.\n" +
+			"Only what the archive does not have yet is uploaded, so the same command continues an interrupted\n" +
+			"backup.\n\n" +
+			"The archive is written by this command, not by the servers. If the cluster has a key, set\n" +
+			"GODDARD_CLUSTER_KEY_FILE.\n\n" + archiveHelp,
 		Example: "  goddard backup create file:///mnt/backup/goddard\n" +
 			"  goddard backup create 's3://backups/goddard?endpoint=https://s3.example.com' --key-file backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,8 +20,9 @@ func newBackupList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list URL",
 		Short: "List the backups in an archive",
-		Long: "List the complete backups in an archive, the oldest first. SIZE includes what a backup shares with others.\n" +
-			"ORIGIN numbers the clusters that have the same name: a server that starts empty or restored is another cluster.\n\n" + archiveHelp,
+		Long: "List the complete backups in an archive, the oldest first. SIZE includes the data that a backup\n" +
+			"shares with other backups. ORIGIN tells clusters with the same name apart: a server that starts with\n" +
+			"an empty or restored data directory counts as a new cluster.\n\n" + archiveHelp,
 		Example: "  goddard backup list file:///mnt/backup/goddard",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, err := openArchive(args[0])

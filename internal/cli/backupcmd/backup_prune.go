@@ -20,9 +20,10 @@ func newBackupPrune() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune URL --keep NUMBER",
 		Short: "Delete all but the newest backups",
-		Long: "Delete the older backups of each cluster in an archive, and all objects that the remaining ones do not need. These include what an\n" +
-			"interrupted backup has uploaded. The newest backup that lacks no messages always stays.\n" +
-			"While a backup is being created, the objects stay until the next pruning.\n\n" + archiveHelp,
+		Long: "Delete the older backups of each cluster in an archive, and all objects that the remaining ones do\n" +
+			"not need. These include what an interrupted backup has uploaded. The newest backup that lacks no\n" +
+			"messages is always kept. While a backup is being created, unused objects are kept until the next\n" +
+			"pruning.\n\n" + archiveHelp,
 		Example: "  goddard backup prune file:///mnt/backup/goddard --keep 7",
 		PreRunE: func(*cobra.Command, []string) error {
 			if keep < 1 {
@@ -70,7 +71,7 @@ func newBackupPrune() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of backups of each cluster that stay")
+	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of backups to keep for each cluster")
 	cmd.Flags().BoolVar(&byName, "by-name", false, "treat clusters with the same name as one, whatever their ids")
 	confirm.AddTo(cmd)
 	command.DryRunFlag(cmd, &dryRun)

@@ -27,10 +27,12 @@ func newBackupRestore() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore URL --data DIRECTORY",
 		Short: "Make the data directory of a server from a backup",
-		Long: "Write a backup to an empty data directory. No server has to run. The same command continues an interrupted restore.\n\n" +
-			"Then start a server with this directory, at any address. For a cluster, restore on one machine, and start all servers with\n" +
-			"--join: the others begin with empty directories, and copy the messages. Or restore each group on its own machine, with --broker.\n" +
-			"The exit code is 1 if the backup lacks messages.\n\n" + archiveHelp,
+		Long: "Write a backup to an empty data directory. No server has to run. The same command continues an\n" +
+			"interrupted restore.\n\n" +
+			"Then start a server with this directory, at any address. For a cluster, restore on one machine, and\n" +
+			"start all servers with --join: the others begin with empty directories, and copy the messages. Or\n" +
+			"restore each group on its own machine, with --broker. The exit code is 1 if the backup lacks\n" +
+			"messages.\n\n" + archiveHelp,
 		Example: "  goddard backup restore file:///mnt/backup/goddard --data /var/lib/goddard --key-file backup.key\n" +
 			"  goddard server --data /var/lib/goddard",
 		PreRunE: func(*cobra.Command, []string) error {

@@ -19,8 +19,9 @@ func newBackupStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the backups that the servers make",
-		Long: "Show where the servers write their scheduled backups, the last success, and why attempts have failed.\n" +
-			"The exit code is 1 if no backups are scheduled, if they are late, if an attempt has failed since the last success, or if a server does not respond.",
+		Long: "Show where the servers write their scheduled backups, the last success, and why attempts have\n" +
+			"failed. The exit code is 1 if no backups are scheduled, if they are late, if an attempt has failed\n" +
+			"since the last success, or if a server does not respond.",
 		Example: "  goddard backup status",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, closeAll, err := f.Open()

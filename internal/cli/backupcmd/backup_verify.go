@@ -22,9 +22,10 @@ func newBackupVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify URL",
 		Short: "Read the backups in an archive and check their checksums",
-		Long: "Read every object of every backup and compare it with its checksums. Each damaged or missing object is named, and the exit code is\n" +
-			"then 1. Delete such an object and create a backup: it is uploaded again if the cluster still has its messages. The exit\n" +
-			"code is also 1 if a backup lacks messages that were damaged in the cluster.\n\n" + archiveHelp,
+		Long: "Read every object of every backup and compare it with its checksums. Each damaged or missing object\n" +
+			"is named, and the exit code is then 1. Delete such an object and create a backup: it is uploaded\n" +
+			"again if the cluster still has its messages. The exit code is also 1 if a backup lacks messages that\n" +
+			"were damaged in the cluster.\n\n" + archiveHelp,
 		Example: "  goddard backup verify file:///mnt/backup/goddard --key-file backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, err := openArchive(args[0])

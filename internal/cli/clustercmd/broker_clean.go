@@ -20,10 +20,11 @@ func NewBrokerClean() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clean BROKER",
 		Short: "Delete expired files of a broker now",
-		Long: "Delete log files whose messages are all older than fileReservedTime, queue files without messages, and the queues of deleted topics,\n" +
-			"now instead of at the hour in deleteWhen. The log files are deleted one after the other during the next seconds.\n\n" +
-			"To free more space, keep messages for a shorter time. 'goddard group list --long' shows which groups would lose messages that they\n" +
-			"have not consumed.",
+		Long: "Delete log files whose messages are all older than fileReservedTime, queue files without messages,\n" +
+			"and the queues of deleted topics, now instead of at the hour in deleteWhen. The log files are\n" +
+			"deleted one after the other during the next seconds.\n\n" +
+			"To free more space, keep messages for a shorter time. 'goddard group list --long' shows which groups\n" +
+			"would lose messages that they have not consumed.",
 		Example: "  goddard cluster describe\n  goddard config set fileReservedTime=24 --broker broker-a\n  goddard broker clean broker-a",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, closeAll, err := f.Open()

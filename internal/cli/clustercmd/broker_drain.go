@@ -28,10 +28,12 @@ func NewBrokerDrain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain BROKER",
 		Short: "Empty a broker before it is stopped for good",
-		Long: "Take a broker out of the routes for producers, and wait until consumers have consumed everything that it has: messages,\n" +
-			"retries, delayed and timed messages, and pending transactions. Then the broker can be removed without losing a message.\n\n" +
-			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the broker remains without\n" +
-			"producers; run the command again to continue to wait. Dead letters are not counted: see 'goddard dlq list'.",
+		Long: "Stop producers from writing to a broker, and wait until consumers have consumed everything that the\n" +
+			"broker stores: messages, retries, delayed and timed messages, and pending transactions. Then the\n" +
+			"broker can be removed without losing a message.\n\n" +
+			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the\n" +
+			"broker stays read-only. Run the command again to continue waiting. Dead letters are not counted: see\n" +
+			"'goddard dlq list'.",
 		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

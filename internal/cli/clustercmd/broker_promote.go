@@ -27,13 +27,15 @@ func NewBrokerPromote() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote BROKER",
 		Short: "Make a Goddard slave the master instead of a Java broker",
-		Long: "Make a Goddard slave the master of its replica group, whose master is a Java broker (RocketMQ), without losing a message. BROKER is the\n" +
-			"brokerName of the group or, if it has several Goddard slaves, the HOST:PORT of one of them.\n\n" +
-			"The command waits until the slave has the messages. Then it redirects clients to the slave, which forwards to the Java broker. When all\n" +
-			"clients know that, the Java broker stops accepting messages, the slave copies the last ones and becomes the master. Sends wait for\n" +
-			"about a second at this moment, and none fails.\n\n" +
-			"It refuses a Java broker from which something would be lost: see 'goddard migrate check'.\n" +
-			"If a step fails, or after Ctrl-C, the Java broker is the master as before.",
+		Long: "Make a Goddard slave the master of its replica group, whose master is a Java broker (RocketMQ),\n" +
+			"without losing a message. BROKER is the brokerName of the group or, if it has several Goddard\n" +
+			"slaves, the HOST:PORT of one of them.\n\n" +
+			"The command waits until the slave has the messages. Then it redirects clients to the slave, which\n" +
+			"forwards to the Java broker. After the route refresh of all clients, the Java broker stops accepting\n" +
+			"messages, the slave copies the last ones and becomes the master. Sends wait for about a second at\n" +
+			"this moment, and none fails.\n\n" +
+			"The command refuses to continue if data or a feature of the Java broker would be lost: see\n" +
+			"'goddard migrate check'. If a step fails, or after Ctrl-C, the Java broker is the master as before.",
 		Example: "  goddard broker promote broker-a -n ns1:9876",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -68,7 +70,8 @@ func NewBrokerPromote() *cobra.Command {
 		},
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
-	cmd.Flags().DurationVar(&settle, "settle", 35*time.Second, "time in which all clients request routes again; more than their pollNameServerInterval")
+	cmd.Flags().DurationVar(&settle, "settle", 35*time.Second,
+		"time to wait for the route refresh of all clients; must exceed their pollNameServerInterval")
 	addAcceptFlag(cmd, &accepted)
 	return cmd
 }

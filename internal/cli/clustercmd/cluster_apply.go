@@ -36,11 +36,13 @@ func newClusterApply() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Create and change topics, groups and settings as in a file",
-		Long: "Create and change topics, consumer groups and settings as in a YAML or JSON file, and print the changes. With -, the file is\n" +
-			"read from standard input. 'goddard cluster export' writes such a file.\n\n" +
-			"A key that an entry leaves out gets its default. What the file does not name stays, so nothing is deleted. If the file has a\n" +
-			"fault, nothing changes, and the error names the line. Changes that lose messages need --force: fewer queues while they have\n" +
-			"unread messages, more queues for writing than for reading, a shorter retention time of a topic, and lower limits of the storage.",
+		Long: "Create and change topics, consumer groups and settings as in a YAML or JSON file, and print the\n" +
+			"changes. With -, the file is read from standard input. 'goddard cluster export' writes such a file.\n\n" +
+			"A key that an entry leaves out gets its default value. Topics, groups and settings that the file\n" +
+			"does not name stay as they are, so nothing is deleted. If the file has a mistake, nothing changes,\n" +
+			"and the error names the line. Changes that lose messages need --force: removing queues that still\n" +
+			"have lag, more write queues than read queues, a shorter retention time of a topic, and lower storage\n" +
+			"limits.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := f.run(cmd, args[0])

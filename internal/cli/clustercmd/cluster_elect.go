@@ -28,10 +28,12 @@ func newClusterElect() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "elect BROKER [--id ID]",
 		Short: "Make another broker of a replica group the master",
-		Long: "Make another broker of a replica group the master. BROKER is the brokerName of the group. Without --id, the command only shows\n" +
-			"the brokers of the group: their ids, whether they are in sync, and where their logs end.\n\n" +
-			"The new master must be in sync: it has all acknowledged messages. If no such broker will come back, for example because its disk\n" +
-			"is lost, use --lossy. It shows what will be missing. It is refused while the group has a master.",
+		Long: "Make another broker of a replica group the master. BROKER is the brokerName of the group. Without\n" +
+			"--id, the command only shows the brokers of the group: their ids, whether they are in sync, and\n" +
+			"where their logs end.\n\n" +
+			"The new master must be one of the in-sync replicas, which have all acknowledged messages. If no\n" +
+			"in-sync replica will come back, for example because its disk is lost, use --lossy. The command then\n" +
+			"shows which messages will be missing. --lossy is refused while the group has a master.",
 		Example: "  goddard cluster elect broker-a\n  goddard cluster elect broker-a --id 2\n  goddard cluster elect broker-a --id 2 --lossy",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

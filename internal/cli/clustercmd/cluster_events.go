@@ -28,8 +28,10 @@ func newClusterEvents() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "events [TEXT]",
 		Short: "Show what has happened: elections, restarts, impaired servers, early deletions",
-		Long: "Show the newest events of all servers, the oldest first. With TEXT, only events that contain it are shown.\n\n" +
-			"Each server keeps its own events, also over restarts. A warning names the servers that do not answer.",
+		Long: "Show the newest events of all servers, the oldest first. With TEXT, only events that contain it are\n" +
+			"shown.\n\n" +
+			"Each server keeps its own events, also over restarts. A warning names the servers that do not\n" +
+			"answer.",
 		Example: "  goddard cluster events --from 12h\n  goddard cluster events broker-a --kind election",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Limit < 1 || q.Limit > diagnosis.MaxEvents {

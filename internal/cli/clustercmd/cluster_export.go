@@ -23,8 +23,9 @@ func newClusterExport() *cobra.Command {
 		Use:   "export",
 		Short: "Print the topics, groups and settings of a cluster as YAML",
 		Long: "Print the topics, consumer groups and settings of a cluster as YAML, for 'goddard cluster apply'.\n\n" +
-			"A topic or group that differs between brokers gets several entries. The settings are those that were changed for all brokers\n" +
-			"with 'goddard config set', not those in the files and flags of the servers. Messages, offsets and users are not included.",
+			"A topic or group that differs between brokers gets several entries. The settings are those that were\n" +
+			"changed for all brokers with 'goddard config set', not those in the files and flags of the servers.\n" +
+			"Messages, offsets and users are not included.",
 		Example: "  goddard cluster export > cluster.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -26,7 +26,7 @@ func newClusterPlacement() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "placement",
 		Short: "Show which servers have which broker groups",
-		Long: "Show the servers with their racks and groups, and the replicas that are being moved.\n" +
+		Long: "Show the servers with their racks and broker groups, and the replicas that are being moved.\n" +
 			"'goddard cluster rebalance' changes the placement.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()

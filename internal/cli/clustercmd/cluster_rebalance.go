@@ -54,8 +54,9 @@ func newClusterRebalance() *cobra.Command {
 			"   Name topics with --keep whose producers choose queues by a key although the topic is not marked as ordered. The controllers\n" +
 			"   remember these names until this step is complete.\n" +
 			"3. Replicas move: the new one copies the messages, and the old one is deleted when the new one is in sync.\n\n" +
-			"The controllers make the moves, also after Ctrl-C or a restart of servers. Run the command again to watch them and to complete\n" +
-			"step 2. In a cluster in which every server has every group, the first rebalance needs --replicas.",
+			"The controllers make the moves, also after Ctrl-C or a restart of servers. Run the command again to\n" +
+			"watch them and to complete step 2. In a cluster in which every server has every group, the first\n" +
+			"rebalance needs --replicas.",
 		Example: "  goddard cluster rebalance --dry-run\n  goddard cluster rebalance --rate 200\n  goddard cluster rebalance --replicas 3",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := r.check(cmd); err != nil {
@@ -73,11 +74,13 @@ func newClusterRebalance() *cobra.Command {
 		},
 	}
 	r.AddForControllers(cmd)
-	cmd.Flags().Int32Var(&r.request.Replicas, "replicas", 0, "number of servers that have each group (default: as before)")
+	cmd.Flags().Int32Var(&r.request.Replicas, "replicas", 0, "number of replicas of each broker group (default: unchanged)")
 	cmd.Flags().Int32Var(&r.request.Groups, "groups", 0, "number of groups (default: at least one for each server)")
 	r.rate.addTo(cmd)
 	cmd.Flags().StringSliceVar(&r.keep, "keep", nil, "`topics` that get no queues in new groups, separated by commas")
-	cmd.Flags().BoolVar(&r.cancel, "cancel", false, "end all moves, also those of 'cluster remove'; replicas that are not in sync yet are deleted")
+	cmd.Flags().BoolVar(&r.cancel, "cancel", false,
+		"cancel all moves of replicas, including those of 'cluster remove'; new replicas that are not in "+
+			"sync yet are deleted")
 	r.confirm.AddTo(cmd)
 	command.DryRunFlag(cmd, &r.request.DryRun)
 	return cmd

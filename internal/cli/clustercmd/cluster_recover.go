@@ -21,15 +21,15 @@ func newClusterRecover() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover --data DIRECTORY",
 		Short: "Continue with one controller if most of them are lost for good",
-		Long: "Make the controller of a stopped server the only one of its cluster. This is for a cluster whose controllers have no leader,\n" +
-			"because half of them or more are lost for good. If enough of them can be started, do that instead: servers whose\n" +
-			"addresses have changed need only the new ones in --join.\n\n" +
+		Long: "Make the controller of a stopped server the only one of its cluster. This is for a cluster whose\n" +
+			"controllers have no leader, because half of them or more are lost for good. If enough of them can be\n" +
+			"started, do that instead: servers whose addresses have changed need only the new ones in --join.\n\n" +
 			"1. Stop all servers of the cluster. One that continues could accept messages that are lost later.\n" +
 			"2. Run this command on the server that was stopped last, or that has failed last.\n" +
 			"3. Start this server. On all others, remove the subdirectory controller of the data directory, and start them with\n" +
 			"   --join and the address of this server. They keep their messages.\n\n" +
-			"Only brokers that are in sync, as far as this controller knows, can become masters. If none of them is left, see\n" +
-			"'goddard cluster elect --lossy'.",
+			"Only the in-sync replicas that this controller knows of can become masters. If none of them is left,\n" +
+			"see 'goddard cluster elect --lossy'.",
 		Example: "  goddard cluster recover --data /var/lib/goddard",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			dir := filepath.Join(data, "controller")

@@ -31,12 +31,15 @@ func newClusterRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove HOST[:PORT]",
 		Short: "Remove a server from the cluster",
-		Long: "Remove a server: its controller, its name server and its brokers. HOST is as in 'goddard cluster describe'. The others no longer\n" +
-			"try to connect to it. If the command fails or is interrupted, repeat it.\n\n" +
-			"In a cluster with --replicas, its replicas are first moved to other servers. It should run meanwhile if it can, and stops by itself\n" +
-			"when it is removed. In other clusters, stop it first. There the command is refused if one of its brokers is the only one of its\n" +
-			"group with all messages.\n\n" +
-			"The server cannot return with its old data. If it shall join again later, start it with an empty data directory.",
+		Long: "Remove a server: its controller, its name server and its brokers. HOST is as in\n" +
+			"'goddard cluster describe'. The others no longer try to connect to it. If the command fails or is\n" +
+			"interrupted, repeat it.\n\n" +
+			"In a cluster with --replicas, the replicas of the server are first moved to other servers. Keep the\n" +
+			"server running during the move if you can. It stops by itself when it is removed. In other clusters,\n" +
+			"stop the server first. There the command is refused if the server has the only in-sync replica of a\n" +
+			"broker group.\n\n" +
+			"The server cannot return with its old data. To let it join again later, start it with an empty data\n" +
+			"directory.",
 		Example: "  goddard cluster describe\n  goddard cluster remove 203.0.113.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := r.Open()

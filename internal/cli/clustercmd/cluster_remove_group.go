@@ -36,12 +36,13 @@ func newClusterRemoveGroup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove-group GROUP",
 		Short: "Drain a broker group and remove it from the cluster",
-		Long: "Remove a broker group from a cluster with --replicas. Producers stop writing to it, and the command waits until consumers have\n" +
-			"consumed what it has, as 'goddard broker drain' does. Then its brokers stop on all servers. Their stores are kept: delete the\n" +
-			"directories store-GROUP when you no longer need them.\n\n" +
-			"This is refused while a topic has queues in no other group, or the group has dead letters or messages of a topic without a\n" +
-			"consumer group. Keys of ordered topics go to other queues. After Ctrl-C, run the command again, or\n" +
-			"'goddard broker drain GROUP --undo'.",
+		Long: "Remove a broker group from a cluster with --replicas. Producers stop writing to it, and the command\n" +
+			"waits until consumers have consumed what it has, as 'goddard broker drain' does. Then its brokers\n" +
+			"stop on all servers. Their stores are kept: delete the directories store-GROUP when you no longer\n" +
+			"need them.\n\n" +
+			"This is refused while a topic has queues in no other group, or the group has dead letters or\n" +
+			"messages of a topic without a consumer group. Keys of ordered topics go to other queues. After\n" +
+			"Ctrl-C, run the command again, or 'goddard broker drain GROUP --undo'.",
 		Example: "  goddard cluster remove-group broker-f",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := r.Open()
@@ -67,7 +68,8 @@ func newClusterRemoveGroup() *cobra.Command {
 	}
 	r.AddForControllers(cmd)
 	r.settle.AddTo(cmd)
-	cmd.Flags().BoolVar(&r.force, "force", false, "remove the group at once, also if it has no master; what it has not delivered is lost")
+	cmd.Flags().BoolVar(&r.force, "force", false,
+		"remove the group at once, even if it has no master; its undelivered messages are lost")
 	r.confirm.AddTo(cmd)
 	command.DryRunFlag(cmd, &r.dryRun)
 	return cmd

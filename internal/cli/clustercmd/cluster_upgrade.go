@@ -33,9 +33,11 @@ func newClusterUpgradeFinish() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish",
 		Short: "Use the newest data format, and give up the way back to the previous version",
-		Long: "Use the newest data format, and give up the way back to the previous version. All servers and mirrors must run the new version.\n\n" +
-			"Until then the previous version can run again on the same data, and 'goddard cluster describe' shows which features wait.\n" +
-			"Without this command, an upgrade finishes after seven days (upgradeFinishDelaySeconds).",
+		Long: "Switch to the newest data format. After that, you cannot go back to the previous version. All\n" +
+			"servers and mirrors must run the new version.\n\n" +
+			"Until then the previous version can run again on the same data, and 'goddard cluster describe' shows\n" +
+			"which features are not available yet. Without this command, an upgrade finishes after seven days\n" +
+			"(upgradeFinishDelaySeconds).",
 		Example: "  goddard cluster upgrade finish --dry-run\n  goddard cluster upgrade finish",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()

@@ -31,10 +31,11 @@ func newDebugBundle() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bundle [FILE]",
 		Short: "Write the versions, settings, events, metrics and profiles of all servers to a ZIP archive",
-		Long: "Write the versions, settings, events, metrics and profiles of all servers to a new ZIP archive, by default goddard-debug-TIME.zip.\n" +
-			"The file - is standard output. summary.json names the servers that have not answered.\n\n" +
-			"The archive has addresses and the names of topics, groups and users, but no keys, passwords or messages.\n" +
-			"With access control, this needs the role admin.",
+		Long: "Write the versions, settings, events, metrics and profiles of all servers to a new ZIP archive, by\n" +
+			"default goddard-debug-TIME.zip. The file - is standard output. summary.json names the servers that\n" +
+			"have not answered.\n\n" +
+			"The archive has addresses and the names of topics, groups and users, but no keys, passwords or\n" +
+			"messages. With access control, this needs the role admin.",
 		Example: "  goddard debug bundle\n  goddard debug bundle incident.zip --cpu-profile 20s",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cpuProfile < 0 || cpuProfile > diagnosis.MaxCPUProfile {
@@ -72,7 +73,8 @@ func newDebugBundle() *cobra.Command {
 		},
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
-	cmd.Flags().DurationVar(&cpuProfile, "cpu-profile", 5*time.Second, "duration of the CPU profile of each server; 0: none")
+	cmd.Flags().DurationVar(&cpuProfile, "cpu-profile", 5*time.Second,
+		"duration of the CPU profile of each server; 0 means no profile")
 	return cmd
 }
 

@@ -88,8 +88,9 @@ func newListenerSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set NAME HOST:PORT",
 		Short: "Change the advertised address of a listener",
-		Long: "Change the address in the routes of a listener, at all servers that have the listener. The command also works through the\n" +
-			"listener itself while its address is wrong. A server that starts again advertises the address in its --listener.",
+		Long: "Change the address in the routes of a listener, at all servers that have the listener. The command\n" +
+			"also works through the listener itself while its address is wrong. A server that starts again\n" +
+			"advertises the address in its --listener.",
 		Example: "  goddard listener set outside localhost:32768 -n localhost:32768",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := new(node.ListenerConfig).CheckAdvertised(args[1]); err != nil {

@@ -22,8 +22,8 @@ func newMigrateCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Show how to move each broker group, and what would not carry over",
-		Long: "Read a running RocketMQ cluster, and change nothing. For each broker group, list what would not carry over to Goddard, and print\n" +
-			"the way to move the group with its commands.\n\n" +
+		Long: "Read a running RocketMQ cluster, and change nothing. For each broker group, list what would not\n" +
+			"carry over to Goddard, and print the way to move the group with its commands.\n\n" +
 			"The exit code is 1 if a group would lose something, or if a broker does not respond.",
 		Example: "  goddard migrate check -n ns1:9876",
 		RunE: func(cmd *cobra.Command, _ []string) error {

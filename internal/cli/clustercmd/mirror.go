@@ -9,7 +9,8 @@ func NewMirror() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "mirror",
 		Short: "Watch and promote a cluster that follows another one",
-		Long:  "Watch and promote a mirror: a cluster whose servers were started with --mirror. -n names the name servers of the mirror.",
+		Long: "Watch and promote a mirror: a cluster whose servers were started with --mirror. -n names the name\n" +
+			"servers of the mirror.",
 	}
 	cmd.AddCommand(newMirrorStatus(), newMirrorPromote(), newMirrorUnfence(), newMirrorForget())
 	return cmd

@@ -18,8 +18,9 @@ func newMirrorForget() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget BROKER",
 		Short: "Stop copying a broker group that was removed from the source",
-		Long: "Stop copying a broker group that was removed from the source. A mirror cannot tell such a group from one that is down, so it reports\n" +
-			"the group and refuses a planned cut-over. The servers keep the stores of the group, and continue if the source lists it again.",
+		Long: "Stop copying a broker group that was removed from the source. A mirror cannot tell such a group from\n" +
+			"one that is down, so it reports the group and refuses a planned cut-over. The servers keep the\n" +
+			"stores of the group, and continue if the source lists it again.",
 		Example: "  goddard mirror forget broker-c -n standby:9876",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -46,6 +47,6 @@ func newMirrorForget() *cobra.Command {
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
 	_ = cmd.Flags().MarkHidden("cluster") // a mirror is one cluster
-	cmd.Flags().BoolVarP(&sure.Yes, "yes", "y", false, "change without a question")
+	cmd.Flags().BoolVarP(&sure.Yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }

@@ -37,11 +37,14 @@ func newMirrorPromote() *cobra.Command {
 		Use:   "promote",
 		Short: "Make a mirror the site that stores the messages",
 		Long: "Make a mirror the site that stores the messages. -n names the mirror.\n\n" +
-			"The planned cut-over loses no acknowledged message, and clients keep running. Their name servers must run Goddard, and will name the\n" +
-			"mirror. When all clients know that, the source is fenced, and the mirror copies the rest and leads. With DLedger or Java controllers,\n" +
-			"the command says which servers to stop, and waits for that. After an interruption, run it again.\n\n" +
-			"--force is for a lost source: the mirror leads with the messages that it has. Nothing is changed at the source, so make sure that\n" +
-			"clients cannot reach it, and point the DNS name or load balancer of the name servers at the mirror.",
+			"The planned cut-over loses no acknowledged message, and clients keep running. Their name servers\n" +
+			"must run Goddard, and will name the mirror. After the route refresh of all clients, the source is\n" +
+			"fenced, which means that it stops accepting messages. The mirror then copies the last messages and\n" +
+			"takes over. With DLedger or Java controllers, the command says which servers to stop, and waits for\n" +
+			"that. After an interruption, run it again.\n\n" +
+			"--force is for a lost source: the mirror takes over with the messages that it has. Nothing is\n" +
+			"changed at the source, so make sure that clients cannot reach it, and point the DNS name or load\n" +
+			"balancer of the name servers at the mirror.",
 		Example: "  goddard mirror promote -n standby:9876\n  goddard mirror promote -n standby:9876 --force",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
@@ -68,10 +71,11 @@ func newMirrorPromote() *cobra.Command {
 	f.AddForSite(cmd, &f.cutover.ClientNameServers)
 	addAcceptFlag(cmd, &f.accepted)
 	flags := cmd.Flags()
-	flags.BoolVar(&f.force, "force", false, "the source is lost: lead without its last messages")
-	flags.BoolVarP(&f.Yes, "yes", "y", false, "with --force: promote without a question")
+	flags.BoolVar(&f.force, "force", false, "take over from a lost source, without its last messages")
+	flags.BoolVarP(&f.Yes, "yes", "y", false, "with --force: do not ask for confirmation")
 	flags.BoolVar(&f.undo, "undo", false, "give the clients back to the source after an interrupted cut-over")
-	flags.DurationVar(&f.cutover.Settle, "settle", 35*time.Second, "time in which all clients request routes again; more than their pollNameServerInterval")
+	flags.DurationVar(&f.cutover.Settle, "settle", 35*time.Second,
+		"time to wait for the route refresh of all clients; must exceed their pollNameServerInterval")
 	flags.Var((*command.AddrList)(&f.cutover.Stopped), "stopped", "Java controllers and DLedger members whose machines are off, separated by ; or ,")
 	flags.StringVar(&f.sourceContext, "source-context", "", "`name` of the context with the addresses, keys and TLS of the source (default: the keys and TLS for the mirror)")
 	return cmd

@@ -26,9 +26,9 @@ func newMirrorStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show how far a mirror is behind its source",
-		Long: "Show the lag of each broker group at each server of a mirror, in bytes and seconds. The seconds grow while the source does not answer.\n" +
-			"The exit code is 1 if a copy has stopped or cannot read the source, if a server does not respond, during a cut-over,\n" +
-			"and while both sites accept messages.",
+		Long: "Show the lag of each broker group at each server of a mirror, in bytes and seconds. The seconds grow\n" +
+			"while the source does not answer. The exit code is 1 if a copy has stopped or cannot read the\n" +
+			"source, if a server does not respond, during a cut-over, and while both sites accept messages.",
 		Example: "  goddard mirror status -n standby1:9876\n  goddard mirror status -n standby1:9876 --max-lag 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if maxLag < 0 {
@@ -58,7 +58,8 @@ func newMirrorStatus() *cobra.Command {
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
 	_ = cmd.Flags().MarkHidden("cluster") // a mirror is one cluster
-	cmd.Flags().DurationVar(&maxLag, "max-lag", 0, "also exit with 1 if a copy is not complete yet, or is further behind than this")
+	cmd.Flags().DurationVar(&maxLag, "max-lag", 0,
+		"also exit with 1 if a copy is not complete yet, or has a higher lag than this")
 	return cmd
 }
 

@@ -17,8 +17,9 @@ func newMirrorUnfence() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unfence",
 		Short: "Make the source of a lost mirror store messages again",
-		Long: "Make a site store messages again after 'goddard mirror promote', because its mirror is lost. -n names the old source. It lacks the\n" +
-			"messages that the mirror has stored since its promotion. While the mirror runs, use 'goddard mirror promote --undo' instead.",
+		Long: "Make a site store messages again after 'goddard mirror promote', because its mirror is lost. -n\n" +
+			"names the old source. It lacks the messages that the mirror has stored since its promotion. While\n" +
+			"the mirror runs, use 'goddard mirror promote --undo' instead.",
 		Example: "  goddard mirror unfence -n ns1:9876",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
@@ -41,6 +42,6 @@ func newMirrorUnfence() *cobra.Command {
 		},
 	}
 	f.AddForSite(cmd, &nameServers)
-	cmd.Flags().BoolVarP(&sure.Yes, "yes", "y", false, "change without a question")
+	cmd.Flags().BoolVarP(&sure.Yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }

@@ -50,7 +50,9 @@ func unlessRefused(err error) error {
 type copyRate struct{ mib uint32 }
 
 func (r *copyRate) addTo(cmd *cobra.Command) {
-	cmd.Flags().Uint32Var(&r.mib, "rate", 0, "`MiB` per second that a server copies of a group that moves to it; 0: no limit. The cluster keeps the value (at first 50)")
+	cmd.Flags().Uint32Var(&r.mib, "rate", 0,
+		"`MiB` per second at which a server copies a replica that moves to it; 0 means no limit. The "+
+			"cluster remembers the value, which is 50 at first")
 }
 
 // value returns bytes per second, or nil if the flag is not set.

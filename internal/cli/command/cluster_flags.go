@@ -36,13 +36,14 @@ func (f *ClusterFlags) AddTo(cmd *cobra.Command) { f.AddWith(cmd, "text", "json"
 // AddWith is addTo with other output formats.
 func (f *ClusterFlags) AddWith(cmd *cobra.Command, formats ...string) {
 	f.AddWithoutBroker(cmd, formats...)
-	cmd.Flags().StringVarP(&f.Target.Broker, "broker", "b", "", "only this broker: name or HOST:PORT")
+	cmd.Flags().StringVarP(&f.Target.Broker, "broker", "b", "", "only the broker with this name or HOST:PORT")
 }
 
 // AddWithoutBroker is addWith for commands that apply to whole clusters.
 func (f *ClusterFlags) AddWithoutBroker(cmd *cobra.Command, formats ...string) {
 	f.Connection.AddTo(cmd)
-	cmd.Flags().StringVarP(&f.Target.Cluster, "cluster", "c", "", "cluster; required if there are several")
+	cmd.Flags().StringVarP(&f.Target.Cluster, "cluster", "c", "",
+		"name of the cluster; required if the name servers know several clusters")
 	cmd.Flags().DurationVar(&f.Timeout, "timeout", 5*time.Second, "maximum time to wait for the response of a server")
 	f.Output.AddTo(cmd, formats...)
 }

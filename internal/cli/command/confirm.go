@@ -24,7 +24,8 @@ var errDeclined = errors.New("nothing was changed")
 type Confirmation struct{ Yes bool }
 
 func (c *Confirmation) AddTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "change without a question; without a terminal, there is never one")
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false,
+		"do not ask for confirmation; without a terminal, the command never asks")
 }
 
 // DryRunFlag adds --dry-run to a command that changes something.

@@ -14,8 +14,10 @@ import (
 type Settling struct{ Time time.Duration }
 
 func (s *Settling) AddTo(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&s.Time, "settle", 35*time.Second, "how long no message must arrive until producers are sure to know the change; more than their\n"+
-		"pollNameServerInterval")
+	cmd.Flags().DurationVar(&s.Time, "settle", 35*time.Second,
+		"how long no message may arrive before the command assumes that all producers have refreshed "+
+			"their routes; must exceed their\n"+
+			"pollNameServerInterval")
 }
 
 // Waiting is the error of a step that must be tried again later.

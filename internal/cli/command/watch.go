@@ -18,7 +18,8 @@ type Watching struct{ every time.Duration }
 const defaultWatch = 2 * time.Second
 
 func (w *Watching) AddTo(cmd *cobra.Command) {
-	cmd.Flags().DurationVarP(&w.every, "watch", "w", 0, "repeat after this time, until interrupted; --watch alone: 2s")
+	cmd.Flags().DurationVarP(&w.every, "watch", "w", 0,
+		"repeat the command at this interval until it is interrupted; the interval is 2s if no value is given")
 	cmd.Flags().Lookup("watch").NoOptDefVal = defaultWatch.String()
 }
 

@@ -18,8 +18,8 @@ func NewContext() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "context",
 		Short: "Give names to clusters, and select one",
-		Long: "Store the name servers of clusters under names. Commands use the selected context if neither -n nor the variable NAMESRV_ADDR is\n" +
-			"set. The variable " + command.ContextVariable + " selects another one for a command or a shell.\n\n" +
+		Long: "Store the name servers of clusters under names. Commands use the selected context if neither -n nor\n" +
+			"the variable NAMESRV_ADDR is set. The variable " + command.ContextVariable + " selects another one for a command or a shell.\n\n" +
 			"If the brokers have access control, requests are signed with the keys of the context, or with those in the variables\n" +
 			command.AccessKeyVariable + " and " + command.SecretKeyVariable + ".\n\n" +
 			"Commands use TLS if the context does, or if one of these variables is set. They override the flags of 'goddard context set'\n" +

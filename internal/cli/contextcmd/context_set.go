@@ -19,8 +19,8 @@ func newContextSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set NAME --nameserver ADDRESSES",
 		Short: "Add or change a context",
-		Long: "Add a context, or change what the flags name and keep the rest. An empty value removes an option; --access-key '' removes both keys,\n" +
-			"and --tls=false all options for TLS.",
+		Long: "Add a context, or change an existing context. Options without a flag keep their values. An empty\n" +
+			"value removes an option; --access-key '' removes both keys, and --tls=false all options for TLS.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := command.ReadContexts()
 			if err != nil {

@@ -28,8 +28,9 @@ func newClientDescribe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe GROUP CLIENT",
 		Short: "Show what a consumer does",
-		Long: "Ask a member of a consumer group what it does: its queues, the messages that wait in the client, when it last pulled and\n" +
-			"consumed, its rates, and with --stack the stack traces of its threads, which show where a handler hangs.",
+		Long: "Ask a member of a consumer group what it does: its queues, the messages that wait in the client,\n" +
+			"when it last pulled and consumed, its rates, and with --stack the stack traces of its threads, which\n" +
+			"show where a handler hangs.",
 		Example: "  goddard client describe billing 192.0.2.7@4711\n  goddard client describe billing 192.0.2.7@4711 --stack",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

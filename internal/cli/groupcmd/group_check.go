@@ -23,7 +23,8 @@ func newGroupCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [GROUP]",
 		Short: "Show faults of consumer groups",
-		Long: `Show the faults of one consumer group, or of all groups with members, that the last check of each broker found:
+		Long: `Show the faults of one consumer group, or of all groups with members, that the last check of each
+broker found:
 
   unequal_subscriptions  members subscribe to different topics, so that queues wait, or with different filters, so that
                          messages are skipped
@@ -35,10 +36,11 @@ func newGroupCheck() *cobra.Command {
   offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
 
-Causes are listed before their symptoms. Groups that their quota holds back are named, too, but that is no fault.
+Causes are listed before their symptoms. Groups that are throttled by their quota are listed too,
+but that is not a fault.
 
-Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the offsets, and only the
-first two faults are detected. The exit code is 1 if there are faults.`,
+Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
+offsets, and only the first two faults are detected. The exit code is 1 if there are faults.`,
 		Example: "  goddard group check\n  goddard group check billing -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -24,7 +24,8 @@ func newGroupCreate() *cobra.Command {
 		Use:   "create GROUP...",
 		Short: "Create consumer groups on all brokers of a cluster",
 		Long: "Create consumer groups on all brokers of a cluster.\n\n" +
-			"If this fails at some brokers, repeat it: a group with the same settings is created where it is missing.",
+			"If this fails at some brokers, repeat it: a group with the same settings is created where it is\n" +
+			"missing.",
 		Example: "  goddard group create billing --retry-max 5",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.Open()
@@ -41,7 +42,7 @@ func newGroupCreate() *cobra.Command {
 	}
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
-	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "it is no error if the group exists")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the group exists already")
 	return cmd
 }
 

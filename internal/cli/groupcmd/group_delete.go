@@ -24,10 +24,11 @@ func newGroupDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
 		Short: "Delete consumer groups with their offsets and retry topics",
-		Long: "Delete consumer groups from all brokers of a cluster, with their offsets and retry topics. Dead letters remain; use\n" +
-			"'goddard topic delete %DLQ%GROUP' to delete them.\n\n" +
-			"If a member is still connected, its next heartbeat creates the group again (autoCreateSubscriptionGroup).\n" +
-			"On a terminal, the command asks for confirmation if the group has members or messages to consume.",
+		Long: "Delete consumer groups from all brokers of a cluster, with their offsets and retry topics. Dead\n" +
+			"letters remain; use 'goddard topic delete %DLQ%GROUP' to delete them.\n\n" +
+			"If a member is still connected, the group is auto-created again at its next heartbeat\n" +
+			"(autoCreateSubscriptionGroup). On a terminal, the command asks for confirmation if the group has\n" +
+			"members or lag.",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.Open()
 			if err != nil {

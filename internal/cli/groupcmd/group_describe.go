@@ -29,10 +29,12 @@ func newGroupDescribe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe GROUP",
 		Short: "Show settings, members and offsets of a consumer group",
-		Long: "Show the settings and members of a consumer group, and for each queue its offset, the member that consumes it, how many\n" +
-			"messages wait in this client, and when it last consumed one. 'goddard client describe' shows more about a member.\n\n" +
-			"Members of a POP group own no queues. Its messages in flight are received and not acknowledged, and are part of the lag.\n" +
-			"A lite group has one row for each broker, with the sums of its lite topics; 'goddard topic lite' lists them.",
+		Long: "Show the settings and members of a consumer group, and for each queue its offset, the member that\n" +
+			"consumes it, how many messages wait in this client, and when it last consumed one.\n" +
+			"'goddard client describe' shows more about a member.\n\n" +
+			"Members of a POP group own no queues. Messages in flight have been received but not acknowledged\n" +
+			"yet, and count as lag. A lite group has one row for each broker, with the sums of its lite topics;\n" +
+			"'goddard topic lite' lists them.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
 			if err != nil {

@@ -28,9 +28,10 @@ func newGroupList() *cobra.Command {
 		Use:   "list",
 		Short: "List consumer groups",
 		Long: "List the consumer groups of the cluster, one per line. --all includes system groups.\n\n" +
-			"With --long, the groups that are furthest behind come first: number of members, messages to consume, how long the oldest of\n" +
-			"them has waited, and messages consumed per second: how fast its offsets have advanced in the last minute. For POP groups,\n" +
-			"also the messages in flight: received and not acknowledged.",
+			"With --long, the groups with the highest lag come first. Each line shows the number of members, the\n" +
+			"lag (messages not consumed yet), how long the oldest of these messages has waited, and the messages\n" +
+			"consumed per second in the last minute. For POP groups, it also shows the messages in flight, which\n" +
+			"have been received but not acknowledged yet.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {

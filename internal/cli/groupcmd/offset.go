@@ -20,9 +20,9 @@ func NewOffset() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "offset",
 		Short: "Reset, skip and copy offsets of consumer groups",
-		Long: "Change where a consumer group continues. Running members continue at the new offsets; there is no need to stop them.\n" +
-			"Each command first shows how many messages are consumed again or skipped, and on a terminal asks for confirmation.\n" +
-			"'goddard group describe' shows the current offsets.",
+		Long: "Change where a consumer group continues. Running members continue at the new offsets; there is no\n" +
+			"need to stop them. Each command first shows how many messages are consumed again or skipped, and on\n" +
+			"a terminal asks for confirmation. 'goddard group describe' shows the current offsets.",
 	}
 	cmd.AddCommand(newOffsetReset(), newOffsetSkip(), newOffsetClone())
 	return cmd

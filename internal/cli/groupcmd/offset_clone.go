@@ -16,8 +16,8 @@ func newOffsetClone() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clone GROUP TARGET-GROUP",
 		Short: "Let a group continue where another group is",
-		Long: "Copy the offsets of a group to another group, which must exist. Without --topic, the offsets in all topics of the group are\n" +
-			"copied, except those of its retry topic.",
+		Long: "Copy the offsets of a group to another group, which must exist. Without --topic, the offsets in all\n" +
+			"topics of the group are copied, except those of its retry topic.",
 		Example: "  goddard group create billing-v2\n  goddard offset clone billing billing-v2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {

@@ -23,10 +23,11 @@ func newOffsetSkip() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "skip GROUP TOPIC",
 		Short: "Let a group skip the messages that wait for it",
-		Long: "Let a group skip all messages of a topic that it has not consumed yet, or with --count only the next ones of a queue. The\n" +
-			"messages remain in the topic; 'goddard offset reset' returns to them.\n\n" +
-			"--offset names the message, as 'goddard group check' shows it, so that a repeated command skips no other one. With --count or\n" +
-			"--offset, the messages that a POP or gRPC group has acknowledged stay acknowledged.",
+		Long: "Let a group skip all messages of a topic that it has not consumed yet, or with --count only the next\n" +
+			"ones of a queue. The messages remain in the topic; 'goddard offset reset' returns to them.\n\n" +
+			"--offset names the message to skip, as 'goddard group check' shows it. Repeating the command then\n" +
+			"skips no further message. With --count or --offset, the messages that a POP or gRPC group has\n" +
+			"acknowledged stay acknowledged.",
 		Example: "  goddard offset skip billing orders\n" +
 			"  goddard offset skip billing orders --queue broker-a:3 --count 1\n" +
 			"  goddard offset skip billing orders --queue broker-a:3 --offset 157 --dead-letter",

@@ -53,10 +53,11 @@ func NewConsume() *cobra.Command {
 		Use:   "consume TOPIC",
 		Short: "Print the messages of a topic",
 		Long: "Print the existing messages of a topic, and with --follow also new ones.\n\n" +
-			"Without --group, the offsets of consumer groups do not change. With --group, the command joins the consumer group:\n" +
-			"it shares the queues with the other members, continues at the group's offsets, and runs until it is interrupted or\n" +
-			"has printed --max messages.\n\n" +
-			"Without --group, start the command again if the topic is deleted and created again: it would miss the first new messages.",
+			"Without --group, the offsets of consumer groups do not change. With --group, the command joins the\n" +
+			"consumer group: it shares the queues with the other members, continues at the group's offsets, and\n" +
+			"runs until it is interrupted or has printed --max messages.\n\n" +
+			"Without --group, restart the command if the topic is deleted and created again. Otherwise it misses\n" +
+			"the first new messages.",
 		Example: "  goddard consume orders\n" +
 			"  goddard consume orders --follow --filter 'created || paid' --output json\n" +
 			"  goddard consume orders --from 2026-01-31T08:00:00 --max 10\n" +

@@ -21,8 +21,9 @@ func NewDLQ() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dlq",
 		Short: "Count, show and resend dead letters",
-		Long: "A dead letter is a message that a consumer group failed to consume too many times. The broker stores it in the topic\n" +
-			"%DLQ%GROUP. These commands never delete it: retention does (fileReservedTime, by default after 72 hours).",
+		Long: "A dead letter is a message that a consumer group failed to consume too many times. The broker stores\n" +
+			"it in the topic %DLQ%GROUP. These commands never delete a dead letter. Retention deletes it, by\n" +
+			"default after 72 hours (fileReservedTime).",
 	}
 	cmd.AddCommand(newDLQList(), newDLQShow(), newDLQResend())
 	return cmd

@@ -20,7 +20,8 @@ func newDLQList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [GROUP]",
 		Short: "List the groups that have dead letters, and how many",
-		Long:  "List the consumer groups that have dead letters: one line per queue with the number of dead letters and the times of the\noldest and the newest.",
+		Long: "List the consumer groups that have dead letters: one line per queue with the number of dead letters\n" +
+			"and the times of the oldest and the newest.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
 			if err != nil {

@@ -39,15 +39,18 @@ func newDLQResend() *cobra.Command {
 		Use:   "resend GROUP (--all | --id ID | --key KEY | --offset PLACE | --from FROM) (--to-group | --to-topic)",
 		Short: "Send dead letters of a group again",
 		Long: "Send copies of a consumer group's dead letters, and print the position of each copy.\n\n" +
-			"With --to-group, only this group receives the copies, through its retry topic. With --to-topic, the copies go to the\n" +
-			"original topic, and every group receives them. The number of attempts starts again at 0. A copy has the same body,\n" +
-			"tag, keys, flag, application properties and unique id; DLQ_ORIGIN_TOPIC and DLQ_ORIGIN_MESSAGE_ID contain its origin.\n\n" +
-			"Dead letters are not deleted, but Goddard's brokers store which ones were resent. --all, --from and --until leave out\n" +
-			"those that were resent in a web console, unless --again is given. Running the command twice sends two copies, unless\n" +
-			"--skip-resent is given. Messages that become dead letters while the command runs are not resent. To resend only those,\n" +
-			"use the --from option that the command prints at its end.\n\n" +
-			"If a broker refuses a copy, for example because the topic was deleted, the command reports this and continues. If a\n" +
-			"broker does not respond, or after Ctrl-C, the command stops and prints how to continue.",
+			"With --to-group, only this group receives the copies, through its retry topic. With --to-topic, the\n" +
+			"copies go to the original topic, and every group receives them. The number of attempts starts again\n" +
+			"at 0. A copy has the same body, tag, keys, flag, application properties and unique id;\n" +
+			"DLQ_ORIGIN_TOPIC and DLQ_ORIGIN_MESSAGE_ID contain its origin.\n\n" +
+			"Dead letters are not deleted, but Goddard's brokers store which ones were resent. --all, --from and\n" +
+			"--until leave out those that were resent in a web console, unless --again is given. Running the\n" +
+			"command twice sends two copies, unless --skip-resent is given. Messages that become dead letters\n" +
+			"while the command runs are not resent. To resend only those, use the --from option that the command\n" +
+			"prints at its end.\n\n" +
+			"If a broker refuses a copy, for example because the topic was deleted, the command reports this and\n" +
+			"continues. If a broker does not respond, or after Ctrl-C, the command stops and prints how to\n" +
+			"continue.",
 		Example: "  goddard dlq resend billing --key order-4711 --to-group\n" +
 			"  goddard dlq resend billing --all --to-group --rate 50\n" +
 			"  goddard dlq resend billing --id 7F0000010EBB18B4AAC216E8B7B10000 --to-topic\n" +

@@ -24,9 +24,9 @@ func newDLQShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show GROUP",
 		Short: "Show the dead letters of a group",
-		Long: "Show the dead letters of a consumer group, by queue, the oldest first: position, original topic and id, number of\n" +
-			"attempts, body, and the reason of the last failure if the client reports it, as Goddard's Go client does. Offsets of\n" +
-			"consumer groups do not change.",
+		Long: "Show the dead letters of a consumer group, by queue, the oldest first: position, original topic and\n" +
+			"id, number of attempts, body, and the reason of the last failure if the client reports it, as\n" +
+			"Goddard's Go client does. Offsets of consumer groups do not change.",
 		Example: "  goddard dlq show billing\n" +
 			"  goddard dlq show billing --from 2h --limit 10\n" +
 			"  goddard dlq show billing --id 7F0000010EBB18B4AAC216E8B7B10000 --output json",

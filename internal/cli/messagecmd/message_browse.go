@@ -15,7 +15,8 @@ func newMessageBrowse() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "browse TOPIC",
 		Short: "Print the existing messages of a topic",
-		Long:  "Print the existing messages of a topic, as 'goddard consume' does without a group. This does not affect consumer groups.",
+		Long: "Print the existing messages of a topic, as 'goddard consume' does without a group. This does not\n" +
+			"affect consumer groups.",
 		Example: "  goddard message browse orders --from 10m --limit 20\n" +
 			"  goddard message browse orders --queue broker-a:2 --from 1000 --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {

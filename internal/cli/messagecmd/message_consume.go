@@ -30,8 +30,9 @@ func newMessageConsume() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "consume ID --group GROUP [--topic TOPIC]",
 		Short: "Let a connected consumer consume a message now",
-		Long: "Hand a stored message to a connected member of a consumer group, which calls its handler immediately, and show the result.\n" +
-			"Offsets do not change. This shows whether, and why, a handler fails for a message.",
+		Long: "Hand a stored message to a connected member of a consumer group, which calls its handler\n" +
+			"immediately, and show the result. Offsets do not change. This shows whether, and why, a handler\n" +
+			"fails for a message.",
 		Example: "  goddard message consume 7F0000010EBB18B4AAC216E8B7B10000 --topic orders --group billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if group == "" {

@@ -35,10 +35,10 @@ func newMessageGet() *cobra.Command {
 		Use:   "get (ID | --key KEY | --unique-key ID) [--topic TOPIC]",
 		Short: "Show messages by id or key",
 		Long: "Show a message by its id, or the messages of a topic with a key.\n\n" +
-			"There are two kinds of ids. The unique id is created by the client of the sender, and printed by 'goddard produce';\n" +
-			"searching by it requires --topic. The offset id contains the address of the broker and the position in its log.\n" +
-			"Retried messages and dead letters have the unique id of the original, and are in the topics %RETRY%GROUP and\n" +
-			"%DLQ%GROUP.",
+			"There are two kinds of ids. The unique id is created by the client of the sender, and printed by\n" +
+			"'goddard produce'; searching by it requires --topic. The offset id contains the address of the\n" +
+			"broker and the position in its log. Retried messages and dead letters have the unique id of the\n" +
+			"original, and are in the topics %RETRY%GROUP and %DLQ%GROUP.",
 		Example: "  goddard message get 7F0000010EBB18B4AAC216E8B7B10000 --topic orders\n" +
 			"  goddard message get --key 4711 --topic orders --groups",
 		RunE: func(cmd *cobra.Command, args []string) error {

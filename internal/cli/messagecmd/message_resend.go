@@ -36,8 +36,9 @@ func newMessageResend() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resend ID [--topic TOPIC]",
 		Short: "Send a copy of a message again",
-		Long: "Send a copy of a message to its topic, where all groups receive it, or with --to-group to one consumer group only. The copy has\n" +
-			"the same body, tag, keys, application properties and unique id. For dead letters, use 'goddard dlq resend'.",
+		Long: "Send a copy of a message to its topic, where all groups receive it, or with --to-group to one\n" +
+			"consumer group only. The copy has the same body, tag, keys, application properties and unique id.\n" +
+			"For dead letters, use 'goddard dlq resend'.",
 		Example: "  goddard message resend 7F0000010EBB18B4AAC216E8B7B10000 --topic orders --to-group billing",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

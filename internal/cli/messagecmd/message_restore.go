@@ -26,12 +26,13 @@ func newMessageRestore() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE...",
 		Short: "Send messages again that a broker has removed from its log",
-		Long: "Send messages again that a broker has removed from its log, because the new master of its group did not have them.\n" +
-			"The broker's log names the files, which are in the directory truncated of its store.\n\n" +
-			"Messages that the cluster has are not sent: their producers have sent them again. Nor are values of a compacted topic\n" +
-			"whose key has a newer one; they count as existing. Delayed and timed messages that were not due, transactions without a commit,\n" +
-			"and retries are listed as not sent; 'goddard dump commitlog FILE' shows them. The messages are stored behind newer\n" +
-			"ones, possibly in other queues.",
+		Long: "Send messages again that a broker has removed from its log, because the new master of its group did\n" +
+			"not have them. The broker's log names the files, which are in the directory truncated of its store.\n\n" +
+			"A message is skipped if the cluster already has it, because its producer has sent it again. A value\n" +
+			"of a compacted topic is skipped if its key has a newer value. Both count as existing. Delayed and\n" +
+			"timed messages that were not due, transactions without a commit, and retries are listed as not sent;\n" +
+			"'goddard dump commitlog FILE' shows them. The restored messages are stored after newer messages,\n" +
+			"possibly in other queues.",
 		Example: "  goddard message restore --dry-run store/truncated/7/00000000000000123456",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -33,11 +33,13 @@ func newMessageTrace() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trace (ID | --key KEY)",
 		Short: "Show who sent a message and who consumed it",
-		Long: "Show the trace events of a message: who sent it and when, who consumed it, how long that took, and the result.\n\n" +
-			"Clients send trace events only if tracing is enabled (Java: enableMsgTrace, enableTrace; Goddard's Go client: Trace).\n" +
-			"For POP and gRPC consumers, brokers record the events if the topic has the attribute trace=true.\n" +
-			"The events go to a trace topic, which brokers create at start with traceTopicEnable=true, and arrive after some\n" +
-			"seconds. ID is the unique id, as printed by 'goddard produce'.",
+		Long: "Show the trace events of a message: who sent it and when, who consumed it, how long that took, and\n" +
+			"the result.\n\n" +
+			"Clients send trace events only if tracing is enabled (Java: enableMsgTrace, enableTrace; Goddard's\n" +
+			"Go client: Trace). For POP and gRPC consumers, brokers record the events if the topic has the\n" +
+			"attribute trace=true. The events go to a trace topic, which brokers create at start with\n" +
+			"traceTopicEnable=true, and arrive after some seconds. ID is the unique id, as printed by\n" +
+			"'goddard produce'.",
 		Example: "  goddard message trace 7F0000010EBB18B4AAC216E8B7B10000\n" +
 			"  goddard message trace --key 4711 --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {

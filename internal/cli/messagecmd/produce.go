@@ -59,10 +59,11 @@ func NewProduce() *cobra.Command {
 		Use:   "produce TOPIC [MESSAGE...]",
 		Short: "Send messages to a topic",
 		Long: "Send messages to a topic, and print id, queue and offset of each.\n\n" +
-			"Each MESSAGE is sent as one message. Without MESSAGE, each line of --file or of standard input is sent. Empty lines\n" +
-			"are skipped, because RocketMQ has no empty messages. Messages are sent one after another, so that the order in each\n" +
-			"queue is that of the input. If a message cannot be sent, the command continues with the next one, and the exit code\n" +
-			"is 1. It stops if no name server responds, or if the topic has no queue to write to.\n\n" +
+			"Each MESSAGE is sent as one message. Without MESSAGE, each line of --file or of standard input is\n" +
+			"sent. Empty lines are skipped, because RocketMQ has no empty messages. Messages are sent one after\n" +
+			"another, so that the order in each queue is that of the input. If a message cannot be sent, the\n" +
+			"command continues with the next one, and the exit code is 1. It stops if no name server responds, or\n" +
+			"if the topic has no queue to write to.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
 		Example: "  goddard produce orders hello\n" +
 			"  goddard produce orders --tag created --keys 4711 --property region=eu '{\"id\":4711}'\n" +

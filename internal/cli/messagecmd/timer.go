@@ -26,8 +26,9 @@ func NewTimer() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "timer",
 		Short: "List, count and cancel timed messages",
-		Long: "A timed message is delivered at the time that its sender has set, for example with 'goddard produce --deliver-at'.\n" +
-			"Messages with a delay level (--delay-level) are not timed messages and cannot be cancelled.",
+		Long: "A timed message is delivered at the time that its sender has set, for example with\n" +
+			"'goddard produce --deliver-at'. Messages with a delay level (--delay-level) are not timed messages\n" +
+			"and cannot be cancelled.",
 	}
 	cmd.AddCommand(newTimerList(), newTimerCount(), newTimerCancel())
 	return cmd
@@ -80,7 +81,7 @@ func newTimerList() *cobra.Command {
 	}
 	f.AddTo(cmd)
 	choice.addTo(cmd)
-	cmd.Flags().IntVarP(&limit, "limit", "m", 1000, "maximum number of messages; 0: no limit")
+	cmd.Flags().IntVarP(&limit, "limit", "m", 1000, "maximum number of messages; 0 means no limit")
 	return cmd
 }
 
@@ -162,8 +163,9 @@ func newTimerCancel() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cancel (ID... | --topic TOPIC [--from TIME] [--until TIME])",
 		Short: "Cancel timed messages",
-		Long: "Cancel timed messages, so that they are never delivered. ID is the unique id of a message or its recall handle, which\n" +
-			"'goddard produce' prints. With --topic, cancel all messages of a topic, or those that are due in a range of time.",
+		Long: "Cancel timed messages, so that they are never delivered. ID is the unique id of a message or its\n" +
+			"recall handle, which 'goddard produce' prints. With --topic, cancel all messages of a topic, or\n" +
+			"those that are due in a range of time.",
 		Example: "  goddard timer cancel 7F0000010EBB18B4AAC216E8B7B10000\n" +
 			"  goddard timer cancel --topic reminders --from 2026-01-31 --until 2026-02-01",
 		RunE: func(cmd *cobra.Command, names []string) error {

@@ -22,10 +22,11 @@ func NewTransaction() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transaction",
 		Short: "List, show, commit and roll back pending transactions",
-		Long: "A transaction is pending until its producer commits it or rolls it back. Consumers receive the message only after a\n" +
-			"commit. If the producer does neither, the broker asks the producers of the same group for the outcome, every 30\n" +
-			"seconds, up to 15 times (broker settings transactionCheckInterval and transactionCheckMax). After that, it rolls the\n" +
-			"transaction back and stores the message in the topic TRANS_CHECK_MAX_TIME_TOPIC.",
+		Long: "A transaction is pending until its producer commits it or rolls it back. Consumers receive the\n" +
+			"message only after a commit. If the producer does neither, the broker asks the producers of the same\n" +
+			"group for the outcome, every 30 seconds, up to 15 times (broker settings transactionCheckInterval\n" +
+			"and transactionCheckMax). After that, it rolls the transaction back and stores the message in the\n" +
+			"topic TRANS_CHECK_MAX_TIME_TOPIC.",
 	}
 	cmd.AddCommand(newTransactionList(), newTransactionShow(), newTransactionEnd(true), newTransactionEnd(false))
 	return cmd

@@ -24,11 +24,13 @@ func newConfigConvert() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "convert FILE...",
 		Short: "Convert configuration files of a RocketMQ server",
-		Long: `Read the configuration files of a RocketMQ server (broker.conf, namesrv.conf, rmq-proxy.json, plain_acl.yml), and print
-a file for Goddard with the settings that have an effect. Standard error lists what differs: settings without an effect,
-unknown keys and invalid values, which RocketMQ ignores silently, and defaults that are not those of RocketMQ.
+		Long: `Read the configuration files of a RocketMQ server (broker.conf, namesrv.conf, rmq-proxy.json,
+plain_acl.yml), and print a file for Goddard with the settings that have an effect. Standard error
+lists what differs: settings without an effect, unknown keys and invalid values, which RocketMQ
+ignores silently, and defaults that are not those of RocketMQ.
 
-Conversion is not necessary: goddard broker -c reads broker.conf as it is, and goddard proxy -pc reads rmq-proxy.json.`,
+Conversion is not necessary: goddard broker -c reads broker.conf as it is, and goddard proxy -pc
+reads rmq-proxy.json.`,
 		Example: "  goddard config convert conf/broker.conf conf/plain_acl.yml --to goddard.conf",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {

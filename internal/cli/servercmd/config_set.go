@@ -26,12 +26,14 @@ func newConfigSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set KEY=VALUE...",
 		Short: "Change settings of running servers",
-		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The servers store the change, and it\n" +
-			"overrides their configuration files. The command reports settings that need a restart. On a terminal, it asks for confirmation if a\n" +
-			"lower limit makes brokers delete messages. After a restart, the flags and environment variables of a server override the change.\n\n" +
-			"In a cluster that was started with --join, the controllers store the change, and brokers that do not run or join later get it, too.\n" +
-			"--broker NAME changes one broker group, and --broker HOST:PORT one broker. Both override the value of the cluster until it is set again.\n" +
-			"Without --join, brokers that do not run are not changed.",
+		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The\n" +
+			"servers store the change, and it overrides their configuration files. The command reports settings\n" +
+			"that need a restart. On a terminal, it asks for confirmation if a lower limit makes brokers delete\n" +
+			"messages. After a restart, the flags and environment variables of a server override the change.\n\n" +
+			"In a cluster that was started with --join, the controllers store the change, and brokers that do not\n" +
+			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
+			"broker. Both override the value of the cluster until it is set again. Without --join, brokers that\n" +
+			"do not run are not changed.",
 		Example: "  goddard config set fileReservedTime=48\n  goddard config set brokerPermission=4 --broker broker-b",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			values := map[string]string{}

@@ -28,12 +28,13 @@ func NewDoctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check the configuration and this machine for a server",
-		Long: `Check whether a server with the given flags can start on this machine, and what could go wrong later: configuration,
-ports, the address for clients, name servers, disk space and speed, clock, and limits. Each line with a problem says
-what to change. If the server is running, it is asked whether it is ready, and why not.
+		Long: `Check whether a server with the given flags can start on this machine, and what could go wrong
+later: configuration, ports, the address for clients, name servers, disk space and speed, clock, and
+limits. Each line with a problem says what to change. If the server is running, it is asked whether
+it is ready, and why not.
 
-Use the flags, environment variables and configuration file of the server. Nothing is started and nothing is changed.
-The exit code is 1 if there is a failure.`,
+Use the flags, environment variables and configuration file of the server. Nothing is started and
+nothing is changed. The exit code is 1 if there is a failure.`,
 		Example: "  goddard doctor\n  goddard doctor --role broker -c /etc/goddard/broker.conf -n 10.0.0.1:9876",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

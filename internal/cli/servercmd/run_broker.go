@@ -11,15 +11,16 @@ func NewBroker() *cobra.Command {
 		Short: "Start a broker",
 		Long: `Start a broker. It registers with the name servers of -n.
 
-If a setting has several sources, the last one in this list is used: defaults, NAMESRV_ADDR, file (-c), changes by requests
-at run time, environment (brokerName is GODDARD_BROKER_NAME, --data is GODDARD_DATA), --set, other flags.
+If a setting has several sources, the last one in this list is used: defaults, NAMESRV_ADDR, file
+(-c), changes by requests at run time, environment (brokerName is GODDARD_BROKER_NAME, --data is
+GODDARD_DATA), --set, other flags.
 
-By default, the ports listen on 127.0.0.1, because only --auth protects them. --listen 0.0.0.0 makes them reachable
-from the network, and --advertise specifies the address that clients connect to. With a file (-c), they listen on all
-addresses, as in RocketMQ.
+By default, the ports listen on 127.0.0.1, because only --auth protects them. --listen 0.0.0.0 makes
+them reachable from the network, and --advertise specifies the address that clients connect to. With
+a file (-c), they listen on all addresses, as in RocketMQ.
 
-Messages are acknowledged when they are on the disk of this node (flushDiskType=SYNC_FLUSH; RocketMQ's default is
-ASYNC_FLUSH).`,
+Messages are acknowledged when they are on the disk of this node (flushDiskType=SYNC_FLUSH;
+RocketMQ's default is ASYNC_FLUSH).`,
 		Example: `  goddard broker -n 203.0.113.5:9876 --data /var/lib/goddard --listen 0.0.0.0 --advertise 203.0.113.7
   goddard broker -n "ns1:9876;ns2:9876" -c broker-a.properties`,
 	}, roles{broker: true})

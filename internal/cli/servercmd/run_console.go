@@ -21,11 +21,13 @@ func NewConsole() *cobra.Command {
 		Short: "Start the web console alone",
 		Long: `Start the web console for a running cluster, of Goddard or RocketMQ. 'goddard server' includes it.
 
-The first start prints the password of the user admin. Users, audit log and statistics are in the subdirectory console of the
-data directory. By default, the console listens on 127.0.0.1. --listen 0.0.0.0 makes it reachable from the network; require TLS then
-(--set tls.server.mode=enforcing, with tls.server.certPath and tls.server.keyPath), because passwords would be readable otherwise.
+The first start prints the password of the user admin. Users, audit log and statistics are in the
+subdirectory console of the data directory. By default, the console listens on 127.0.0.1. --listen
+0.0.0.0 makes it reachable from the network; require TLS then (--set tls.server.mode=enforcing, with
+tls.server.certPath and tls.server.keyPath), because passwords would be readable otherwise.
 
-The console connects to the cluster with the keys and the TLS of the other commands: see 'goddard context --help'.`,
+The console connects to the cluster with the keys and the TLS of the other commands: see
+'goddard context --help'.`,
 		Example: `  goddard console -n 192.0.2.7:9876
   goddard console -n 192.0.2.7:9876 --http-listen 0.0.0.0:8088 --data /var/lib/goddard`,
 	}, roles{console: true})
@@ -41,9 +43,10 @@ func newConsolePassword() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "password [USER]",
 		Short: "Set a new password for a user of the web console",
-		Long: `Set a generated password for a user of the web console, admin by default, and print it. A user that does not exist is created
-with the role admin. A user that exists keeps its rights, so one that is disabled, has no role or is in an ACL file gets no password.
-Run it on the machine of the console, with the same data directory. The console need not be restarted.`,
+		Long: `Set a generated password for a user of the web console, admin by default, and print it. A user that
+does not exist is created with the role admin. An existing user keeps its rights. A user that is
+disabled, has no role or is defined in an ACL file therefore gets no password. Run it on the machine
+of the console, with the same data directory. The console need not be restarted.`,
 		Example: "  goddard console password\n  goddard console password alice --data /var/lib/goddard",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -23,13 +23,16 @@ func NewProxy() *cobra.Command {
 	return newRunCommand(&cobra.Command{
 		Use:   "proxy",
 		Short: "Start the gRPC endpoint for RocketMQ 5 clients alone",
-		Long: `Start the gRPC endpoint for RocketMQ 5 clients in front of a running cluster, of Goddard or RocketMQ. 'goddard server' includes it.
+		Long: `Start the gRPC endpoint for RocketMQ 5 clients in front of a running cluster, of Goddard or
+RocketMQ. 'goddard server' includes it.
 
-The endpoint stores nothing, and accepts TLS and plain text on the same port. By default, it listens on 127.0.0.1. --listen 0.0.0.0
-makes it reachable from the network. With --auth, it copies the users of the brokers and checks each call.
+The endpoint stores nothing, and accepts TLS and plain text on the same port. By default, it listens
+on 127.0.0.1. --listen 0.0.0.0 makes it reachable from the network. With --auth, it copies the users
+of the brokers and checks each call.
 
--pc reads RocketMQ's rmq-proxy.json; the ports then listen on all addresses, as in RocketMQ. -pm local, or that proxyMode in the
-file, also starts a broker with the file of -bc, like 'goddard broker --enable-proxy'.`,
+-pc reads RocketMQ's rmq-proxy.json; the ports then listen on all addresses, as in RocketMQ. -pm
+local, or that proxyMode in the file, also starts a broker with the file of -bc, like
+'goddard broker --enable-proxy'.`,
 		Example: `  goddard proxy -n 192.0.2.7:9876
   goddard proxy -pc conf/rmq-proxy.json
   goddard proxy -n 192.0.2.7:9876 --grpc-listen 0.0.0.0:8081 --grpc-cert-file cert.pem --grpc-key-file key.pem`,
@@ -48,7 +51,7 @@ type grpcFlags struct {
 func (g *grpcFlags) addTo(flags *pflag.FlagSet, r roles) {
 	help := "HOST defaults to --listen"
 	if r.broker {
-		help = "HOST defaults to that of the broker; empty: disabled"
+		help = "HOST defaults to that of the broker; an empty value disables the port"
 	}
 	if !r.proxy {
 		flags.BoolVar(&g.enabled, "enable-proxy", false, "also serve the gRPC clients of RocketMQ 5; reads rmq-proxy.json and broker.conf in $ROCKETMQ_HOME/conf, unless -pc and -c name other files")

@@ -79,38 +79,60 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	flags.SortFlags = false
 	flags.SetNormalizeFunc(command.RocketMQNames)
 	if r.hasData() {
-		flags.StringVar(&f.data, "data", command.DefaultData, "data `directory`; brokers use its subdirectory store, name servers namesrv, controllers controller, the console console")
+		flags.StringVar(&f.data, "data", command.DefaultData,
+			"data `directory`, with a subdirectory for each role: store (broker), namesrv, controller and console")
 	} else {
 		flags.StringVar(&f.data, "data", command.DefaultData, "data `directory` of the broker in local mode")
 	}
-	flags.StringVar(&f.listen, "listen", "", "`HOST` on which all ports listen; 0.0.0.0: reachable from the network (default 127.0.0.1, with -c 0.0.0.0)")
+	flags.StringVar(&f.listen, "listen", "",
+		"`HOST` on which all ports listen; 0.0.0.0 makes them reachable from the network (default "+
+			"127.0.0.1, or 0.0.0.0 with -c)")
 	if r.broker || r.controller {
-		flags.StringVar(&f.advertise, "advertise", "", "`HOST` that clients connect to, an address or a name (default: the address on which the broker listens, or one of this machine)")
+		flags.StringVar(&f.advertise, "advertise", "",
+			"`HOST` that clients connect to, an address or a name (default: the address on which the broker "+
+				"listens, or one of this machine)")
 	}
 	if r.nameServer {
-		flags.StringVar(&f.nameServerListen, "nameserver-listen", defaultNameServerListen, "`HOST:PORT` on which the name server listens; HOST defaults to --listen; port 0: any free port")
+		flags.StringVar(&f.nameServerListen, "nameserver-listen", defaultNameServerListen,
+			"`HOST:PORT` on which the name server listens; HOST defaults to --listen; port 0 selects a free port")
 	}
 	if r.broker {
-		flags.StringVar(&f.brokerListen, "broker-listen", defaultBrokerListen, "`HOST:PORT` on which the broker listens; old clients also use the port number minus 2")
-		flags.StringVar(&f.haListen, "ha-listen", "", "`HOST:PORT` on which a master accepts slaves; HOST defaults to that of the broker (default port: broker port + 1)")
+		flags.StringVar(&f.brokerListen, "broker-listen", defaultBrokerListen,
+			"`HOST:PORT` on which the broker listens; old clients also use the port number minus 2")
+		flags.StringVar(&f.haListen, "ha-listen", "",
+			"`HOST:PORT` on which a master accepts slaves; HOST defaults to that of the broker (default "+
+				"port: broker port + 1)")
 	}
 	if r.canJoin() {
-		flags.Var((*command.AddrList)(&f.join), "join", "servers of the cluster as `HOST[:PORT],...`, with this one or without it. PORT is that of the name server (default 9876)."+
-			" Keep the flag: a server that has lost its disk joins again with it. On the first start of a cluster, use the same list on all servers")
+		flags.Var((*command.AddrList)(&f.join), "join",
+			"servers of the cluster as `HOST[:PORT],...`; the list may include this server. PORT is that of "+
+				"the name server (default 9876). Keep the flag: a server that has lost its disk joins again with "+
+				"it. On the first start of a cluster, use the same list on all servers")
 	}
 	if r.nameServer || r.broker || r.controller {
-		flags.StringVar(&f.keyFile, "cluster-key-file", "", "`file` with the key that all servers of the cluster share; others can neither join nor copy messages")
-		flags.BoolVar(&f.keyOptional, "cluster-key-optional", false, "also accept servers without the key, while you give one to a running cluster")
+		flags.StringVar(&f.keyFile, "cluster-key-file", "",
+			"`file` with the key that all servers of the cluster share; a server without the key can neither "+
+				"join nor copy messages")
+		flags.BoolVar(&f.keyOptional, "cluster-key-optional", false,
+			"also accept servers without the cluster key; use this while you add a key to a running cluster")
 	}
 	f.addAuth(flags, r)
 	if r.nameServer && r.broker {
-		flags.IntVar(&f.groups, "groups", 0, "number of broker groups in the cluster, each with a broker on every server unless it has --replicas (default: as the cluster has; a new one: 3, with --replicas one for each server)")
-		flags.IntVar(&f.replicas, "replicas", 0, "number of servers that have each broker group, if this start creates the cluster; 3 is recommended (default: all servers)")
-		flags.StringVar(&f.rack, "rack", "", "`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a group are placed in different ones")
+		flags.IntVar(&f.groups, "groups", 0,
+			"number of broker groups in the cluster; without --replicas, each group has a replica on every "+
+				"server (default: the number that the cluster has; for a new cluster 3, or with --replicas one "+
+				"group for each server)")
+		flags.IntVar(&f.replicas, "replicas", 0,
+			"number of replicas of each broker group, if this start creates the cluster; 3 is recommended "+
+				"(default: all servers)")
+		flags.StringVar(&f.rack, "rack", "",
+			"`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a "+
+				"group are placed in different racks")
 		f.mirror.addTo(flags)
 	}
 	if r.controller {
-		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen, "`HOST:PORT` on which the controller listens; HOST defaults to --listen")
+		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen,
+			"`HOST:PORT` on which the controller listens; HOST defaults to --listen")
 	}
 	if r.proxy || r.broker {
 		f.grpc.addTo(flags, r)
@@ -128,28 +150,39 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 	flags.BoolVar(&f.remotePprof, "remote-pprof", false, "allow other machines to use /debug/pprof")
 	if r.broker {
-		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n", "name servers that the broker registers with, separated by ; or ,"+r.nameServerDefault())
+		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n",
+			"name servers that the broker registers with, separated by ; or ,"+r.nameServerDefault())
 	}
 	if (r.console || r.proxy) && !r.broker {
-		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n", "name servers of the cluster, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR; default: "+command.DefaultNameServer+")")
+		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n",
+			"name servers of the cluster, HOST:PORT separated by ; or , "+
+				"(environment: NAMESRV_ADDR; default: "+command.DefaultNameServer+")")
 	}
 	if r.nameServer || r.broker || r.controller || r.proxy {
 		flags.StringVarP(&f.configFile, "config", "c", "", "`file` of settings in RocketMQ's properties format")
-		flags.StringArrayVar(&f.set, "set", nil, "setting as `KEY=VALUE`, with the keys of the configuration file; can be repeated")
-		flags.StringSliceVar(&f.ignored, "ignore-setting", nil, "ignore the setting with this `KEY`, also if it asks for protection; can be repeated")
+		flags.StringArrayVar(&f.set, "set", nil,
+			"setting as `KEY=VALUE`, with the keys of the configuration file; can be repeated")
+		flags.StringSliceVar(&f.ignored, "ignore-setting", nil,
+			"ignore the setting with this `KEY`, even if it asks for a security feature; can be repeated")
 		if r.hasData() {
-			flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false, "deprecated, use --ignore-setting: start without the protection that settings ask for; access control only logs")
+			flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false,
+				"deprecated, use --ignore-setting: start without the security features that the settings ask "+
+					"for; access control then only logs what it would refuse")
 		}
 		flags.BoolVarP(&f.printConfig, "print-config", "p", false, "print all settings with their sources, and exit")
 	} else {
-		flags.StringArrayVar(&f.set, "set", nil, "setting for TLS as `KEY=VALUE`, such as tls.server.mode=enforcing; can be repeated")
+		flags.StringArrayVar(&f.set, "set", nil,
+			"setting for TLS as `KEY=VALUE`, such as tls.server.mode=enforcing; can be repeated")
 	}
-	flags.Var(&f.memory, "memory", "`SIZE` of the memory that this process may use, such as 512MiB (default: the smallest of GOMEMLIMIT, the container and the machine)")
+	flags.Var(&f.memory, "memory",
+		"`SIZE` of the memory that this process may use, such as 512MiB (default: the smallest of "+
+			"GOMEMLIMIT, the container and the machine)")
 	flags.StringVar(&f.logLevel, "log-level", "info", "`level`: debug, info, warn or error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`format`: text or json")
-	flags.StringVar(&f.logFile, "log-file", "", "log to this `file` instead of standard error; a full file is renamed to FILE.1")
-	flags.Uint32Var(&f.logFileSize, "log-file-size", 100, "size, `MiB`, from which a log file is full")
-	flags.UintVar(&f.logFiles, "log-files", 10, "`number` of full log files to keep")
+	flags.StringVar(&f.logFile, "log-file", "",
+		"log to this `file` instead of standard error; a full file is renamed to FILE.1")
+	flags.Uint32Var(&f.logFileSize, "log-file-size", 100, "size in `MiB` at which the log file is rotated")
+	flags.UintVar(&f.logFiles, "log-files", 10, "`number` of rotated log files to keep")
 	if r.hasScript() {
 		f.addScriptFlags(flags, r)
 	}

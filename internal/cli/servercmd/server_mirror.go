@@ -33,7 +33,9 @@ type mirrorFlags struct {
 
 func (m *mirrorFlags) addTo(flags *pflag.FlagSet) {
 	flags.Var((*command.AddrList)(&m.nameServers), "mirror", "be a read-only copy of the cluster with the name servers `HOST[:PORT],...`, until 'goddard mirror promote'")
-	flags.StringVar(&m.demote, "mirror-demote", "", "become the mirror although this site has served after the other's promotion; 'goddard mirror status' shows its `ID`")
+	flags.StringVar(&m.demote, "mirror-demote", "",
+		"become the mirror even though this site has served clients after the other site was promoted; "+
+			"'goddard mirror status' shows its `ID`")
 	flags.StringVar(&m.keyFile, "mirror-key-file", "", "`file` with the cluster key of the mirrored cluster, if that is Goddard and has one")
 	flags.StringVar(&m.accessKey, "mirror-access-key", "", "`NAME` of an administrator of the mirrored cluster, whose secret key is in "+mirrorSecretVariable)
 	flags.BoolVar(&m.tls.Enable, "mirror-tls", false, "connect to the mirrored cluster with TLS")

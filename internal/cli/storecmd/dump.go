@@ -20,12 +20,12 @@ func NewDump() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump",
 		Short: "Print the files of a store",
-		Long: "Print the files of a store of Goddard or of RocketMQ's Java broker. The files are not changed.\n" +
-			"PATH is a store directory, the data directory of a server, a subdirectory, or a file. The broker should be\n" +
-			"stopped; otherwise the newest data can be missing or incomplete.\n\n" +
-			"Damaged parts are shown with file and reason, and the exit code is then 1. An incomplete record at the end\n" +
-			"of the log, which a crash can leave, does not count as damage.\n" +
-			"Use 'goddard verify' to compare the files with each other. The formats are described in docs/internals/formats.",
+		Long: "Print the files of a store of Goddard or of RocketMQ's Java broker. The files are not changed. PATH\n" +
+			"is a store directory, the data directory of a server, a subdirectory, or a file. The broker should\n" +
+			"be stopped; otherwise the newest data can be missing or incomplete.\n\n" +
+			"Damaged parts are shown with file and reason, and the exit code is then 1. An incomplete record at\n" +
+			"the end of the log, which a crash can leave, does not count as damage. Use 'goddard verify' to\n" +
+			"compare the files with each other. The formats are described in docs/internals/formats.",
 	}
 	cmd.AddCommand(newDumpCommitLog(), newDumpConsumeQueue(), newDumpIndex(), newDumpCheckpoint(), newDumpConfig(),
 		newDumpTimerLog(), newDumpTimerWheel(), newDumpTimerCheckpoint())

@@ -17,7 +17,8 @@ func newDumpCheckpoint() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "checkpoint PATH",
 		Short: "Print the checkpoint of a store",
-		Long:  "Print the checkpoint of a store, which recovery uses at the next start: RocketMQ's part and both copies of Goddard's mark.",
+		Long: "Print the checkpoint of a store, which recovery uses at the next start: RocketMQ's part and both\n" +
+			"copies of Goddard's mark.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runDump(cmd, &f, args[0], func(d *dump) error {
 				c, err := inspect.ReadCheckpoint(args[0])

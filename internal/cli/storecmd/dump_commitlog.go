@@ -24,7 +24,8 @@ func newDumpCommitLog() *cobra.Command {
 		Use:   "commitlog PATH...",
 		Short: "Print the messages of a commit log",
 		Long: "Print the messages of a commit log in the order in which they were stored. If the log is in several\n" +
-			"directories (storePathCommitLog), specify all of them. Offsets are physical: bytes from the start of the log.",
+			"directories (storePathCommitLog), specify all of them. Offsets are physical: bytes from the start of\n" +
+			"the log.",
 		Example: "  goddard dump commitlog goddard-data --max 10\n" +
 			"  goddard dump commitlog store --topic orders --key A-1001 --long\n" +
 			"  goddard dump commitlog store/commitlog/00000000001073741824 -o json | jq .topic",

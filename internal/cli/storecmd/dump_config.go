@@ -25,8 +25,8 @@ func newDumpConfig() *cobra.Command {
 		Use:   "config PATH",
 		Short: "Print the state files of a server: topics, groups, offsets, settings",
 		Long: "Print the state files of a server: topics, groups, offsets of groups and delay levels, and changed\n" +
-			"settings. For each file the command also shows its backup and journals, and which of them a server would\n" +
-			"use. The entries include the changes in the journals. Passwords and secret keys are not shown.",
+			"settings. For each file the command also shows its backup and journals, and which of them a server\n" +
+			"would use. The entries include the changes in the journals. Passwords and secret keys are not shown.",
 		Example: "  goddard dump config goddard-data\n" +
 			"  goddard dump config store/config/consumerOffset.json --key orders@\n" +
 			"  goddard dump config goddard-data/namesrv",

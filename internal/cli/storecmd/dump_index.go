@@ -20,8 +20,9 @@ func newDumpIndex() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "index PATH",
 		Short: "Print the entries of the key index",
-		Long: "Print the entries of the key index: the hash of topic#key and the physical offset of the message. The index\n" +
-			"does not contain the keys themselves; --topic and --key select the entries with the hash of a key.",
+		Long: "Print the entries of the key index: the hash of topic#key and the physical offset of the message.\n" +
+			"The index does not contain the keys themselves; --topic and --key select the entries with the hash\n" +
+			"of a key.",
 		Example: "  goddard dump index goddard-data --summary\n" +
 			"  goddard dump index store --topic orders --key A-1001",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -18,8 +18,9 @@ func newDumpTimerLog() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "timerlog PATH",
 		Short: "Print the timer log: which timed message waits until when",
-		Long: "Print the units of the timer log, in the order in which they were written. There is one for each timed message,\n" +
-			"and another one each time the message is stored again. Delivered messages are included until their file is removed.",
+		Long: "Print the units of the timer log, in the order in which they were written. There is one for each\n" +
+			"timed message, and another one each time the message is stored again. Delivered messages are\n" +
+			"included until their file is removed.",
 		Example: "  goddard dump timerlog goddard-data --max 10",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -94,8 +95,8 @@ func newDumpTimerWheel() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "timerwheel PATH",
 		Short: "Print the timer wheel: the units of each slot",
-		Long: "Print the slots of the timer wheel that are not empty. Each has the positions of its first and last unit in the timer\n" +
-			"log. A Java broker does not empty slots whose messages are delivered.",
+		Long: "Print the slots of the timer wheel that are not empty. Each has the positions of its first and last\n" +
+			"unit in the timer log. A Java broker does not empty slots whose messages are delivered.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runDump(cmd, &f, args[0], func(d *dump) error { return d.timerWheel(args[0]) })

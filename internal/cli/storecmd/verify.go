@@ -39,9 +39,10 @@ func NewVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify DIRECTORY",
 		Short: "Verify a stopped store, and rebuild queues and index from the log",
-		Long: `Verify a stopped store of Goddard or of RocketMQ's Java broker. The command checks the checksums of all records,
-compares queues and key index with the log, and checks the checkpoint and the state files. DIRECTORY is a store, or the
-data directory of a server with all of its stores. Without --rebuild, nothing is changed.
+		Long: `Verify a stopped store of Goddard or of RocketMQ's Java broker. The command checks the checksums of
+all records, compares queues and key index with the log, and checks the checkpoint and the state
+files. DIRECTORY is a store, or the data directory of a server with all of its stores. Without
+--rebuild, nothing is changed.
 
 Each finding contains the file, the position and the remedy:
   damage   messages or state are lost, or a broker does not start
@@ -49,11 +50,12 @@ Each finding contains the file, the position and the remedy:
   note     the next start repairs it, or no action is needed
 The exit code is 1 if there are findings other than notes.
 
---rebuild moves queues and index with faults to a directory aside-TIME in the store, creates them again from the log, and
-verifies the store again. You can delete that directory afterwards.
+--rebuild moves queues and index with faults to a directory aside-TIME in the store, creates them
+again from the log, and verifies the store again. You can delete that directory afterwards.
 
-Specify settings of the broker that differ from the defaults with --config or --set: messageDelayLevel,
-storePathCommitLog, mappedFileSizeConsumeQueue, maxHashSlotNum, maxIndexNum and so on.`,
+Specify settings of the broker that differ from the defaults with --config or --set:
+messageDelayLevel, storePathCommitLog, mappedFileSizeConsumeQueue, maxHashSlotNum, maxIndexNum and
+so on.`,
 		Example: "  goddard verify goddard-data\n" +
 			"  goddard verify /var/lib/rocketmq/store -c broker.conf -o json\n" +
 			"  goddard verify store --rebuild",

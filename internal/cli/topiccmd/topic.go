@@ -35,8 +35,8 @@ func (s *topicSettings) addTo(flags *pflag.FlagSet) {
 	flags.Int32VarP(&s.queues, "queues", "q", s.queues, fmt.Sprintf("number of queues per broker, at most %d", protocol.MaxQueues))
 	flags.Int32Var(&s.read, "read-queues", 0, "number of queues for reading, if it differs from --queues")
 	flags.Int32Var(&s.write, "write-queues", 0, "number of queues for writing, if it differs from --queues")
-	flags.VarP(&s.perm, "perm", "p", "permission")
-	flags.BoolVar(&s.order, "order", false, "topic of ordered messages")
+	flags.VarP(&s.perm, "perm", "p", "whether clients may read (r) and write (w)")
+	flags.BoolVar(&s.order, "order", false, "mark the topic as a topic of ordered messages")
 	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as message.type=FIFO or reserve.time=24 (retention in hours); can be repeated")
 	s.dedup.addTo(flags)
 }

@@ -25,10 +25,10 @@ func newTopicCreate() *cobra.Command {
 		Use:   "create TOPIC...",
 		Short: "Create topics on all brokers of a cluster",
 		Long: "Create topics on all brokers of a cluster.\n\n" +
-			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is created where it is missing.\n" +
-			"For a topic with messages, use 'goddard topic expand'.\n\n" +
-			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers repeat a send at another group\n" +
-			"if the topic has one, and each group has its own window.",
+			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is\n" +
+			"created where it is missing. For a topic with messages, use 'goddard topic expand'.\n\n" +
+			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers\n" +
+			"repeat a send at another group if the topic has one, and each group has its own window.",
 		Example: "  goddard topic create orders --queues 16\n" +
 			"  goddard topic create payments --dedup-window 10m --dedup-by key\n" +
 			"  goddard topic create prices --attribute cleanup.policy=COMPACTION\n" +
@@ -48,7 +48,7 @@ func newTopicCreate() *cobra.Command {
 	}
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
-	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "it is no error if the topic exists")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the topic exists already")
 	return cmd
 }
 

@@ -28,7 +28,9 @@ type dedupFlags struct {
 
 func (d *dedupFlags) addTo(flags *pflag.FlagSet) {
 	d.by = protocol.DedupByID
-	flags.Var(&d.window, "dedup-window", "store a message once if it is sent again within this `duration`, from 1s to 7d; 0: no deduplication")
+	flags.Var(&d.window, "dedup-window",
+		"store a message once if it is sent again within this `duration`, from 1s to 7d; 0 turns "+
+			"deduplication off")
 	flags.Var(&d.by, "dedup-by", "what makes a message a duplicate: id (the same id and content) or key (the same keys)")
 }
 

@@ -24,8 +24,9 @@ func newTopicDelete() *cobra.Command {
 		Use:   "delete TOPIC...",
 		Short: "Delete topics and their messages",
 		Long: "Delete topics and their messages from all brokers of a cluster, and from the name servers.\n\n" +
-			"If a producer still sends to the topic, its next message creates the topic again (autoCreateTopicEnable).\n" +
-			"On a terminal, the command asks for confirmation if the topic has unread messages.",
+			"If a producer still sends to the topic, the topic is auto-created again at its next send\n" +
+			"(autoCreateTopicEnable). On a terminal, the command asks for confirmation if the topic has unread\n" +
+			"messages.",
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			a, done, err := f.Open()
 			if err != nil {

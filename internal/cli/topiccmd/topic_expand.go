@@ -43,10 +43,12 @@ func newTopicExpand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "expand TOPIC",
 		Short: "Add queues to a topic, also at new brokers",
-		Long: "Increase the number of queues that a topic has at each broker. Brokers of the cluster that do not have the topic get it.\n\n" +
-			"Every consumer group gets an offset in the new queues before producers can write to them, so no group misses a message.\n" +
-			"Ordered messages with the same key may go to another queue afterwards.\n\n" +
-			"A topic with a deduplication window stays on its broker groups if --queues is given without --broker.",
+		Long: "Increase the number of queues that a topic has at each broker. Brokers of the cluster that do not\n" +
+			"have the topic get it.\n\n" +
+			"Every consumer group gets an offset in the new queues before producers can write to them, so no\n" +
+			"group misses a message. Ordered messages with the same key may go to another queue afterwards.\n\n" +
+			"A topic with a deduplication window stays on its broker groups if --queues is given without\n" +
+			"--broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +
 			"  goddard topic expand orders                # at new brokers only",
 		RunE: func(cmd *cobra.Command, args []string) error {

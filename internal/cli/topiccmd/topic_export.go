@@ -43,8 +43,9 @@ func newTopicExport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export TOPIC",
 		Short: "Write the messages of a topic as JSON Lines",
-		Long: "Write the messages that a topic has now, one JSON object per line, with id, tag, keys, properties and body. A body that is not\n" +
-			"UTF-8 is in base64. Queues follow each other, each with its oldest message first. Offsets of consumer groups do not change.\n\n" +
+		Long: "Write the messages that a topic has now, one JSON object per line, with id, tag, keys, properties\n" +
+			"and body. A body that is not UTF-8 is in base64. Queues follow each other, each with its oldest\n" +
+			"message first. Offsets of consumer groups do not change.\n\n" +
 			"'goddard topic import' reads the result.",
 		Example: "  goddard topic export orders --file orders.jsonl\n" +
 			"  goddard topic export orders --from 2h | gzip > orders.jsonl.gz\n" +

@@ -51,11 +51,14 @@ func newTopicImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import TOPIC [FILE]",
 		Short: "Send the messages in a file of JSON Lines to a topic",
-		Long: "Send the messages in FILE or standard input to an existing topic, in their order. Each line is a JSON object with body or bodyBase64,\n" +
-			"and optionally id, tag, keys, shardingKey, flag and properties. 'goddard topic export', 'goddard dlq show --output json' and the\n" +
-			"console's export of dead letters write such lines. The input may be compressed with gzip.\n\n" +
-			"A file is checked first: if it has bad lines, they are named and nothing is sent. From a pipe, the import stops at the first bad line.\n" +
-			"An import that stops prints the --from-line that continues it. Messages are delivered at once, also if a deduplication window has them.",
+		Long: "Send the messages in FILE or standard input to an existing topic, in their order. Each line is a\n" +
+			"JSON object with body or bodyBase64, and optionally id, tag, keys, shardingKey, flag and properties.\n" +
+			"'goddard topic export', 'goddard dlq show --output json' and the console's export of dead letters\n" +
+			"write such lines. The input may be compressed with gzip.\n\n" +
+			"A file is checked first: if it has bad lines, they are named and nothing is sent. From a pipe, the\n" +
+			"import stops at the first bad line. An import that stops prints the --from-line that continues it.\n" +
+			"Imported messages are delivered at once, even if the deduplication window of the topic has seen them\n" +
+			"before.",
 		Example: "  goddard topic import orders orders.jsonl\n" +
 			"  goddard dlq show billing --output json | goddard topic import orders --source orders\n" +
 			"  echo '{\"tag\":\"paid\",\"keys\":[\"4711\"],\"body\":\"hello\"}' | goddard topic import orders",

@@ -22,8 +22,8 @@ func newTopicLite() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lite TOPIC",
 		Short: "List the lite topics of a topic",
-		Long: "List the lite topics of a topic with message.type=LITE, those with the most unread messages first.\n" +
-			"Without --group, each row counts the unread messages of the group that is furthest behind.",
+		Long: "List the lite topics of a topic with message.type=LITE, those with the highest lag first. Without\n" +
+			"--group, each row shows the highest lag of any consumer group.",
 		Example: "  goddard topic lite chats\n  goddard topic lite chats --group readers --prefix room-7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -42,7 +42,7 @@ func newTopicLite() *cobra.Command {
 		},
 	}
 	f.AddTo(cmd)
-	cmd.Flags().StringVarP(&q.Group, "group", "g", "", "count the unread messages and subscribers of this group")
+	cmd.Flags().StringVarP(&q.Group, "group", "g", "", "show the lag and the subscribers of this consumer group")
 	cmd.Flags().StringVar(&q.Prefix, "prefix", "", "only lite topics whose names begin with this")
 	cmd.Flags().Int32VarP(&q.Max, "limit", "m", 100, "maximum number of lite topics, up to 10000")
 	return cmd

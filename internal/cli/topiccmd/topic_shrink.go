@@ -22,10 +22,11 @@ func newTopicShrink() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shrink TOPIC --queues NUMBER",
 		Short: "Remove queues from a topic when they are consumed",
-		Long: "Reduce the number of queues that a topic has at each broker, in two phases. First, producers stop writing to the queues with the\n" +
-			"highest numbers. The command waits until every consumer group has consumed them, and then removes them.\n\n" +
-			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer used, delete it, or let\n" +
-			"it skip the messages with 'goddard offset skip'.",
+		Long: "Reduce the number of queues that a topic has at each broker, in two phases. First, producers stop\n" +
+			"writing to the queues with the highest numbers. The command waits until every consumer group has\n" +
+			"consumed them, and then removes them.\n\n" +
+			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer\n" +
+			"used, delete it, or let it skip the messages with 'goddard offset skip'.",
 		Example: "  goddard topic shrink orders --queues 4",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -26,8 +26,9 @@ func newTopicUpdate() *cobra.Command {
 		Short: "Change settings of a topic",
 		Long: "Change settings of a topic at every broker that has it. Settings without a flag stay unchanged.\n" +
 			"--attribute=-NAME removes an attribute.\n\n" +
-			"To change the number of queues of a topic in use, prefer 'goddard topic expand' and 'goddard topic shrink', which lose no\n" +
-			"messages. This command refuses to remove queues with unread messages, unless --force is given.",
+			"To change the number of queues of a topic in use, prefer 'goddard topic expand' and\n" +
+			"'goddard topic shrink', which lose no messages. This command refuses to remove queues with unread\n" +
+			"messages, unless --force is given.",
 		Example: "  goddard topic update orders --queues 32\n  goddard topic update orders --perm r\n" +
 			"  goddard topic update orders --attribute reserve.time=24",
 		RunE: func(cmd *cobra.Command, args []string) error {
