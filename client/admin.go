@@ -29,7 +29,7 @@ type Admin struct {
 	cancel context.CancelFunc
 }
 
-// AdminOption is an option of NewAdmin.
+// AdminOption is an option of [NewAdmin].
 type AdminOption interface{ applyAdmin(*adminConfig) }
 
 // adminConfig holds the options of an Admin.
@@ -43,12 +43,14 @@ type adminOption func(*adminConfig)
 
 func (o adminOption) applyAdmin(c *adminConfig) { o(c) }
 
-// Cluster selects a cluster by its name. It is required to create and delete topics if the name servers have several clusters.
+// Cluster selects the cluster, by name, on which an [Admin] works. If several clusters share the name servers, this
+// option is required for creating and deleting topics.
 func Cluster(name string) AdminOption {
 	return adminOption(func(c *adminConfig) { c.target = name })
 }
 
-// NewAdmin returns an Admin. It does not connect to any server. The error names every invalid option.
+// NewAdmin returns an Admin. It does not connect to any server. If options are invalid, the error names all of
+// them.
 func NewAdmin(options ...AdminOption) (*Admin, error) {
 	cfg := adminConfig{cluster: defaultCluster(), maxBody: message.DefaultMaxDecompressed}
 	for _, o := range options {
@@ -70,7 +72,7 @@ func NewAdmin(options ...AdminOption) (*Admin, error) {
 	return own, nil
 }
 
-// Close closes the connections. Running calls fail. The returned error is always nil.
+// Close closes the connections. Calls that are still running fail. Close always returns nil.
 func (a *Admin) Close() error {
 	a.cancel()
 	_ = a.a.Close()
@@ -88,8 +90,9 @@ func (a *Admin) any() admin.Target {
 	return a.some()
 }
 
-// CreateTopic creates a topic with the given number of queues on each broker, and blocks until clients can use it. It is no
-// error if the topic exists with that number of queues. It never changes an existing topic.
+// CreateTopic creates a topic with the given number of queues on each broker, and blocks until clients can use the
+// topic. If the topic already exists with that number of queues, CreateTopic returns nil. It never changes an
+// existing topic.
 func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error {
 	op := "create topic " + topic
 	if err := between("queues", queues, 1, 1<<16); err != nil {
@@ -100,14 +103,15 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error
 	return a.failure(op, topicadmin.AddTopic(ctx, a.a, a.some(), cfg))
 }
 
-// DeleteTopic deletes a topic with its messages. If it does not exist, the error has [CodeTopicNotExist].
+// DeleteTopic deletes a topic and its messages. If the topic does not exist, the error has the code
+// [CodeTopicNotExist].
 func (a *Admin) DeleteTopic(ctx context.Context, topic string) error {
 	_, err := topicadmin.DeleteTopic(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))
 	return a.failure("delete topic "+topic, err)
 }
 
-// Topics returns the sorted names of all topics, except those of the system and the retry and dead-letter topics of groups.
-// With [Namespace], it returns the topics of the namespace.
+// Topics returns the names of all topics, in sorted order. It leaves out system topics, and the retry and
+// dead-letter topics of consumer groups. With the option [Namespace], it returns only the topics of that namespace.
 func (a *Admin) Topics(ctx context.Context) ([]string, error) {
 	all, err := topicadmin.OwnTopics(ctx, a.a, a.cfg.target)
 	if err != nil {
@@ -122,10 +126,11 @@ func (a *Admin) Topics(ctx context.Context) ([]string, error) {
 	return topics, nil
 }
 
-// Message returns a message of a topic by its id: [SendResult.ID] or [SendResult.OffsetID]. If brokers have stored it more than
-// once, it returns the oldest. If there is none, the error has [CodeNotFound].
+// Message returns the message of a topic that has the given id, which is a [SendResult.ID] or a
+// [SendResult.OffsetID]. If the message was stored more than once, Message returns the oldest copy. If there is no
+// such message, the error has the code [CodeNotFound].
 //
-// A delayed message is found when it has been delivered.
+// A delayed message can be found only after its delay has ended.
 func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error) {
 	op := "find message " + id + " in topic " + topic
 	found, err := messageadmin.ByID(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: id, Unique: true})
@@ -139,8 +144,9 @@ func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error
 	return m, a.failure(op, err)
 }
 
-// MessagesByKey returns the messages of a topic with a key, see [Message.Keys], sorted by the time when they were stored:
-// at most the newest 64 of each broker. If some brokers fail, it returns the messages of the others and an error.
+// MessagesByKey returns the messages of a topic that have the given key (see [Message.Keys]), sorted by the time
+// when they were stored. It returns at most the newest 64 messages of each broker. If some brokers fail, it returns
+// the messages of the other brokers together with an error.
 func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Received, error) {
 	found, err := messageadmin.ByKey(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
 	errs := []error{err}
@@ -165,20 +171,29 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 	return a.cfg.cluster.shortNames(m), nil
 }
 
-// Progress is how far a consumer group has consumed a queue.
+// Progress describes how far a consumer group has consumed one queue.
 type Progress struct {
-	Queue     Queue // also of the group's retry topic. The ID -1 stands for all lite topics of a topic at a broker
-	Committed int64 // offset of the next message to consume
-	End       int64 // offset after the newest message
-	Finished  int64 // messages from Committed on that simple consumers have acknowledged, or that retention has removed
+	// Queue is the queue, which may also belong to the group's retry topic. A Queue with the ID -1 stands for all
+	// lite topics (lightweight subtopics) of a topic at one broker.
+	Queue Queue
+	// Committed is the offset of the next message that the group will consume.
+	Committed int64
+	// End is the offset after the newest message in the queue.
+	End int64
+	// Finished is the number of messages between Committed and End that no longer count as lag, because simple
+	// consumers have acknowledged them or retention has removed them.
+	Finished int64
 }
 
-// Lag returns the number of messages that the group has not consumed, including those that its filter excludes.
+// Lag returns the number of messages that the group has not consumed yet. The number includes messages that the
+// group's filter will exclude.
 func (p Progress) Lag() int64 { return max(p.End-p.Committed-p.Finished, 0) }
 
-// Progress returns the progress of a consumer group in all its queues, sorted by queue. Members store it at the interval set
-// by [CommitInterval]. If the group does not exist, the error has [CodeGroupNotExist]. If some brokers fail, it returns the
-// queues of the others and an error.
+// Progress returns the progress of a consumer group in each of its queues, sorted by queue. The members of the
+// group store their progress at the interval set by [CommitInterval], so the result can be that old.
+//
+// If the group does not exist, the error has the code [CodeGroupNotExist]. If some brokers fail, Progress returns
+// the queues of the other brokers together with an error.
 func (a *Admin) Progress(ctx context.Context, group string) ([]Progress, error) {
 	op := "progress of group " + group
 	group = a.cfg.cluster.fullName(group)

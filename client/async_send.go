@@ -3,15 +3,17 @@
 
 package client
 
-// A message of SendAsync has no goroutine while all goes well:
+// As long as nothing fails, a message that is sent with SendAsync needs no goroutine of its own:
 //
 //  1. The caller encodes the request into the buffer of the broker's connection.
-//  2. The flusher writes all requests that wait there with one system call. The broker reads, stores and answers them together.
-//  3. The reader of the connection decodes the response.
-//  4. The callback queue calls done.
+//  2. The flusher writes all requests in that buffer with one system call. The broker reads, stores and answers
+//     them together.
+//  3. The goroutine that reads the connection decodes the response.
+//  4. The callback queue calls the application's done function.
 //
-// Each message stays a request of its own, so any broker checks, counts and answers it like that of Send. A message that has to wait, for a
-// route, a connection or a retry, continues on a goroutine in the code of Send.
+// Each message remains a separate request, so every broker checks, counts and answers it like a message of Send. If
+// a message has to wait for a route, a connection or a retry, it gets a goroutine, which runs the same code as
+// Send.
 
 import (
 	"context"
@@ -29,25 +31,28 @@ type asyncCall struct {
 	ctx        context.Context
 	done       func(SendResult, error)
 	generation *generation
-	traced     bool // tracers have seen the message
+	traced     bool // whether the tracers were told about the start of the send
 
 	result SendResult
 	err    error
-	next   *asyncCall // in the callback queue
+	next   *asyncCall // the next call in the callback queue
 }
 
 var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
 
-// complete ends a call that counts for MaxInFlight. It does not block. The caller must not use c afterwards.
+// complete stores the result of a call, frees the call's place in the MaxInFlight limit, and queues its done
+// function. It does not block. The caller must not use c afterwards.
 func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	c.result, c.err = res, err
-	p.inFlight.end() // before done, which may send the next message
+	// Free the place before done runs, because done may send the next message.
+	p.inFlight.end()
 	p.callbacks.add(c)
 }
 
 // report passes the result of a call to the tracers and to the application.
 func (p *Producer) report(c *asyncCall) {
-	defer c.generation.calls.Done() // also if done calls runtime.Goexit
+	// This is deferred so that it also runs if done calls runtime.Goexit.
+	defer c.generation.calls.Done()
 	if c.traced {
 		for _, tracer := range p.cfg.tracers {
 			tracer.SendEnd(c.ctx, c.result, c.err)
@@ -60,54 +65,66 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt is an attempt of SendAsync that the code of Send continues.
+// firstAttempt is an attempt that SendAsync has begun. If the attempt does not succeed, the code of Send continues
+// from it.
 type firstAttempt struct {
 	queue Queue
-	trip  trip // without a connection if the request was not sent
+	trip  trip // trip.conn is nil if the request was not sent
 }
 
-// asyncSend is the first attempt to send a message of SendAsync. It is reused after a success.
+// asyncSend holds the state of the first attempt to send a message with SendAsync. After a successful attempt, the
+// value is reused for another message.
 type asyncSend struct {
 	firstAttempt
-	p        *Producer
-	call     *asyncCall
-	out      outgoing
-	request  remoting.Command
-	route    *route.Route
-	selected Queue // by the sharding key; zero: any queue
+	p       *Producer
+	call    *asyncCall
+	out     outgoing
+	request remoting.Command
+	route   *route.Route
+	// selected is the queue that the sharding key has selected. It is zero if any queue will do.
+	selected Queue
 	deadline time.Time
 	result   SendResult
-	unwatch  func() bool // stops watching the context; nil if that cannot end
+	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
+	unwatch func() bool
 
-	// users counts who still needs the send: begin and answered. The response or a timeout can come while begin reads the body.
-	users    atomic.Int32
-	onAnswer func(*remoting.Command, error) // answered, allocated once
+	// users counts the methods that still use this value: begin and answered. The count is needed because the
+	// response or a timeout can arrive while begin is still reading the message body.
+	users atomic.Int32
+	// onAnswer is the method value of answered. It is stored so that it is allocated only once.
+	onAnswer func(*remoting.Command, error)
 }
 
 var asyncSends sync.Pool
 
-// sendUnbatched begins to send m without blocking. Unless it returns an error, c is completed later.
+// sendUnbatched begins to send m and does not block. If it returns nil, Producer.complete is called for c later.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
 	if a == nil {
 		a = new(asyncSend)
 		a.onAnswer = a.answered
 	}
-	now, o := time.Now(), &a.out
+	now := time.Now()
+	o := &a.out
 	if err := p.cfg.encode(o, m, now); err != nil {
 		return invalid(opSend(m), err)
 	}
 	o.async = true
 	r, ok := p.s.routes.Cached(o.topic)
-	if !ok || len(r.Write) == 0 || p.cfg.selectQueue != nil { // the application's function may block
-		own := m.clone() // the caller may use m for the next message
+	// Use a goroutine if the route has to be requested, or if the application has a SelectQueue function, which may
+	// block.
+	if !ok || len(r.Write) == 0 || p.cfg.selectQueue != nil {
+		own := m.clone() // a copy, because the caller may reuse m for its next message
 		go func() {
 			res, err := result(p.sendEncoded(c.ctx, own, o, Queue{}))
 			p.complete(c, res, err)
 		}()
 		return nil
 	}
-	a.p, a.call, a.route, a.deadline = p, c, r, now.Add(p.cfg.sendTimeout)
+	a.p = p
+	a.call = c
+	a.route = r
+	a.deadline = now.Add(p.cfg.sendTimeout)
 	if !a.begin(now, a.chooseQueue(m, now)) {
 		a.trip = trip{}
 		go a.resume()
@@ -115,9 +132,11 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	return nil
 }
 
-// chooseQueue sets the queue of the attempt, and returns its deadline.
+// chooseQueue sets the queue of the first attempt, and returns the deadline of that attempt.
 func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
-	p, r, o := a.p, a.route, &a.out
+	p := a.p
+	r := a.route
+	o := &a.out
 	if m.ShardingKey != "" {
 		a.selected = queueOf(queueByKey(m.ShardingKey, p.recent.add(r, r.Write, now)))
 		a.queue = a.selected
@@ -136,9 +155,11 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
 }
 
-// begin adds the request to those that wait for the broker. It returns false if that is not possible at once.
+// begin adds the request to the write buffer of the broker's connection. It returns false if that is not possible
+// immediately, for example because no connection is open.
 func (a *asyncSend) begin(now, deadline time.Time) bool {
-	p, ctx := a.p, a.call.ctx
+	p := a.p
+	ctx := a.call.ctx
 	addr, failed := p.master(a.route, a.queue)
 	if failed != nil || ctx.Err() != nil {
 		return false
@@ -162,15 +183,19 @@ func (a *asyncSend) begin(now, deadline time.Time) bool {
 	return true
 }
 
-// answered receives the outcome of the request. It must not block, and resp is valid only until it returns.
+// answered is called with the response to the request, or with its error. It must not block. resp is valid only
+// until answered returns.
 func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	defer a.leave()
-	if a.trip.err = err; err != nil {
+	a.trip.err = err
+	if err != nil {
 		return
 	}
-	p, addr := a.p, a.trip.addr
+	p := a.p
+	addr := a.trip.addr
 	if resp.Code == protocol.Success {
-		a.result, _ = sendResult(addr, &a.out, p.cfg.cluster.shortQueue(a.queue), resp) // resume finds the error again
+		// An error can be ignored here: resume decodes the response again and gets the same error.
+		a.result, _ = sendResult(addr, &a.out, p.cfg.cluster.shortQueue(a.queue), resp)
 	}
 	if !a.result.Stored() {
 		a.trip.resp = resp.Clone()
@@ -182,7 +207,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	p.attempted(a.out.topic, a.queue.Broker, addr, took, nil)
 }
 
-// leave ends the attempt if the caller is its last user.
+// leave is called by begin and by answered when they no longer use a. The second call completes the send if the
+// message is stored, and otherwise continues it on a new goroutine.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {
 		return
@@ -195,13 +221,18 @@ func (a *asyncSend) leave() {
 		return
 	}
 	a.p.complete(a.call, a.result, nil)
-	properties, keys, onAnswer := a.out.header.Properties, a.out.keys, a.onAnswer
+	// Clear a for the next message, but keep its allocations.
+	properties := a.out.header.Properties
+	keys := a.out.keys
+	onAnswer := a.onAnswer
 	*a = asyncSend{}
-	a.out.header.Properties, a.out.keys, a.onAnswer = properties, keys, onAnswer
+	a.out.header.Properties = properties
+	a.out.keys = keys
+	a.onAnswer = onAnswer
 	asyncSends.Put(a)
 }
 
-// resume continues the send like Send, and blocks until it has a result.
+// resume continues the send with the code of Send, including its retries. It blocks until the send has a result.
 func (a *asyncSend) resume() {
 	a.out.first = &a.firstAttempt
 	res, err := result(a.p.sendByRoute(a.call.ctx, a.deadline, &a.out, a.route, a.selected))

@@ -12,15 +12,18 @@ import (
 // AllocateMessageQueueStrategy).
 type Balance struct{ strategy assign.Strategy }
 
-// Strategies for BalanceBy, beside those returned by functions such as [MachineRooms].
+// Strategies for [BalanceBy]. Functions such as [MachineRooms] and [BalanceFunc] return further strategies.
 var (
-	Average         = Balance{assign.Average{}}         // each member gets a range of adjacent queues
-	AverageByCircle = Balance{assign.AverageByCircle{}} // queues are assigned round robin
-	ConsistentHash  = Balance{assign.ConsistentHash{}}  // few queues move when members join or leave
+	// Average gives each member a range of adjacent queues. The ranges have about the same size.
+	Average = Balance{assign.Average{}}
+	// AverageByCircle assigns the queues to the members by round robin.
+	AverageByCircle = Balance{assign.AverageByCircle{}}
+	// ConsistentHash assigns queues by consistent hashing, so that few queues move when members join or leave.
+	ConsistentHash = Balance{assign.ConsistentHash{}}
 )
 
-// BalanceBy sets the strategy that assigns queues to members. All members of a group must use the
-// same. Default [Average] (RocketMQ: allocateMessageQueueStrategy).
+// BalanceBy sets the strategy that assigns queues to the members of the group. All members must use the same
+// strategy. The default is [Average] (RocketMQ: allocateMessageQueueStrategy).
 func BalanceBy(b Balance) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) {
 		if b.strategy != nil {
@@ -29,15 +32,17 @@ func BalanceBy(b Balance) ConsumerOption {
 	})
 }
 
-// BalanceAtBroker requests the assignment from a broker, which applies the strategy set by [BalanceBy]: [Average],
-// [AverageByCircle] or [ConsistentHash]. All members then get their queues from one place. RocketMQ brokers support it from
-// 5.0 on (RocketMQ: clientRebalance=false).
+// BalanceAtBroker makes the consumer ask a broker which queues are assigned to it, so that one place computes the
+// assignment for all members. The broker applies the strategy set by [BalanceBy], which must be [Average],
+// [AverageByCircle] or [ConsistentHash]. RocketMQ brokers support this since version 5.0 (RocketMQ:
+// clientRebalance=false).
 func BalanceAtBroker() ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.assignedByBroker = true })
 }
 
-// FixedQueues assigns the given queues to this member, whatever the others have. The members must share all queues among
-// themselves. Retried messages are assigned as by [Average] (RocketMQ: AllocateMessageQueueByConfig).
+// FixedQueues returns a strategy that assigns exactly the given queues to this member, regardless of the other
+// members. The application must make sure that every queue is given to a member. The queues of the group's retry
+// topic are assigned with [Average] (RocketMQ: AllocateMessageQueueByConfig).
 func FixedQueues(queues ...Queue) Balance {
 	var s assign.Config
 	for _, q := range queues {
@@ -46,13 +51,15 @@ func FixedQueues(queues ...Queue) Balance {
 	return Balance{s}
 }
 
-// MachineRooms assigns only the queues of brokers in the given machine rooms. The name of a broker must contain its room,
-// as in room@broker. Members need the same rooms (RocketMQ: AllocateMessageQueueByMachineRoom).
+// MachineRooms returns a strategy that assigns only the queues of brokers in the given machine rooms (data
+// centers). The name of each broker must have the form room@broker. All members must list the same rooms (RocketMQ:
+// AllocateMessageQueueByMachineRoom).
 func MachineRooms(rooms ...string) Balance { return Balance{assign.MachineRoom{Rooms: rooms}} }
 
-// MachineRoomNearby assigns the queues of each machine room to the members in the same room, and those of rooms without
-// members to all members, both by the strategy inner. The functions return the room of a broker, by its name, and of a
-// member, by its client id (RocketMQ: AllocateMachineRoomNearby).
+// MachineRoomNearby returns a strategy that assigns the queues of each machine room (data center) to the members in
+// the same room. The queues of a room without members are shared by all members. In both cases, the strategy inner
+// divides the queues. roomOfBroker returns the room for a broker name, and roomOfMember returns the room for a
+// client id (RocketMQ: AllocateMachineRoomNearby).
 func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) string) Balance {
 	if inner.strategy == nil {
 		inner = Average
@@ -64,8 +71,9 @@ func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) st
 	}}
 }
 
-// BalanceFunc returns a strategy that calls f for each topic, also for the group's retry topic. f returns the queues of the
-// member self. Every member calls it with the same queues and members, sorted, and every queue must get exactly one owner.
+// BalanceFunc returns a strategy that calls f for each topic, including the group's retry topic. f returns the
+// queues that are assigned to the member whose client id is self. Every member calls f with the same sorted lists
+// of queues and members, and f must give every queue to exactly one member.
 func BalanceFunc(f func(self string, queues []Queue, members []string) []Queue) Balance {
 	return Balance{balanceFunc(f)}
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SendBatch sends several messages with few requests and blocks until brokers have stored them. It
-// returns one result per message, in the same order. Delayed messages are refused.
+// SendBatch sends several messages in as few requests as possible, and blocks until brokers have stored them. It
+// returns one result per message, in the same order. It refuses delayed messages.
 //
-// Messages of one topic and sharding key are stored in one queue, one after another, up to the size
-// set by MaxMessageBytes. If there are more, the next request may use another queue. If a request
-// fails, SendBatch returns its error. The results of messages that were not stored are zero, see
-// [SendResult.Stored]. The error wraps [ErrNotDurable] only if all messages are stored.
+// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. If
+// they exceed [MaxMessageBytes] together, they are split into several requests, which may go to different queues.
+//
+// If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero
+// result, see [SendResult.Stored]. The error wraps [ErrNotDurable] only if all messages are stored.
 func (p *Producer) SendBatch(ctx context.Context, batch []*Message) ([]SendResult, error) {
 	const op = "send batch"
 	if len(batch) == 0 {

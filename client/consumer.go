@@ -23,44 +23,49 @@ import (
 
 // Handler processes a message. The message is done when the handler returns nil.
 //
-// If the handler returns an error or panics, the message is delivered again later, to any member of
-// the group. After too many attempts ([MaxAttempts]) it becomes a dead letter. [RetryAfter] and [DeadLetter] return errors
-// that change this. Goddard brokers store the first 512 bytes of the error, see [Received.FailureReason].
+// If the handler returns an error or panics, the message is delivered again later, to any member of the group.
+// After too many attempts (see [MaxAttempts]), the message is moved to the group's dead-letter queue. To choose the
+// delay, or to give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store the first
+// 512 bytes of the error text with the message, see [Received.FailureReason].
 //
-// Handlers must not change the message, because it may be handled again from memory. They run concurrently, see
-// [Concurrency], and in no particular order, unless the consumer is [Orderly]. The context
-// is canceled after HandlerTimeout, and when Close has waited for DrainTimeout.
+// A handler must not change the message, because the consumer may pass the same value to a handler again. Handlers
+// run concurrently (see [Concurrency]) and in no particular order, unless the consumer is [Orderly]. The context is
+// canceled after [HandlerTimeout], or when Close has waited for [DrainTimeout].
 type Handler func(ctx context.Context, m *Received) error
 
-// BatchHandler is a [Handler] for several messages. If it returns an error, all of them are delivered again, except with a
-// [BatchError].
+// BatchHandler is a [Handler] that processes several messages in one call. If it returns an error, all messages of
+// the batch are delivered again. To report a separate result for each message, return a [BatchError].
 type BatchHandler func(ctx context.Context, batch []*Received) error
 
-// Consumer is a member of a consumer group. Each message of the group's topics is delivered to one member, or to all with
-// [Broadcast] (RocketMQ: DefaultMQPushConsumer).
+// Consumer is a member of a consumer group. Each message of the group's topics is delivered to one member. With the
+// option [Broadcast], it is delivered to all members (RocketMQ: DefaultMQPushConsumer).
 //
-// Messages are delivered at least once: they may be delivered again after a crash, or when a queue
-// is assigned to another member.
+// Messages are delivered at least once: they may be delivered again after a crash, or when a queue is assigned to
+// another member.
 type Consumer struct {
 	cfg          consumerConfig
-	handlers     map[string]*subscription // by topic
+	handlers     map[string]*subscription // the key is the topic, with its namespace
 	s            *session
 	progress     progressStore
 	pool         *pool
 	recent       *recentQueues
-	tracer       *tracer       // nil without Trace
-	rebalanceNow chan struct{} // requests a rebalance
+	tracer       *tracer       // nil unless the option Trace is set
+	rebalanceNow chan struct{} // a value on this channel requests a rebalance
 	paused       atomic.Bool
-	searching    atomic.Bool  // findRetryQueue runs
+	searching    atomic.Bool  // whether findRetryQueue is running
 	cachedBytes  atomic.Int64 // total body size of the messages that wait for a handler
 
-	ctx    context.Context // of pulls and rebalances; canceled when Close begins
+	// ctx is the context of pulls and rebalances. It is canceled when Close begins.
+	ctx    context.Context
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	handlerCtx     context.Context // of handlers; canceled after DrainTimeout
+	// handlerCtx is the parent of the contexts of all handlers. Close cancels it after the handlers have returned
+	// or DrainTimeout has passed.
+	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
-	lockRenewal    sync.WaitGroup // lockLoop, which ends with handlerCtx
+	// lockRenewal waits for lockLoop, which returns when handlerCtx is canceled.
+	lockRenewal sync.WaitGroup
 
 	// startMu is held while Start and Close run.
 	startMu       sync.Mutex
@@ -69,19 +74,23 @@ type Consumer struct {
 	startedAt     time.Time
 	queuesAtStart map[Queue]bool // queues that the topics had when Start was called
 
-	// locking is held while an orderly consumer locks or unlocks queues. Otherwise a renewal could lock a queue again that has
-	// just been unlocked for another member. It is locked before mu.
+	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without it, a lock
+	// renewal could lock a queue again that has just been unlocked for another member. Acquire locking before mu.
 	locking sleep.Mutex
 
 	// mu guards the fields below.
-	mu            sync.Mutex
-	subscriptions map[string]*protocol.SubscriptionData // by topic, including the retry topic; values are immutable
-	queues        map[Queue]*groupQueue                 // assigned to this member
-	members       memberList                            // the last complete one
+	mu sync.Mutex
+	// subscriptions holds the subscription of each topic, including the group's retry topic. The values are never
+	// modified.
+	subscriptions map[string]*protocol.SubscriptionData
+	// queues holds the queues that are assigned to this member.
+	queues map[Queue]*groupQueue
+	// members is the most recent complete list of the group's members.
+	members memberList
 }
 
-// NewConsumer returns a consumer that joins the group when [Consumer.Run] or [Consumer.Start] is called. At least one
-// [Subscribe] option is required. The error names every invalid option.
+// NewConsumer returns a consumer that joins the group when [Consumer.Run] or [Consumer.Start] is called. At least
+// one [Subscribe] option is required. If options are invalid, the error names all of them.
 func NewConsumer(group string, options ...ConsumerOption) (*Consumer, error) {
 	cfg := defaultConsumer()
 	cfg.group = group
@@ -97,16 +106,22 @@ func NewConsumer(group string, options ...ConsumerOption) (*Consumer, error) {
 	}
 	cfg.group = cfg.cluster.fullName(group)
 	c := &Consumer{
-		cfg: cfg, handlers: map[string]*subscription{}, rebalanceNow: make(chan struct{}, 1), startedAt: time.Now(),
-		subscriptions: map[string]*protocol.SubscriptionData{}, queues: map[Queue]*groupQueue{},
-		recent: newRecentQueues(cfg.cluster.routeRefresh),
+		cfg:           cfg,
+		handlers:      map[string]*subscription{},
+		rebalanceNow:  make(chan struct{}, 1),
+		startedAt:     time.Now(),
+		subscriptions: map[string]*protocol.SubscriptionData{},
+		queues:        map[Queue]*groupQueue{},
+		recent:        newRecentQueues(cfg.cluster.routeRefresh),
 	}
 	if err := c.subscribe(); err != nil {
 		return nil, invalid(op, err)
 	}
 	s, err := newSession(cfg.cluster, roles{
-		group: cfg.group, consumers: c.heartbeat, handler: brokerRequests{c},
-		changed: func(*route.Route) { c.rebalanceSoon() },
+		group:     cfg.group,
+		consumers: c.heartbeat,
+		handler:   brokerRequests{c},
+		changed:   func(*route.Route) { c.rebalanceSoon() },
 	})
 	if err != nil {
 		return nil, invalid(op, err)
@@ -123,8 +138,8 @@ func NewConsumer(group string, options ...ConsumerOption) (*Consumer, error) {
 	return c, nil
 }
 
-// subscribe creates the subscriptions set by the options, and that of the group's retry topic,
-// where failed messages are delivered again.
+// subscribe creates the subscriptions that the options ask for. Unless the consumer broadcasts, it also subscribes
+// to the group's retry topic, through which failed messages are delivered again.
 func (c *Consumer) subscribe() error {
 	version := time.Now().UnixMilli()
 	for i := range c.cfg.subscriptions {
@@ -135,7 +150,8 @@ func (c *Consumer) subscribe() error {
 		if err != nil {
 			return fmt.Errorf("subscribe to topic %s: %w", own.topic, err)
 		}
-		c.subscriptions[topic], c.handlers[topic] = s, own
+		c.subscriptions[topic] = s
+		c.handlers[topic] = own
 	}
 	if c.cfg.broadcast {
 		return nil
@@ -146,8 +162,8 @@ func (c *Consumer) subscribe() error {
 	return err
 }
 
-// Run consumes until ctx is canceled, and then closes the consumer. It returns an error if the consumer cannot be started, see
-// [Consumer.Start], or not be closed properly, see [Consumer.Close].
+// Run starts the consumer, consumes until ctx is canceled, and then closes the consumer. It returns the errors of
+// [Consumer.Start] and [Consumer.Close]. The cancellation of ctx is not an error.
 func (c *Consumer) Run(ctx context.Context) error {
 	err := c.Start(ctx)
 	if err == nil {
@@ -158,10 +174,12 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return errors.Join(err, c.Close())
 }
 
-// Start joins the group and starts to consume. It blocks until queues have been assigned to this
-// member. If a broker does not respond, or ctx ends meanwhile, the rest is assigned in the background.
-// A topic that does not exist is not an error: it is consumed when it has been created.
-// After an error, for example if no name server responds, Start may be called again.
+// Start joins the group and starts to consume. It blocks until queues have been assigned to this member. If a
+// broker does not respond, or if ctx ends during the assignment, the remaining queues are assigned in the
+// background.
+//
+// A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
+// error, for example if no name server responds, Start may be called again.
 func (c *Consumer) Start(ctx context.Context) error {
 	op := "start consumer of group " + c.cfg.group
 	c.startMu.Lock()
@@ -210,7 +228,8 @@ func (c *Consumer) findQueues(ctx context.Context, op string) error {
 				c.queuesAtStart[q] = true
 			}
 		case code == protocol.TopicNotExist:
-			c.s.cfg.logger.Warn("topic does not exist yet, it is consumed once it has been created", "topic", topic, "group", c.cfg.group)
+			c.s.cfg.logger.Warn("topic does not exist yet, it is consumed once it has been created",
+				"topic", topic, "group", c.cfg.group)
 		default:
 			return c.s.failure(op, "", err)
 		}
@@ -218,8 +237,9 @@ func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	return nil
 }
 
-// checkFilters sends SQL92 expressions to the first broker that can be reached, which returns an error if it cannot compile
-// one. Without this check an invalid expression would only mean that no messages arrive.
+// checkFilters asks a broker to compile each SQL92 filter expression, and returns the error if that fails. It asks
+// the first broker of the topic that can be reached. Without this check, the only sign of an invalid expression
+// would be that no messages arrive.
 func (c *Consumer) checkFilters(ctx context.Context) error {
 	for topic, s := range c.subscriptionsNow() {
 		if protocol.IsTagExpression(s.ExpressionType) {
@@ -229,7 +249,8 @@ func (c *Consumer) checkFilters(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		body := javajson.Append(nil, &protocol.CheckClientBody{ClientID: c.s.id, Group: c.cfg.group, SubscriptionData: s}, javajson.Bare)
+		check := &protocol.CheckClientBody{ClientID: c.s.id, Group: c.cfg.group, SubscriptionData: s}
+		body := javajson.Append(nil, check, javajson.Bare)
 		for _, b := range r.Brokers {
 			_, err := c.s.callWithTimeout(ctx, "check filter of topic "+topic, b.Addr(protocol.MasterID),
 				&remoting.Command{Code: protocol.CheckClientConfig, Body: body})
@@ -250,10 +271,11 @@ func (c *Consumer) subscriptionsNow() map[string]*protocol.SubscriptionData {
 	return maps.Clone(c.subscriptions)
 }
 
-// Close stops the consumer: it waits for running handlers, at most DrainTimeout, stores the group's
-// progress and leaves the group. If a handler does not return in time or the progress cannot be
-// stored, Close returns an error, and messages may be delivered again. The consumer is closed in
-// any case. A handler must not call Close, which waits for it: cancel the context of [Consumer.Run] instead.
+// Close stops the consumer. It waits up to [DrainTimeout] for running handlers, stores the group's progress, and
+// leaves the group. If a handler does not return in time, or if the progress cannot be stored, Close returns an
+// error, and messages may be delivered again. The consumer is closed in any case.
+//
+// A handler must not call Close, because Close waits for the handler. Cancel the context of [Consumer.Run] instead.
 func (c *Consumer) Close() error {
 	c.startMu.Lock()
 	defer c.startMu.Unlock()
@@ -262,10 +284,11 @@ func (c *Consumer) Close() error {
 	}
 	c.closed = true
 	c.mu.Lock()
-	c.cancel() // under the lock, so that no goroutine starts after this
+	c.cancel() // under mu, so that no background goroutine starts afterwards
 	c.mu.Unlock()
 	c.work.Wait()
-	_ = c.commitAll(c.s.ctx, true) // in case this process is killed while it waits for the handlers
+	// Store the progress a first time now, in case the process is killed while it waits for the handlers.
+	_ = c.commitAll(c.s.ctx, true)
 	late := c.pool.drain(c.cfg.drain)
 	// Store the progress before canceling the handlers that still run: a handler that returns nil
 	// because it was canceled has not processed its message.
@@ -273,7 +296,8 @@ func (c *Consumer) Close() error {
 	c.cancelHandlers()
 	c.lockRenewal.Wait()
 	if late > 0 {
-		errs = append(errs, fmt.Errorf("%d handlers still run after %s: their messages will be delivered again", late, c.cfg.drain))
+		errs = append(errs, fmt.Errorf("%d handlers still run after %s: their messages will be delivered again",
+			late, c.cfg.drain))
 	}
 	var unused []Queue
 	for _, q := range c.assignedQueues() {
@@ -283,7 +307,8 @@ func (c *Consumer) Close() error {
 	}
 	if c.locksQueues() {
 		c.locking.Lock()
-		c.unlockQueuesLocked(unused) // the broker unlocks the others after a minute
+		// Queues whose handlers still run stay locked. Their brokers unlock them after a minute.
+		c.unlockQueuesLocked(unused)
 		c.locking.Unlock()
 	}
 	errs = append(errs, c.progress.close())
@@ -299,14 +324,15 @@ func (c *Consumer) Close() error {
 // member keeps its queues.
 func (c *Consumer) Pause() { c.paused.Store(true) }
 
-// Resume continues after Pause.
+// Resume continues to pull messages after [Consumer.Pause].
 func (c *Consumer) Resume() { c.paused.Store(false) }
 
-// Queues returns the queues that are currently assigned to this member, sorted.
+// Queues returns the queues that are currently assigned to this member, in sorted order.
 func (c *Consumer) Queues() []Queue {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.cfg.cluster.shortQueues(slices.SortedFunc(maps.Keys(c.queues), func(a, b Queue) int { return a.wire().Compare(b.wire()) }))
+	compare := func(a, b Queue) int { return a.wire().Compare(b.wire()) }
+	return c.cfg.cluster.shortQueues(slices.SortedFunc(maps.Keys(c.queues), compare))
 }
 
 func (c *Consumer) assignedQueues() []*groupQueue {
@@ -315,12 +341,15 @@ func (c *Consumer) assignedQueues() []*groupQueue {
 	return slices.Collect(maps.Values(c.queues))
 }
 
-// heartbeat returns the consumer's part of a heartbeat.
+// heartbeat returns the group and the subscriptions of the consumer, in the form in which heartbeats report them to
+// brokers.
 func (c *Consumer) heartbeat() []protocol.ConsumerData {
 	subscriptions := c.subscriptionsNow()
 	data := protocol.ConsumerData{
-		GroupName: c.cfg.group, ConsumeType: protocol.ConsumePassively,
-		MessageModel: protocol.Clustering, ConsumeFromWhere: fromWhere(c.cfg.pull.start),
+		GroupName:        c.cfg.group,
+		ConsumeType:      protocol.ConsumePassively,
+		MessageModel:     protocol.Clustering,
+		ConsumeFromWhere: fromWhere(c.cfg.pull.start),
 	}
 	if c.cfg.broadcast {
 		data.MessageModel = protocol.Broadcasting
@@ -341,7 +370,7 @@ func fromWhere(s Start) protocol.ConsumeFromWhere {
 	return protocol.ConsumeFromFirstOffset
 }
 
-// commitLoop stores the progress at the interval set by CommitInterval.
+// commitLoop stores the group's progress periodically, at the interval set by CommitInterval, until Close begins.
 func (c *Consumer) commitLoop() {
 	tick := time.NewTicker(c.cfg.commitInterval)
 	defer tick.Stop()
@@ -359,20 +388,23 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the progress of all queues of this member, see [groupQueue.commit]. After a failure of the connection to a broker it
-// leaves out the other queues there, because each could take as long as CallTimeout.
+// commitAll stores the progress of all queues of this member. For the meaning of last, see [groupQueue.commit].
+// After a network error at a broker, commitAll skips the other queues of that broker, because each of them could
+// take as long as CallTimeout.
 func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)
-	var failed sync.Map // by name of the broker
+	var failed sync.Map // set of the names of brokers that had a network error
 	inParallel(queues, func(i int, q *groupQueue) {
 		if _, skip := failed.Load(q.queue.Broker); skip {
 			return
 		}
-		if errs[i] = q.commit(ctx, last); errs[i] != nil {
+		errs[i] = q.commit(ctx, last)
+		if errs[i] != nil {
 			c.s.refreshSoon(q.queue.Topic) // another broker may be the master now
 		}
-		if err := (*Error)(nil); errors.As(errs[i], &err) && err.isNetwork() {
+		var err *Error
+		if errors.As(errs[i], &err) && err.isNetwork() {
 			failed.Store(q.queue.Broker, true)
 		}
 	})

@@ -10,12 +10,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
-// Credentials identify the client to brokers with access control. SecurityToken is only needed for
-// temporary keys.
-type Credentials struct{ AccessKey, SecretKey, SecurityToken string }
+// Credentials identifies the client to servers that have access control enabled. See [SignWith].
+type Credentials struct {
+	AccessKey     string // the name of the user
+	SecretKey     string // the user's secret, with which requests are signed
+	SecurityToken string // needed only for temporary keys
+}
 
-// SignWith signs all requests with c. The secret key is not sent. Default: no signature (RocketMQ:
-// AclClientRPCHook).
+// SignWith makes the client sign all requests with c. The secret key itself is never sent. By default, requests are
+// not signed (RocketMQ: AclClientRPCHook).
 func SignWith(c Credentials) Option {
 	return clusterOption(func(cluster *clusterConfig) { cluster.credentials = c })
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ErrDuplicate is wrapped by the error of [Producer.SendInTransaction] and [Producer.Request] if the deduplication window of the topic has
-// another message with the same keys. Nothing was stored. Other sends return no error then, see [SendResult.Duplicate].
+// ErrDuplicate is wrapped by the error of [Producer.SendInTransaction] and [Producer.Request] if the topic's
+// deduplication window already contains a message with the same keys. The new message was not stored. The other
+// send methods return no error in this case, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
 // refuseDuplicate returns an error if res describes the message of another send, and not an earlier attempt to send o.

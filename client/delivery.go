@@ -11,30 +11,32 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Delivery is the time at which consumers receive a message. The zero value means immediately.
+// Delivery specifies when consumers receive a message. Create a value with [After], [At] or [Level]. The zero value
+// means immediate delivery.
 type Delivery struct {
 	level int
 	after time.Duration
 	at    time.Time
 }
 
-// After delivers the message when d has passed since the broker received it. A time of zero or less
-// delivers immediately.
+// After returns a Delivery that delays the message by d, counted from when the broker receives it. If d is zero or
+// negative, the message is delivered immediately.
 //
-// At most three days are allowed, unless the broker's timerMaxDelaySec is set. It requires Goddard or
-// RocketMQ 5. See [Producer.Recall].
+// The delay may be at most three days, unless the broker's setting timerMaxDelaySec changes the limit. After
+// requires Goddard or RocketMQ 5. To cancel the message before it is delivered, see [Producer.Recall].
 func After(d time.Duration) Delivery { return Delivery{after: max(d, 0)} }
 
-// At delivers the message at t, with the same limit as [After]. A time in the past delivers
-// immediately.
+// At returns a Delivery that delays the message until t. The same limit as for [After] applies. If t is in the
+// past, the message is delivered immediately.
 func At(t time.Time) Delivery { return Delivery{at: t} }
 
-// Level delivers the message after the broker's delay level n. Levels 1 to 18 stand for 1s, 5s, 10s,
-// 30s, 1m, 2m, 3m, 4m, 5m, 6m, 7m, 8m, 9m, 10m, 20m, 30m, 1h and 2h, unless the broker's
-// messageDelayLevel is set. All versions of RocketMQ support it. Level 0 delivers immediately.
+// Level returns a Delivery that delays the message by the broker's delay level n. By default, levels 1 to 18 stand
+// for 1s, 5s, 10s, 30s, 1m, 2m, 3m, 4m, 5m, 6m, 7m, 8m, 9m, 10m, 20m, 30m, 1h and 2h. The broker's setting
+// messageDelayLevel changes these times. Level 0 means immediate delivery. All versions of RocketMQ support delay
+// levels.
 func Level(n int) Delivery { return Delivery{level: n} }
 
-// Immediate reports whether the message is delivered immediately.
+// Immediate reports whether d has no delay, delay level or delivery time.
 func (d Delivery) Immediate() bool { return d.level == 0 && d.after == 0 && d.at.IsZero() }
 
 // String returns a description such as "after 10s".

@@ -24,10 +24,10 @@ type SendStatus int
 //
 // Deprecated: use [ErrNotDurable], or [CodeFlushDiskTimeout], [CodeFlushSlaveTimeout] and [CodeSlaveNotAvailable].
 const (
-	Stored            SendStatus = iota // as safely as the broker is configured to store it
-	FlushDiskTimeout                    // not flushed to disk in time
-	FlushSlaveTimeout                   // not replicated in time
-	SlaveNotAvailable                   // there is no slave
+	Stored            SendStatus = iota // stored as durably as the broker's settings require
+	FlushDiskTimeout                    // stored, but not flushed to disk in time
+	FlushSlaveTimeout                   // stored, but not replicated in time
+	SlaveNotAvailable                   // stored, but no slave was available
 )
 
 // String returns RocketMQ's name of the status.
@@ -61,9 +61,10 @@ func statusOf(code int32) SendStatus {
 // Deprecated: use [Code.Error].
 func (c Code) String() string { return c.Error() }
 
-// AsyncSendRetries sets the number of retries of SendAsync, instead of [SendRetries]. It does not apply to batches of [Linger].
+// AsyncSendRetries sets the number of retries for SendAsync, and overrides [SendRetries] for it. It does not apply
+// to the batches that [Linger] creates.
 //
-// Deprecated: [SendRetries] applies to all sends.
+// Deprecated: use [SendRetries], which applies to all sends.
 func AsyncSendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.asyncRetries = &n })
 }
@@ -84,7 +85,7 @@ func (c *producerConfig) retriesOf(o *outgoing) int {
 	return c.retries
 }
 
-// RetryNotStored is RetryNotDurable.
+// RetryNotStored is the former name of RetryNotDurable.
 //
 // Deprecated: use [RetryNotDurable].
 func RetryNotStored() ProducerOption { return RetryNotDurable() }
@@ -100,13 +101,14 @@ func AvoidSlowBrokers() ProducerOption {
 //
 // Deprecated: use [RetryAfter] or [DeadLetter].
 type RetryError struct {
-	// DelayLevel is a delay level of the broker, see [Level]. With 0 the broker chooses it by the number of attempts. Below 0, the
-	// message becomes a dead letter immediately.
+	// DelayLevel is a delay level of the broker, see [Level]. If it is 0, the broker chooses the level from the
+	// number of attempts. If it is negative, the message becomes a dead letter immediately.
 	DelayLevel int
-	Err        error
+	// Err is the reason why the handler failed. It may be nil.
+	Err error
 }
 
-// Error returns the text of the cause.
+// Error returns the text of e.Err, or a description of the delay level if e.Err is nil.
 func (e *RetryError) Error() string {
 	if e.Err == nil {
 		return fmt.Sprintf("again at delay level %d", e.DelayLevel)
@@ -114,10 +116,11 @@ func (e *RetryError) Error() string {
 	return e.Err.Error()
 }
 
-// Unwrap returns the cause.
+// Unwrap returns the cause of the error, e.Err.
 func (e *RetryError) Unwrap() error { return e.Err }
 
-// As lets consumers treat e like the errors of RetryAfter and DeadLetter.
+// As implements errors.As, so that a consumer treats e like an error of [RetryAfter] or [DeadLetter]. Applications
+// do not need to call it.
 func (e *RetryError) As(target any) bool {
 	retry, ok := target.(**retryError)
 	switch {

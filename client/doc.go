@@ -4,16 +4,16 @@
 // Package client is the Go SDK: it sends and consumes messages through Goddard or any other server
 // that speaks RocketMQ's remoting protocol.
 //
-// A topic is a stream of messages. It is divided into queues, which are spread over brokers. A
-// message is identified by its queue and its offset, which is its number in the queue. Name servers
-// store which brokers have a topic.
+// A topic is a stream of messages. A topic is divided into queues, which are spread over brokers. A message is
+// identified by its queue and by its offset, which is its position in that queue. Name servers store the route of
+// each topic: the list of its queues and of the brokers that have them.
 //
 //   - A [Producer] sends messages, also in transactions (RocketMQ: DefaultMQProducer,
 //     TransactionMQProducer).
 //   - A [Consumer] is a member of a consumer group. The members share the queues of their topics,
-//     and brokers store the group's progress. A message whose handler fails is delivered again
-//     later. [Orderly] consumers keep the order of messages, and [Broadcast] consumers receive all
-//     of them (RocketMQ: DefaultMQPushConsumer).
+//     and brokers store the group's progress (its consumer offsets). If the handler fails, the
+//     message is delivered again later. An [Orderly] consumer handles the messages of each queue in
+//     order. With [Broadcast], every member receives every message (RocketMQ: DefaultMQPushConsumer).
 //   - A [SimpleConsumer] is a member of a group too, but owns no queues. The application asks for
 //     messages and acknowledges each of them (RocketMQ: SimpleConsumer).
 //   - A [Reader] reads the queues of one topic from any position, without joining a group. It suits
@@ -29,6 +29,6 @@
 //
 // Package clienttest starts a cluster inside the tests of an application.
 //
-// Every client has its own connections and goroutines. Close releases them. Errors contain an
-// *[Error].
+// Every client has its own connections and goroutines, which its Close method releases. The errors of this package
+// contain an *[Error], which errors.As can extract.
 package client

@@ -22,47 +22,75 @@ var ErrNotWritable = errors.New("the topic exists, but no queue can be written: 
 // before or during the call.
 var ErrClosed = errors.New("client closed")
 
-// ErrNotDurable is wrapped by the error of a message that is stored and will be delivered, but may be
-// lost if its broker fails within the next moments: it was not flushed to disk or not replicated in
-// time. The code is CodeFlushDiskTimeout, CodeFlushSlaveTimeout or CodeSlaveNotAvailable. The result
-// is returned together with the error, see also [Error.Result].
+// ErrNotDurable is wrapped by the error of a send whose message was stored, but was not flushed to disk or not
+// replicated in time. The message will be delivered, unless its broker fails within the next moments. The code of
+// the error is [CodeFlushDiskTimeout], [CodeFlushSlaveTimeout] or [CodeSlaveNotAvailable]. The send returns a valid
+// result together with this error. The result is also in [Error.Result].
 var ErrNotDurable = errors.New("the message is stored and will be delivered, but it is lost if the broker fails now")
 
-// Code is the reason of a failure: the response code of a broker or name server, or one of the
-// client's own codes (CodeClient, CodeConnect, ...). It can be used with errors.Is:
+// Code identifies the reason for a failure. It is either the response code of a broker or name server, or one of
+// the client's own codes, such as [CodeConnect]. A Code can be the target of errors.Is:
 //
 //	if errors.Is(err, client.CodeTimeout) { ... }
 type Code int32
 
 // Codes set by the client itself (RocketMQ: ClientErrorCode).
 const (
-	CodeClient       Code = -1    // refused by the client: invalid message or option, closed client, canceled context
-	CodeConnect      Code = 10001 // the connection could not be opened, or it broke
-	CodeTimeout      Code = 10002 // no response in time
-	CodeNoBroker     Code = 10003 // the broker is unknown or has no master
-	CodeNoNameServer Code = 10004 // no name server responds
-	CodeNoRoute      Code = 10005 // the topic does not exist or has no usable queue
-	CodeNoReply      Code = 10006 // no reply to a request in time
+	// CodeClient means that the client itself refused or ended the call: a message or an option is invalid, the
+	// client is closed, or the context was canceled.
+	CodeClient Code = -1
+	// CodeConnect means that the connection could not be opened, or that it broke.
+	CodeConnect Code = 10001
+	// CodeTimeout means that no response arrived in time.
+	CodeTimeout Code = 10002
+	// CodeNoBroker means that the broker is unknown or has no master.
+	CodeNoBroker Code = 10003
+	// CodeNoNameServer means that no name server responds.
+	CodeNoNameServer Code = 10004
+	// CodeNoRoute means that the topic does not exist or has no usable queue.
+	CodeNoRoute Code = 10005
+	// CodeNoReply means that no consumer replied in time to a request-reply call.
+	CodeNoReply Code = 10006
 )
 
-// Response codes of brokers that applications often handle (RocketMQ: ResponseCode). Other codes
-// occur, too.
+// Response codes of brokers that applications often handle (RocketMQ: ResponseCode). Brokers can also return codes
+// that are not listed here.
 const (
-	CodeSystemError       = Code(protocol.SystemError)
-	CodeSystemBusy        = Code(protocol.SystemBusy)
-	CodeFlushDiskTimeout  = Code(protocol.FlushDiskTimeout)  // see ErrNotDurable
-	CodeSlaveNotAvailable = Code(protocol.SlaveNotAvailable) // see ErrNotDurable
-	CodeFlushSlaveTimeout = Code(protocol.FlushSlaveTimeout) // see ErrNotDurable
-	CodeMessageIllegal    = Code(protocol.MessageIllegal)
-	CodeNotAvailable      = Code(protocol.ServiceNotAvailable)
-	CodeNoPermission      = Code(protocol.NoPermission)
-	CodeTopicNotExist     = Code(protocol.TopicNotExist)
-	CodeNotFound          = Code(protocol.QueryNotFound)
-	CodeBadSubscription   = Code(protocol.SubscriptionParseFailed)
-	CodeGroupNotExist     = Code(protocol.SubscriptionGroupNotExist)
-	CodeInvalidParameter  = Code(protocol.InvalidParameter)
-	CodeIllegalOperation  = Code(protocol.IllegalOperation)
-	CodeGoAway            = Code(protocol.GoAway) // the broker is shutting down
+	// CodeSystemError is the broker's general code for a failure. [Error.Remark] has the reason.
+	CodeSystemError = Code(protocol.SystemError)
+	// CodeSystemBusy means that the broker is overloaded. The request may succeed later.
+	CodeSystemBusy = Code(protocol.SystemBusy)
+	// CodeFlushDiskTimeout means that the message is stored, but was not flushed to disk in time. See
+	// [ErrNotDurable].
+	CodeFlushDiskTimeout = Code(protocol.FlushDiskTimeout)
+	// CodeSlaveNotAvailable means that the message is stored, but no slave was available to replicate it. See
+	// [ErrNotDurable].
+	CodeSlaveNotAvailable = Code(protocol.SlaveNotAvailable)
+	// CodeFlushSlaveTimeout means that the message is stored, but was not replicated in time. See [ErrNotDurable].
+	CodeFlushSlaveTimeout = Code(protocol.FlushSlaveTimeout)
+	// CodeMessageIllegal means that the message is invalid, for example because it is too large.
+	CodeMessageIllegal = Code(protocol.MessageIllegal)
+	// CodeNotAvailable means that the broker cannot serve the request now, for example because its disk is full or
+	// it is not the master.
+	CodeNotAvailable = Code(protocol.ServiceNotAvailable)
+	// CodeNoPermission means that access control, or the permission of the broker, topic or group, forbids the
+	// request.
+	CodeNoPermission = Code(protocol.NoPermission)
+	// CodeTopicNotExist means that the server does not have the topic.
+	CodeTopicNotExist = Code(protocol.TopicNotExist)
+	// CodeNotFound means that a query found nothing, for example no message with the given id.
+	CodeNotFound = Code(protocol.QueryNotFound)
+	// CodeBadSubscription means that the broker cannot parse the filter expression.
+	CodeBadSubscription = Code(protocol.SubscriptionParseFailed)
+	// CodeGroupNotExist means that the broker does not have the consumer group.
+	CodeGroupNotExist = Code(protocol.SubscriptionGroupNotExist)
+	// CodeInvalidParameter means that a value in the request is invalid.
+	CodeInvalidParameter = Code(protocol.InvalidParameter)
+	// CodeIllegalOperation means that the broker does not allow the operation, for example the recall of a message
+	// that is already due.
+	CodeIllegalOperation = Code(protocol.IllegalOperation)
+	// CodeGoAway means that the broker is shutting down.
+	CodeGoAway = Code(protocol.GoAway)
 )
 
 var clientCodeNames = map[Code]string{
@@ -71,8 +99,8 @@ var clientCodeNames = map[Code]string{
 	CodeNoNameServer: "no name server", CodeNoRoute: "no route", CodeNoReply: "no reply in time",
 }
 
-// Error returns a description of a client code, or RocketMQ's name of a response code with its
-// number.
+// Error returns a description of the code. For a response code of a server, that is RocketMQ's name of the code,
+// followed by its number.
 func (c Code) Error() string {
 	if name, ok := clientCodeNames[c]; ok {
 		return name
@@ -80,13 +108,13 @@ func (c Code) Error() string {
 	return fmt.Sprintf("%s (%d)", protocol.ResponseName(int32(c)), int32(c))
 }
 
-// Error describes a failure. All errors returned by this package contain one, except io.EOF.
+// Error describes a failure. Every error that this package returns contains an *Error, except io.EOF.
 type Error struct {
-	Code   Code
+	Code   Code   // the reason for the failure
 	Op     string // the failed operation and its object, such as "send to topic orders"
-	Addr   string // the server involved, "" if none
+	Addr   string // the address of the server, or "" if no server was involved
 	Remark string // the error message of the server
-	Err    error  // the cause, nil if the server responded with an error
+	Err    error  // the cause, or nil if the server responded with an error
 	// MaybeStored reports whether the message may be stored although sending it failed, because a
 	// broker did not respond. If it is sent again, consumers may receive it twice.
 	MaybeStored bool
@@ -97,7 +125,8 @@ type Error struct {
 	explained bool // Err describes the code
 }
 
-// Error returns operation, server, code and cause in one line, and whether the message may be stored.
+// Error returns one line with the operation, the server, the code and the cause. The line also says if the message
+// may have been stored.
 func (e *Error) Error() string {
 	if e.MaybeStored && e.Result == nil {
 		return e.describe() + " (the message may be stored)"
@@ -127,17 +156,17 @@ func (e *Error) describe() string {
 	return text + ": " + cause
 }
 
-// Unwrap returns the cause.
+// Unwrap returns the cause of the error, e.Err.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is reports whether target is the code of e.
+// Is reports whether target is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target) // the commands ask for a protocol.Cause
 }
 
-// CodeOf returns the code of the *[Error] in err's chain, 0 if err is nil, and CodeClient if there
-// is no *Error.
+// CodeOf returns the code of the *[Error] in err's chain. It returns 0 if err is nil, and [CodeClient] if the chain
+// has no *Error.
 func CodeOf(err error) Code {
 	if err == nil {
 		return 0

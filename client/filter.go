@@ -12,20 +12,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Filter selects messages of a topic by tag or property. The zero Filter selects all.
+// Filter selects messages of a topic by tag or by property. Create a Filter with [Tags] or [SQL]. The zero Filter
+// selects all messages.
 type Filter struct {
 	kind, text string
 }
 
-// Tags returns a filter for messages with one of the given tags, such as "TagA || TagB". "*" and ""
-// select all messages. Tags that contain "|" cannot be listed.
+// Tags returns a filter that selects the messages with one of the listed tags. The expression has the form "TagA ||
+// TagB". The expressions "*" and "" select all messages. A tag that contains "|" cannot be listed.
 func Tags(expression string) Filter {
 	return Filter{kind: protocol.ExpressionTag, text: strings.TrimSpace(expression)}
 }
 
-// SQL returns a filter for messages whose properties match an SQL92 condition, such as "price > 3
-// AND region IS NOT NULL". Brokers must have enablePropertyFilter=true. Invalid conditions are
-// refused, and so are conditions that no message can match.
+// SQL returns a filter that selects the messages whose properties match an SQL92 condition, such as "price > 3 AND
+// region IS NOT NULL". The brokers need the setting enablePropertyFilter=true. Creating a client fails if the
+// condition is invalid, or if no message can ever match it.
 func SQL(condition string) Filter {
 	return Filter{kind: protocol.ExpressionSQL92, text: condition}
 }

@@ -15,65 +15,88 @@ import (
 // groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the
 // worker pool and tracks which of them are done (RocketMQ: ProcessQueue).
 //
-// The progress is the offset of the first message that is not done. Handlers finish in any order,
-// so one slow message holds the progress back, and after a crash the messages behind it are
-// delivered again.
+// The progress is the offset of the first message that is not done. Handlers finish in any order, so one slow
+// message holds the progress back. After a crash, the messages that follow the slow message are delivered again.
 //
-// A queue ends in two steps, because the handlers of an orderly consumer keep its lock until they return:
+// The consumer gives up a queue in two steps, because an orderly consumer must keep the queue locked at the broker
+// until the running handler has returned:
 //
-//  1. drop: no further message is pulled or handled.
-//  2. release, when no handler of an orderly consumer runs: the progress is stored, the lock is released, and the consumer
-//     forgets the queue.
+//  1. Drop: no further message is pulled or handled.
+//  2. Release: the progress is stored, the queue is unlocked at the broker, and the consumer forgets the queue.
+//     An orderly consumer takes this step only when no handler of the queue is running.
 type groupQueue struct {
 	c            *Consumer
 	queue        Queue
 	subscription *protocol.SubscriptionData
 	start        int64
-	found        bool            // the group had progress before
+	found        bool            // whether the group already had stored progress in this queue
 	room         chan struct{}   // signals that pulling can continue
-	tasks        *taskQueue      // messages waiting in the pool
-	ctx          context.Context // of pulls
+	tasks        *taskQueue      // the messages that wait for a worker of the pool
+	ctx          context.Context // the context of the pull requests
 	stop         context.CancelFunc
 
-	handlerCtx     context.Context // canceled when the lock is lost
+	// handlerCtx is the parent of the contexts of this queue's handlers. In an orderly consumer, it is canceled
+	// when the queue's lock at the broker is lost.
+	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
 
-	// committing is held while the progress is stored, so that it never moves backwards. It guards the fields below.
+	// committing is held while the progress is stored, so that the stored progress never moves backwards. It guards
+	// waiting and stored.
 	committing sleep.Mutex
-	waiting    bool  // the last progress of the previous owner is not known yet
-	stored     int64 // stored progress, -1: unknown
+	waiting    bool  // true until the final progress of the queue's previous owner has been loaded
+	stored     int64 // the progress that was last stored, or -1 if that is unknown
 
 	// mu guards the fields below.
-	mu       sync.Mutex
-	pending  []*task // pulled messages by offset, starting with the first that is not done
-	bytes    int     // total body size of pending
-	next     int64   // offset after the last pulled message
-	running  int     // calls of handlers
-	blocked  bool    // pulling has paused because too many messages wait
+	mu sync.Mutex
+	// pending holds the pulled messages in offset order, starting with the first message that is not done.
+	pending  []*task
+	bytes    int   // total body size of the pending messages
+	next     int64 // offset after the last pulled message
+	running  int   // number of handler calls in progress
+	blocked  bool  // whether pulling has paused because too many messages wait
 	dropped  bool
 	released bool
-	final    bool // the progress no longer changes: another member may have the queue
-	lost     bool // the lock is lost: the progress must not be stored
+	// final is true once the progress must no longer change, because another member may own the queue.
+	final bool
+	// lost is true if the queue's lock at the broker is lost. The progress must not be stored then.
+	lost     bool
 	lockedAt time.Time
 
-	pulledAt, finishedAt time.Time // for GET_CONSUMER_RUNNING_INFO
+	// pulledAt and finishedAt are the times of the last pull and of the last finished message. They are reported in
+	// the response to GET_CONSUMER_RUNNING_INFO.
+	pulledAt, finishedAt time.Time
 }
 
-// task is a message for a handler.
+// task is a pulled message that a handler has to process.
 type task struct {
-	q      *groupQueue
-	m      *Received     // nil when done; the task stays in pending until all before it are done
-	s      *subscription // nil if this member does not consume the topic of a retried message
+	q *groupQueue
+	// m is the message. It is set to nil when the task is done, because the task stays in groupQueue.pending until
+	// all earlier tasks are done too.
+	m *Received
+	// s is the subscription that has the handler. It is nil for a retried message of a topic to which this member
+	// does not subscribe.
+	s      *subscription
 	offset int64
-	bytes  int // size of the body, compressed if it was stored compressed
-	done   bool
-	alone  bool  // not in a batch with others, because a batch with it failed
-	result error // of the handler
+	// bytes is the size of the body as it was pulled, before any decompression.
+	bytes int
+	done  bool
+	// alone is true if the message must be handled on its own, because a batch that contained it has failed.
+	alone  bool
+	result error // the error that the handler returned for the message
 }
 
-// newGroupQueue returns a queue that starts at the stored progress start.
+// newGroupQueue returns a groupQueue that begins to consume q at the offset start, which is the group's stored
+// progress.
 func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData, start int64) *groupQueue {
-	g := &groupQueue{c: c, queue: q, subscription: subscription, start: start, next: start, stored: start, room: make(chan struct{}, 1)}
+	g := &groupQueue{
+		c:            c,
+		queue:        q,
+		subscription: subscription,
+		start:        start,
+		next:         start,
+		stored:       start,
+		room:         make(chan struct{}, 1),
+	}
 	g.tasks = c.pool.newTaskQueue(q.Topic)
 	g.tasks.serial = c.cfg.orderly
 	g.ctx, g.stop = context.WithCancel(c.ctx)
@@ -84,10 +107,12 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 	return g
 }
 
-// drop stops pulling and discards the messages that wait for a handler. It returns true if the caller must release the queue.
+// drop stops pulling and discards the messages that wait for a handler. It returns true if the caller must release
+// the queue with Consumer.release.
 //
-// The result of a running handler still counts if the consumer has locked the queue. Otherwise another member may already
-// have the queue, and store its progress.
+// In an orderly consumer, a handler that is still running can advance the progress, because the queue is still
+// locked. In other consumers it cannot, because another member may already own the queue and store its own
+// progress.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
@@ -100,7 +125,8 @@ func (q *groupQueue) drop() bool {
 	return q.releasableLocked()
 }
 
-// abandon drops the queue because its lock is lost. It returns true if the caller must release it.
+// abandon drops the queue and cancels its handlers, after the queue's lock at the broker was lost. It returns true
+// if the caller must release the queue.
 func (q *groupQueue) abandon() bool {
 	q.mu.Lock()
 	q.lost = true
@@ -110,26 +136,30 @@ func (q *groupQueue) abandon() bool {
 	return q.drop()
 }
 
-// dropAt drops the queue and makes offset its final progress. It returns true if the caller must release it.
+// dropAt drops the queue and makes offset its final progress. It returns true if the caller must release the queue.
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	q.stored = -1 // pulls store progress, too, even the one that is answered with a reset
+	// The stored progress is unknown, because pull requests store progress too. That includes the pull that the
+	// broker has answered with an offset reset.
+	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
-	q.pending, q.next = nil, offset
+	q.pending = nil
+	q.next = offset
 	q.mu.Unlock()
 	q.committing.Unlock()
 	return q.drop()
 }
 
-// finalizeLocked keeps the progress as it is: handlers that return later do not change it.
+// finalizeLocked freezes the progress: handlers that return later do not change it.
 func (q *groupQueue) finalizeLocked() {
 	q.final = true
 	q.addBytesLocked(-q.bytes)
 }
 
-// finalize cancels the handlers and keeps the progress as it is. It reports whether the queue is still locked.
+// finalize cancels the handlers and freezes the progress. It returns false if the queue's lock at the broker was
+// lost.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -138,17 +168,17 @@ func (q *groupQueue) finalize() (locked bool) {
 	return !q.lost
 }
 
-// releasableLocked reports whether the caller must release the queue. It returns true once.
+// releasableLocked reports whether the caller must release the queue now. It returns true at most once for a queue.
 func (q *groupQueue) releasableLocked() bool {
-	if !q.dropped || q.released || q.c.cfg.orderly && q.running > 0 {
+	if !q.dropped || q.released || (q.c.cfg.orderly && q.running > 0) {
 		return false
 	}
 	q.released = true
 	return true
 }
 
-// begin registers the call of a handler. It returns false if the queue has been dropped, or is about to be because another member may
-// have it.
+// begin records that a handler is about to be called. It returns false, and the handler must not be called, if the
+// queue has been dropped or another member may own it.
 func (q *groupQueue) begin() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -159,7 +189,7 @@ func (q *groupQueue) begin() bool {
 	return true
 }
 
-// end unregisters the call of a handler. It returns true if the caller must release the queue.
+// end records that a handler has returned. It returns true if the caller must release the queue.
 func (q *groupQueue) end() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -185,7 +215,8 @@ func (q *groupQueue) lockRenewed(at time.Time) {
 	q.lockedAt = at
 }
 
-// lockExpired reports whether the broker may give the queue to another member soon.
+// lockExpired reports whether the queue's lock has not been renewed for so long that the broker may soon give the
+// queue to another member.
 func (q *groupQueue) lockExpired() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -204,13 +235,15 @@ func (q *groupQueue) pullLoop() {
 			q.waitForRoom()
 			continue
 		}
-		req.commit, req.large = -1, min(req.large, q.pullRoom())
+		req.commit = -1
+		req.large = min(req.large, q.pullRoom())
 		if p := q.progress(); p > 0 && !q.c.cfg.broadcast {
 			req.commit = p
 		}
 		began := time.Now()
 		a, err := q.c.s.pull(q.ctx, &q.c.cfg.pull, req)
-		if s := q.c.handlers[q.queue.Topic]; err == nil && s != nil { // retry topics have no subscription of their own
+		// Update the statistics of the subscription. s is nil for the retry topic, which has no handler of its own.
+		if s := q.c.handlers[q.queue.Topic]; err == nil && s != nil {
 			now := time.Now()
 			s.rates.addPull(now, len(a.messages), now.Sub(began))
 		}
@@ -225,7 +258,8 @@ func (q *groupQueue) pullLoop() {
 			q.reset(a.next)
 			return
 		default:
-			req.offset, req.brokerID = a.next, a.suggested
+			req.offset = a.next
+			req.brokerID = a.suggested
 			q.add(a)
 			if q.c.cfg.pullInterval > 0 {
 				sleep.For(q.ctx, q.c.cfg.pullInterval)
@@ -234,8 +268,9 @@ func (q *groupQueue) pullLoop() {
 	}
 }
 
-// waitForPreviousOwner waits for the last progress of the member that has just given up the queue, so that fewer messages are
-// delivered twice. It returns false if the queue is dropped.
+// waitForPreviousOwner gives the previous owner of the queue time to store its final progress, and then loads that
+// progress. This reduces the number of messages that are delivered twice. It returns false if the queue is dropped
+// in the meantime.
 func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	waiting := q.waiting
@@ -250,7 +285,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		return false // still waiting, so that release does not store the old progress
+		// q.waiting stays true, so that the release of the queue does not store the outdated progress.
+		return false
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -261,8 +297,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves the start of a queue to its oldest message, if the broker has already deleted the first one. It returns false if
-// the group has progress.
+// skipTo moves the progress from offset 0 to oldest, the offset of the oldest message that the broker still has. It
+// returns false and changes nothing if the group already has progress in the queue.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -273,13 +309,16 @@ func (q *groupQueue) skipTo(oldest int64) bool {
 	return true
 }
 
-// pullFailed pauses after a failed pull. The pause ends early when the route names another master than the broker that has failed: a planned
-// change of the master takes only milliseconds.
+// pullFailed logs a failed pull and pauses before the next pull. The pause ends early if the route shows that
+// another broker has become the master, because a planned change of the master takes only milliseconds.
 func (q *groupQueue) pullFailed(err *Error) {
 	switch int32(err.Code) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
-		q.c.s.requestHeartbeat()         // the broker has restarted and lost the subscription
-		q.c.s.refreshSoon(q.queue.Topic) // heartbeats go to the addresses in the newest route, which may be that of another topic
+		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
+		q.c.s.requestHeartbeat()
+		// Heartbeats go to the broker addresses in the most recently fetched route, which may belong to another
+		// topic. So refresh the route of this topic too.
+		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
 		sleep.For(q.ctx, pullFlowControlDelay)
@@ -296,8 +335,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	}
 }
 
-// waitForRoom waits until a handler has finished and the queue is no longer full, or for pullFullDelay: the consumer may have
-// been resumed, or have fewer messages in its other queues.
+// waitForRoom waits until a handler has finished and the queue is no longer full. It waits at most pullFullDelay,
+// because two other reasons to continue are not signaled: the consumer was resumed, or its other queues hold fewer
+// messages now.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -308,7 +348,8 @@ func (q *groupQueue) waitForRoom() {
 	}
 }
 
-// full reports whether pulling has to pause because too many messages wait. If so, finish reports the end of this state to room.
+// full reports whether pulling has to pause because too many messages wait. If it returns true, finish sends a
+// signal on q.room as soon as the queue is no longer full.
 func (q *groupQueue) full() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -318,9 +359,14 @@ func (q *groupQueue) full() bool {
 
 func (q *groupQueue) fullLocked() bool {
 	cfg := &q.c.cfg
-	return len(q.pending) > 0 && (len(q.pending) > cfg.cachedCount || q.bytes > cfg.cachedBytes ||
+	if len(q.pending) == 0 {
+		return false
+	}
+	span := q.next - q.pending[0].offset
+	return len(q.pending) > cfg.cachedCount ||
+		q.bytes > cfg.cachedBytes ||
 		q.c.cachedBytes.Load() > int64(cfg.cachedTotal) ||
-		!cfg.orderly && q.next-q.pending[0].offset > int64(cfg.maxSpan))
+		(!cfg.orderly && span > int64(cfg.maxSpan))
 }
 
 func (q *groupQueue) addBytesLocked(n int) {
@@ -330,7 +376,8 @@ func (q *groupQueue) addBytesLocked(n int) {
 
 // add passes pulled messages to the worker pool.
 func (q *groupQueue) add(a *pullResult) {
-	tasks, block := make([]*task, len(a.messages)), make([]task, len(a.messages))
+	tasks := make([]*task, len(a.messages))
+	block := make([]task, len(a.messages)) // one allocation for all tasks
 	q.mu.Lock()
 	if q.final {
 		q.mu.Unlock()
@@ -353,14 +400,15 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks a task as done. It does nothing if another member may have the queue now.
+// finish marks a task as done and advances the progress. It does nothing if another member may own the queue now.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.final {
 		return
 	}
-	t.done, t.m = true, nil
+	t.done = true
+	t.m = nil
 	q.finishedAt = time.Now()
 	n := 0
 	for n < len(q.pending) && q.pending[n].done {
@@ -388,8 +436,9 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress if it has changed. Progress that was stored by an earlier consumer is stored again if last is set,
-// because the broker may have lost it in a crash.
+// commit stores the progress if it has changed. last is true when the consumer is giving up the queue. In that
+// case, commit also stores unchanged progress that came from an earlier consumer, because the broker may have lost
+// that progress in a crash.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -397,7 +446,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	if lost || q.waiting || p == q.stored && !(last && q.found) {
+	storeAgain := last && q.found
+	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil
 	}
 	if err := q.c.progress.store(ctx, q.queue, p); err != nil {
@@ -407,8 +457,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	return nil
 }
 
-// reset stores offset as the group's progress and drops the queue. The next rebalance adds it
-// again. It is called if the broker does not have the offset to pull from, or requests a reset.
+// reset stores offset as the group's progress and drops the queue. The next rebalance adds the queue again. reset
+// is called if the offset of a pull is outside the queue, or if the broker requests an offset reset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

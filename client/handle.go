@@ -16,7 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// run processes messages of one queue and one topic on a worker of the pool.
+// run calls the handler for the tasks and processes the results. It runs on a worker of the pool. All tasks belong
+// to the same queue and the same topic.
 func (c *Consumer) run(tasks []*task) {
 	q := tasks[0].q
 	if c.locksQueues() && q.lockExpired() {
@@ -26,9 +27,12 @@ func (c *Consumer) run(tasks []*task) {
 		return
 	}
 	exact := len(tasks) == 1
-	defer func() { // deferred because the handler may call runtime.Goexit, as testing.T.FailNow does
+	// The results are processed in a deferred function, because the handler may call runtime.Goexit, as
+	// testing.T.FailNow does.
+	defer func() {
 		switch {
-		case q.isFinal(): // the member that has the queue now receives the messages, too
+		case q.isFinal():
+			// Ignore the results. The new owner of the queue receives these messages too.
 		case c.cfg.orderly:
 			c.finishInOrder(q, tasks, exact)
 		default:
@@ -42,17 +46,20 @@ func (c *Consumer) run(tasks []*task) {
 	exact = c.handleTasks(q, tasks)
 }
 
-// handleTasks calls the handler and stores its results in the tasks. exact is false if the handler returned one error for
-// several messages. A message that cannot be decompressed becomes a dead letter, because a retry would not help.
+// handleTasks calls the handler and stores its result for each message in the message's task. exact is false if the
+// handler returned one error for several messages, so that it is unknown which message has failed. A message that
+// cannot be decompressed becomes a dead letter, because a retry would not help.
 func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (exact bool) {
 	batch := make([]*Received, 0, len(tasks))
 	for _, t := range tasks {
 		var m *Received
-		if m, t.result = t.m.unpacked(c.cfg.pull.maxBody); t.result == nil {
+		m, t.result = t.m.unpacked(c.cfg.pull.maxBody)
+		if t.result == nil {
 			batch = append(batch, m)
 			continue
 		}
-		c.s.cfg.logger.Error("message cannot be decompressed, it becomes a dead letter", "group", c.cfg.group, "err", t.result)
+		c.s.cfg.logger.Error("message cannot be decompressed, it becomes a dead letter",
+			"group", c.cfg.group, "err", t.result)
 		t.result = DeadLetter(t.result)
 	}
 	if len(batch) == 0 {
@@ -100,45 +107,57 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errPanic, p)
-			c.s.cfg.panicLogger().Error("handler panicked, message will be retried", "topic", first.Topic, "queue", first.Queue.ID,
-				"offset", first.Offset, "group", c.cfg.group, "id", first.ID, "err", p, "stack", string(debug.Stack()))
+			c.s.cfg.panicLogger().Error("handler panicked, message will be retried",
+				"topic", first.Topic, "queue", first.Queue.ID, "offset", first.Offset, "group", c.cfg.group,
+				"id", first.ID, "err", p, "stack", string(debug.Stack()))
 		}
 		handled(err)
 		ended := time.Now()
 		s.rates.addCall(ended, len(batch), err, ended.Sub(began))
-		if ctx.Err() == nil { // otherwise the handler was canceled, and its result means nothing
+		// The result of a canceled handler means nothing, so it is not traced.
+		if ctx.Err() == nil {
 			for i, e := range events {
 				c.tracer.handlerFinished(e, errorOf(err, i))
 			}
 		}
 	}()
-	err = errExited // unless the handler returns
+	// The deferred function sees this error only if the handler calls runtime.Goexit.
+	err = errExited
 	return batchResult(s.handler(traced, batch), len(batch))
 }
 
-// canceled reports whether a result means nothing: the message stays pending, and the progress before it.
+// canceled reports whether a handler's error must be ignored, because the handler was canceled or returned
+// ErrUnfinished. The message then stays pending, and the progress does not move past it.
 func (c *Consumer) canceled(result error) bool {
 	return errors.Is(result, ErrUnfinished) || c.handlerCtx.Err() != nil
 }
 
-// logFailed logs the error of a handler. If many messages of a topic fail, one of them is a warning each second, and the others are
-// logged at the debug level. A delay without a reason is not a failure.
+// logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning, and
+// the others are logged at the debug level. A handler that only asks for a delay, without giving a reason, is also
+// logged at the debug level.
 func (c *Consumer) logFailed(t *task) {
-	if c.cfg.broadcast && !c.cfg.orderly || errors.Is(t.result, errPanic) || errors.Is(t.result, ErrUnreadable) {
-		return // logged elsewhere
+	// sendBack logs the failures of a concurrent broadcast consumer. Panics and unreadable messages have been
+	// logged already.
+	loggedElsewhere := (c.cfg.broadcast && !c.cfg.orderly) ||
+		errors.Is(t.result, errPanic) || errors.Is(t.result, ErrUnreadable)
+	if loggedElsewhere {
+		return
 	}
-	text, level := "handler failed", slog.LevelWarn
+	text := "handler failed"
+	level := slog.LevelWarn
 	if c.isLastAttempt(t) {
 		text = "handler failed, message becomes a dead letter"
 	}
 	if reasonOf(t.result) == "" || !c.s.warnings.due(text+t.m.Topic, time.Now()) {
 		level = slog.LevelDebug
 	}
-	c.s.cfg.logger.Log(c.s.ctx, level, text, "topic", t.m.Topic, "queue", t.m.Queue.ID, "offset", t.m.Offset, "group", c.cfg.group,
+	c.s.cfg.logger.Log(c.s.ctx, level, text,
+		"topic", t.m.Topic, "queue", t.m.Queue.ID, "offset", t.m.Offset, "group", c.cfg.group,
 		"id", t.m.ID, "attempt", t.m.Attempt, "err", t.result)
 }
 
-// finish processes the results of concurrent handlers.
+// finish processes the handler's results in a consumer that is not orderly. It marks successful messages as done,
+// and sends failed messages back to the broker.
 func (c *Consumer) finish(q *groupQueue, tasks []*task) {
 	var failed []*task
 	for _, t := range tasks {
@@ -155,11 +174,13 @@ func (c *Consumer) finish(q *groupQueue, tasks []*task) {
 	}
 }
 
-// retry requests the redelivery of a failed message.
+// retry asks the broker to deliver a failed message again later. If that request fails, this consumer handles the
+// message again itself, after a pause.
 func (c *Consumer) retry(q *groupQueue, t *task) {
 	if err := c.sendBack(t.m, t.result); err != nil {
-		c.s.cfg.logger.Warn("cannot send failed message back to the broker, will handle it again here", "topic", t.m.Topic, "queue", t.m.Queue.ID,
-			"offset", t.m.Offset, "group", c.cfg.group, "id", t.m.ID, "err", err)
+		c.s.cfg.logger.Warn("cannot send failed message back to the broker, will handle it again here",
+			"topic", t.m.Topic, "queue", t.m.Queue.ID, "offset", t.m.Offset, "group", c.cfg.group,
+			"id", t.m.ID, "err", err)
 		t.failedOnce()
 		time.AfterFunc(c.cfg.localRetry, func() { c.pool.add(q.tasks, t) })
 		return
@@ -168,7 +189,8 @@ func (c *Consumer) retry(q *groupQueue, t *task) {
 	q.finish(t)
 }
 
-// failedOnce counts a failed attempt. The application may still have the old value of the message.
+// failedOnce increments the attempt count of the task's message. It changes a copy of the message, because the
+// application may still use the original.
 func (t *task) failedOnce() {
 	m := *t.m
 	m.Attempt++
@@ -176,11 +198,11 @@ func (t *task) failedOnce() {
 	t.m = &m
 }
 
-// finishInOrder processes the results of an orderly handler. The first message that is not done, and all behind it, return
-// to the front of the queue.
+// finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages
+// after it are put back at the front of the queue.
 //
-// If the handler returned one error for a whole batch, its messages are handled one by one, so that only the one that
-// fails can become a dead letter.
+// exact is false if the handler returned one error for a whole batch. The messages of that batch are then handled
+// again one by one, so that only the message that really fails can become a dead letter.
 func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	for i, t := range tasks {
 		if t.result == nil {
@@ -194,7 +216,8 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 		}
 		c.logFailed(t)
 		delay := c.cfg.retryDelay
-		if retry := (*retryError)(nil); errors.As(t.result, &retry) && retry.delay > 0 {
+		var retry *retryError
+		if errors.As(t.result, &retry) && retry.delay > 0 {
 			delay = retry.delay
 		}
 		switch {
@@ -207,22 +230,25 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 			t.failedOnce()
 		default:
 			if err := c.sendBack(t.m, DeadLetter(t.result)); err != nil {
-				c.s.cfg.logger.Warn("cannot make a message a dead letter, will handle it again", "topic", t.m.Topic, "queue", t.m.Queue.ID,
-					"offset", t.m.Offset, "group", c.cfg.group, "id", t.m.ID, "err", err)
+				c.s.cfg.logger.Warn("cannot make a message a dead letter, will handle it again",
+					"topic", t.m.Topic, "queue", t.m.Queue.ID, "offset", t.m.Offset, "group", c.cfg.group,
+					"id", t.m.ID, "err", err)
 				break
 			}
 			q.finish(t)
-			rest, delay = rest[1:], 0
+			rest = rest[1:]
+			delay = 0
 		}
 		c.pool.putBack(q.tasks, rest, delay)
 		return
 	}
 }
 
-// isLastAttempt reports whether a failed message certainly becomes a dead letter. Without MaxAttempts, brokers decide this for
-// consumers that are not orderly.
+// isLastAttempt reports whether the consumer knows that a failed message becomes a dead letter. If MaxAttempts is
+// not set and the consumer is not orderly, the broker applies the group's retry limit, which this function does not
+// know.
 func (c *Consumer) isLastAttempt(t *task) bool {
-	return retryLevel(t.result) < 0 || c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts
+	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }
 
 // restoreTopic sets the topic of a retried message to its original topic.

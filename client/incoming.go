@@ -12,9 +12,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// ErrUnreadable is wrapped by the error about a message whose compressed body is damaged, or larger
-// than MaxMessageBytes when decompressed. Reader.Poll returns one error per such message and
-// continues with the next message. A Consumer moves the message to the group's dead-letter topic.
+// ErrUnreadable is wrapped by the error for a message whose compressed body is damaged, or exceeds
+// [MaxMessageBytes] when it is decompressed. [Reader.Poll] returns one error for each such message, and then
+// continues with the next message. A [Consumer] moves the message to the group's dead-letter queue.
 var ErrUnreadable = errors.New("message body cannot be decompressed")
 
 // readRecords decodes the messages of a pull response. They share no memory with body. If some

@@ -11,23 +11,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
-// LatencyFaultTolerance decides which brokers a producer avoids because they fail or are slow. If all
-// brokers of a topic are to be avoided, the producer uses them nevertheless. Messages whose queue is
-// determined by a sharding key are not affected.
+// LatencyFaultTolerance decides which brokers a producer avoids because they fail or are slow. If no broker of a
+// topic is available, the producer uses the unavailable brokers anyway. A message with a sharding key always goes
+// to the queue of its key.
 //
-// Methods are called concurrently and must not block.
+// The methods are called concurrently and must not block.
 type LatencyFaultTolerance interface {
 	// Record is called with the result of each attempt to send to a broker.
 	Record(broker string, latency time.Duration, err error)
-	// Available reports whether the broker may receive messages.
+	// Available reports whether the producer may send messages to the broker.
 	Available(broker string) bool
 }
 
-// FaultTolerance sets the rules by which the producer avoids brokers. nil avoids none.
+// FaultTolerance sets the rules by which the producer avoids failed or slow brokers. If f is nil, no broker is
+// avoided (RocketMQ: sendLatencyFaultEnable, which is off by default).
 //
-// Default: RocketMQ's tables. A broker is avoided for 2 s after a response that took 550 ms, for 5 s
-// after 1.8 s, for 6 s after 3 s, for 10 s after 5 s, and for 30 s after 15 s. After a failure it is
-// avoided for 10 s (RocketMQ: sendLatencyFaultEnable, default off). A new master is not avoided for the faults of the old one.
+// The default rules use the same times as RocketMQ. A broker is avoided:
+//   - for 2 s after a response that took at least 550 ms,
+//   - for 5 s after a response that took at least 1.8 s,
+//   - for 6 s after a response that took at least 3 s,
+//   - for 10 s after a response that took at least 5 s,
+//   - for 30 s after a response that took at least 15 s,
+//   - for 10 s after a failure.
+//
+// After a failover, the new master is not avoided because of the failures of the old master.
 func FaultTolerance(f LatencyFaultTolerance) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.faults = f })
 }

@@ -14,37 +14,44 @@ import (
 
 // Message is a message to send.
 type Message struct {
+	// Topic is the name of the topic to which the message is sent. It is required.
 	Topic string
-	// Body is the content: at least one byte, at most the limit set by MaxMessageBytes (default 4 MiB).
+	// Body is the content of the message. It must have at least one byte, and must not exceed [MaxMessageBytes],
+	// which is 4 MiB by default.
 	Body []byte
-	// Tag is a label that consumers can filter by. Optional.
+	// Tag is an optional label by which consumers can filter messages.
 	Tag string
-	// Keys are business keys, such as an order number. Brokers index the message by them. A key
-	// must not contain spaces. Optional.
+	// Keys are optional business keys, such as an order number. Brokers index the message by these keys, so that it
+	// can be found later. A key must not contain spaces.
 	Keys []string
-	// ShardingKey selects the queue: messages with the same key go to the same queue and keep their
-	// order there, as long as the number of queues does not change. They get another queue when its
-	// broker has been away for [RouteRefresh]. Optional.
+	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and
+	// keep their order there, as long as the number of queues does not change. If the broker of that queue has been
+	// missing from the route for [RouteRefresh], the key moves to another queue.
 	ShardingKey string
-	// Properties are the application's own key-value pairs. Names reserved by RocketMQ are refused.
-	// Names and values must not be empty or contain the bytes 0x01 and 0x02.
+	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
+	// values must not be empty, and must not contain the bytes 0x01 or 0x02.
 	Properties map[string]string
-	// Delivery is the time of delivery: [After], [At] or [Level]. The zero value delivers immediately.
+	// Delivery sets when the message is delivered to consumers. Create the value with [After], [At] or [Level]. The
+	// zero value means immediate delivery.
 	Delivery Delivery
 	// Flag is a number for the application. Brokers store it and do not interpret it.
 	Flag int32
-	// NoWait requests a response before the message is flushed to disk and replicated
-	// (RocketMQ: property WAIT=false).
+	// NoWait asks the broker to respond before it has flushed the message to disk and replicated it (RocketMQ:
+	// property WAIT=false).
 	NoWait bool
-	// Resend is true if the message is sent again on purpose: a deduplication window stores it although it has a message with the same
-	// keys. [Received.Message] sets it.
+	// Resend marks a message that is sent again on purpose. A topic with a deduplication window stores such a
+	// message even if it already has a message with the same keys. [Received.Message] sets this field.
 	Resend bool
-	// Tombstone is true for a message without a body that deletes its Keys from a compacted topic. Other topics refuse it,
-	// but in a batch they store it as an empty message.
+	// Tombstone marks a message without a body that deletes its Keys from a compacted topic. Other topics refuse a
+	// single tombstone, and store a tombstone in a batch as an empty message.
 	Tombstone bool
 
+	// DelayLevel delays the message by one of the broker's delay levels.
+	//
 	// Deprecated: set Delivery to [Level].
 	DelayLevel int
+	// DeliverAt is the time at which the message is delivered.
+	//
 	// Deprecated: set Delivery to [At].
 	DeliverAt time.Time
 }
@@ -56,11 +63,11 @@ func (m *Message) clone() *Message {
 	return &own
 }
 
-// Queue is one queue of a topic at one broker.
+// Queue identifies one queue of a topic at one broker (RocketMQ: MessageQueue).
 type Queue struct {
-	Topic  string
-	Broker string // broker name, not an address
-	ID     int
+	Topic  string // the name of the topic
+	Broker string // the name of the broker, not its address
+	ID     int    // the number of the queue at that broker, starting at 0
 }
 
 // String returns the queue as topic@broker:id.

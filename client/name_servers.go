@@ -12,16 +12,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
-// SetNameServers replaces the name servers, see [NameServers]. Running requests are not affected. After
-// an error the old ones stay in use.
+// SetNameServers replaces the addresses of the name servers. For their format, see [NameServers]. Running requests
+// are not affected. If SetNameServers returns an error, the old addresses stay in use.
 func (p *Producer) SetNameServers(addrs ...string) error { return p.s.setNameServers(addrs) }
 
-// SetNameServers replaces the name servers, see [NameServers]. Running requests are not affected. After
-// an error the old ones stay in use.
+// SetNameServers replaces the addresses of the name servers. For their format, see [NameServers]. Running requests
+// are not affected. If SetNameServers returns an error, the old addresses stay in use.
 func (c *Consumer) SetNameServers(addrs ...string) error { return c.s.setNameServers(addrs) }
 
-// SetNameServers replaces the name servers, see [NameServers]. Running requests are not affected. After
-// an error the old ones stay in use.
+// SetNameServers replaces the addresses of the name servers. For their format, see [NameServers]. Running requests
+// are not affected. If SetNameServers returns an error, the old addresses stay in use.
 func (r *Reader) SetNameServers(addrs ...string) error { return r.s.setNameServers(addrs) }
 
 func (s *session) setNameServers(addrs []string) error {

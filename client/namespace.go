@@ -5,9 +5,10 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
-// Namespace separates the topics and groups of several tenants or environments in one cluster. Topic
-// orders of the namespace test is called test%orders at the brokers. Clients in the same namespace use
-// and receive the names without it. System topics have no namespace. Default: none (RocketMQ: namespace).
+// Namespace sets a namespace, which separates the topics and groups of several tenants or environments in one
+// cluster. For example, the topic "orders" in the namespace "test" is named "test%orders" at the brokers. The
+// client adds and removes this prefix, so the application uses names without it. System topics have no namespace.
+// By default, the client has no namespace (RocketMQ: namespace).
 func Namespace(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.namespace = name })
 }

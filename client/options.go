@@ -11,16 +11,17 @@ import (
 	"time"
 )
 
-// ProducerOption is an option of NewProducer.
+// ProducerOption is an option of [NewProducer].
 type ProducerOption interface{ applyProducer(*producerConfig) }
 
-// ReaderOption is an option of NewReader.
+// ReaderOption is an option of [NewReader].
 type ReaderOption interface{ applyReader(*readerConfig) }
 
-// ConsumerOption is an option of NewConsumer.
+// ConsumerOption is an option of [NewConsumer].
 type ConsumerOption interface{ applyConsumer(*consumerConfig) }
 
-// Option is an option of every client: NewProducer, NewReader, NewConsumer, NewSimpleConsumer and NewAdmin accept it.
+// Option is an option that every kind of client accepts: [NewProducer], [NewReader], [NewConsumer],
+// [NewSimpleConsumer] and [NewAdmin].
 type Option interface {
 	ProducerOption
 	ReaderOption
@@ -29,7 +30,7 @@ type Option interface {
 	AdminOption
 }
 
-// PullOption is an option of NewReader, NewConsumer and NewSimpleConsumer.
+// PullOption is an option of the clients that receive messages: [NewReader], [NewConsumer] and [NewSimpleConsumer].
 type PullOption interface {
 	ReaderOption
 	ConsumerOption
@@ -84,17 +85,17 @@ func (o combined) applyAdmin(c *adminConfig) {
 	}
 }
 
-// NameServers sets the addresses of the name servers. Required (RocketMQ: namesrvAddr).
+// NameServers sets the addresses of the name servers. Every client requires this option (RocketMQ: namesrvAddr).
 //
-// An address is host:port, or a host alone for port 9876. One string may contain several addresses,
-// separated by semicolons or commas. An http or https URL names a service that returns such a list;
-// it is read again every two minutes.
+// An address is host:port, or only a host, which means port 9876. One string may contain several addresses,
+// separated by semicolons or commas. An address may also be the http or https URL of a service that returns such a
+// list. The client fetches that list again every two minutes.
 func NameServers(addrs ...string) Option {
 	return clusterOption(func(c *clusterConfig) { c.nameServers = append(c.nameServers, addrs...) })
 }
 
-// Logger sets the logger for warnings, errors and events such as a rebalance. Default: only panics of
-// handlers and of transaction checks are logged, with [slog.Default].
+// Logger sets the logger for warnings, errors and events such as a rebalance. Without this option, the client logs
+// only panics of handlers and of transaction checks, and uses [slog.Default] for them.
 func Logger(logger *slog.Logger) Option {
 	if logger == nil {
 		logger = noLogger
@@ -102,40 +103,43 @@ func Logger(logger *slog.Logger) Option {
 	return clusterOption(func(c *clusterConfig) { c.logger = logger })
 }
 
-// TLS encrypts the connections to name servers and brokers. Default: no encryption (RocketMQ:
-// useTLS).
+// TLS makes the client encrypt its connections to name servers and brokers. By default, connections are not
+// encrypted (RocketMQ: useTLS).
 func TLS(config *tls.Config) Option {
 	return clusterOption(func(c *clusterConfig) { c.tls = config })
 }
 
-// Dialer sets the function that opens connections to name servers and brokers, for tunnels and
-// tests. With [TLS], the client encrypts them. Default: a TCP dialer.
+// Dialer sets the function that opens connections to name servers and brokers, for example through a tunnel or in a
+// test. If [TLS] is also set, the client encrypts the connections that dial returns. The default is a TCP dialer.
 func Dialer(dial func(ctx context.Context, addr string) (net.Conn, error)) Option {
 	return clusterOption(func(c *clusterConfig) { c.dial = dial })
 }
 
-// ClientIP sets the first part of the client id, ip@instance@unit. Brokers identify a client by its
-// id, so it must be unique in the cluster. Default: the first address of this host that is not a
+// ClientIP sets the first part of the client id, which has the form ip@instance@unit. Brokers identify a client by
+// its id, so the id must be unique in the cluster. The default is the first address of this host that is not a
 // loopback address (RocketMQ: clientIP).
 func ClientIP(ip string) Option {
 	return clusterOption(func(c *clusterConfig) { c.clientIP = ip })
 }
 
-// Instance sets the second part of the client id, see [ClientIP]. Default: a name that is unique on
-// this host, made of the process id and a timestamp (RocketMQ: instanceName).
+// Instance sets the second part of the client id, ip@instance@unit. See [ClientIP]. The default is made of the
+// process id and a timestamp, so it is unique on this host (RocketMQ: instanceName).
 func Instance(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.instance = name })
 }
 
-// Unit sets the third part of the client id, see [ClientIP]. Default: none (RocketMQ: unitName).
+// Unit sets the third part of the client id, ip@instance@unit. See [ClientIP]. By default, the id has no third part
+// (RocketMQ: unitName).
 func Unit(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.unit = name })
 }
 
 // MaxMessageBytes limits the size of a message body, in bytes (RocketMQ: maxMessageSize).
 //
-// A Producer refuses larger bodies. Default 4 MiB; brokers have a limit of their own. A Reader,
-// Consumer or Admin refuses to decompress larger bodies, see [ErrUnreadable]. Default 32 MiB.
+// A [Producer] refuses to send a larger body. Its default is 4 MiB. Brokers also have a limit of their own.
+//
+// A client that receives messages refuses to decompress a body beyond this size, see [ErrUnreadable]. Its default
+// is 32 MiB.
 func MaxMessageBytes(n int) Option { return bodyLimit(n) }
 
 type bodyLimit int
@@ -145,50 +149,54 @@ func (o bodyLimit) applyReader(c *readerConfig)     { c.pull.maxBody = int(o) }
 func (o bodyLimit) applyConsumer(c *consumerConfig) { c.pull.maxBody = int(o) }
 func (o bodyLimit) applyAdmin(c *adminConfig)       { c.maxBody = int(o) }
 
-// RouteRefresh sets the interval at which topic routes are requested from a name server. Default 30
-// s (RocketMQ: pollNameServerInterval).
+// RouteRefresh sets how often the client requests the routes of its topics from a name server. A route lists the
+// queues and brokers of a topic. The default is 30 seconds (RocketMQ: pollNameServerInterval).
 func RouteRefresh(every time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.routeRefresh = every })
 }
 
-// HeartbeatInterval sets the interval of heartbeats to brokers. Default 30 s. Brokers remove a
-// client after 120 s without a heartbeat (RocketMQ: heartbeatBrokerInterval).
+// HeartbeatInterval sets how often the client sends heartbeats to brokers. The default is 30 seconds. Brokers
+// remove a client after 120 seconds without a heartbeat (RocketMQ: heartbeatBrokerInterval).
 func HeartbeatInterval(every time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.heartbeat = every })
 }
 
-// CallTimeout sets the timeout of requests to name servers and brokers, except sends and pulls.
-// Default 3 s (RocketMQ: mqClientApiTimeout).
+// CallTimeout sets the timeout of requests to name servers and brokers, except sends and pulls. The default is 3
+// seconds (RocketMQ: mqClientApiTimeout).
 func CallTimeout(d time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.callTimeout = d })
 }
 
-// StartAt sets the position where reading starts. A Reader starts there in every queue, by default
-// at Beginning. A Consumer starts there in queues for which its group has no stored progress, by
-// default at Latest (RocketMQ: consumeFromWhere).
+// StartAt sets the position where reading starts (RocketMQ: consumeFromWhere). A [Reader] starts at this position
+// in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for which its
+// group has no stored progress, and its default is [Latest].
 //
-// A queue that appears later is read from its first message, or, with AtTime, from that time: it is new, or its broker was down.
-// With Latest, messages that were stored more than an hour before the start are left out.
+// A queue can appear while the client is running, because the queue is new or because its broker was down. The
+// client reads such a queue from its first message, or with [AtTime] from the given time. With Latest, it skips the
+// messages that were stored more than an hour before the client started.
 //
-// Queues that were added while no member of a group ran have no progress either: with Latest, the group misses their messages. Start
-// existing groups at Beginning before you add queues or brokers.
+// A group also has no progress in queues that were added while none of its members was running. With Latest, the
+// group misses the messages that are already in those queues. So set existing groups to Beginning before you add
+// queues or brokers.
 //
-// A SimpleConsumer accepts Beginning and Latest, the default. With Latest the broker chooses the position in each queue without
-// progress: its last message, or its first if the queue is new.
+// A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
+// the position in each queue in which the group has no progress: the last message, or the first message if the
+// queue is new.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }
 
-// PullBatch sets the maximum number of messages per pull request. Default 32. Brokers have a limit
-// of their own (RocketMQ: pullBatchSize).
+// PullBatch sets the maximum number of messages per pull request. The default is 32. Brokers also have a limit of
+// their own (RocketMQ: pullBatchSize).
 //
-// Without this option and [PullInterval], pulls from a Goddard broker grow with the backlog, up to 1024 messages.
+// If neither this option nor [PullInterval] is set, pulls from a Goddard broker grow with the backlog, up to 1024
+// messages.
 func PullBatch(n int) PullOption {
 	return pullOption(func(c *pullConfig) { c.batch, c.fixedBatch = n, true })
 }
 
-// PullHold sets how long a broker may hold a pull request while the queue has no new message.
-// Default 15 s (RocketMQ: brokerSuspendMaxTimeMillis).
+// PullHold sets how long a broker may wait for a new message before it answers a pull request (long polling). The
+// default is 15 seconds (RocketMQ: brokerSuspendMaxTimeMillis).
 func PullHold(d time.Duration) PullOption {
 	return pullOption(func(c *pullConfig) { c.hold = d })
 }

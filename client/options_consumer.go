@@ -17,8 +17,8 @@ type subscription struct {
 	rates   *rates // set by NewConsumer
 }
 
-// Subscribe adds a topic, selects the messages to consume and sets their handler. At least one subscription is required.
-// All members of a group must have the same topics and filters.
+// Subscribe makes the consumer call h for each message of the topic that matches the filter f. A consumer needs at
+// least one subscription. All members of a group must have the same topics and filters.
 func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: 1}
 	if h != nil {
@@ -27,23 +27,26 @@ func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
-// SubscribeBatch is [Subscribe] with a handler for several messages at once, at most batch of them. The messages of a call
-// are from one queue and in order. The consumer does not wait until a batch is full (RocketMQ:
+// SubscribeBatch is like [Subscribe], but passes up to batch messages to each call of the handler. The messages of
+// one call come from the same queue and are in order. The consumer does not wait until a batch is full (RocketMQ:
 // consumeMessageBatchMaxSize).
 func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: batch, handler: h}
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
-// Orderly delivers the messages of each queue one after another, in order, to one member of the group. Messages with the
-// same [Message.ShardingKey] are in the same queue (RocketMQ: MessageListenerOrderly).
+// Orderly makes the consumer handle the messages of each queue one after another, in order. Only one member of the
+// group handles a queue at a time. Messages with the same [Message.ShardingKey] are in the same queue (RocketMQ:
+// MessageListenerOrderly).
 //
-// If a handler fails, its queue waits for retryDelay, 0 means one second, and the message is handled again before all
-// later ones. By default this never ends: [MaxAttempts] sets when the message becomes a dead letter and the queue
-// continues (RocketMQ: suspendCurrentQueueTimeMillis).
+// If a handler fails, its queue pauses for retryDelay, and then the message is handled again before any later
+// message. A retryDelay of 0 means one second (RocketMQ: suspendCurrentQueueTimeMillis). By default, the retries
+// never end. Set [MaxAttempts] to move the message to the dead-letter queue after some attempts, so that the queue
+// continues.
 //
-// The consumer locks its queues at their brokers. After a crash, a broker assigns them to another member within a minute.
-// If a lock is lost because the broker could not be reached for 30 s, the context of the running handler is canceled.
+// The consumer locks its queues at their brokers. If the consumer crashes, another member can take over the queues
+// within a minute. If the consumer cannot reach a broker for 30 seconds, it treats the lock as lost and cancels the
+// context of the running handler.
 func Orderly(retryDelay time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) {
 		c.orderly = true
@@ -54,43 +57,44 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 	})
 }
 
-// Broadcast delivers each message to every consumer of the group instead of one of them (RocketMQ:
+// Broadcast delivers each message to every consumer of the group, instead of to only one consumer (RocketMQ:
 // MessageModel.BROADCASTING).
 //
-// Each consumer stores its own progress in the file offsets.json, see [OffsetDir]. The default of [Instance] is DEFAULT, so
-// that the consumer finds the file after a restart. Several consumers of a group on one machine need different instances.
+// Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the client
+// id. So that the consumer finds the file after a restart, [Instance] defaults to the fixed name DEFAULT. If
+// several consumers of a group run on one machine, give each a different Instance.
 //
 // A message whose handler fails is logged and not delivered again, unless the consumer is [Orderly].
 func Broadcast() ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.broadcast = true })
 }
 
-// OffsetDir sets the directory for the progress of a [Broadcast] consumer. The file is CLIENT_ID/GROUP/offsets.json, in
-// the format of RocketMQ's Java client. Default: .rocketmq_offsets in the home directory (RocketMQ:
-// rocketmq.client.localOffsetStoreDir).
+// OffsetDir sets the directory in which a [Broadcast] consumer stores its progress. The file is
+// CLIENT_ID/GROUP/offsets.json in that directory, and has the format of RocketMQ's Java client. The default
+// directory is .rocketmq_offsets in the user's home directory (RocketMQ: rocketmq.client.localOffsetStoreDir).
 func OffsetDir(dir string) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.offsetDir = dir })
 }
 
-// Concurrency sets the maximum number of handlers that run at the same time. Default 20 (RocketMQ:
+// Concurrency sets the maximum number of handlers that run at the same time. The default is 20 (RocketMQ:
 // consumeThreadMax).
 //
-// Topics and queues with waiting messages get equal shares. Up to a quarter of n is reserved for
-// queues without a running handler, so that slow messages of one queue do not block the others. A
-// consumer of many queues of which only one has messages therefore runs three quarters of n
-// handlers.
+// Topics and queues that have waiting messages get equal shares of the n handlers. Up to a quarter of n is reserved
+// for queues without a running handler, so that slow messages in one queue do not block the other queues. So if a
+// consumer has many queues and only one of them has messages, only three quarters of the n handlers run.
 func Concurrency(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.concurrency = n })
 }
 
-// MaxAttempts sets how many times a message is handled before it becomes a dead letter. 1 means no retry. Default 0: the
-// group's setting at the broker applies, and for [Orderly] consumers there is no limit.
+// MaxAttempts sets how many times a message is handled before it is moved to the dead-letter queue. The value 1
+// means no retry. The default is 0, which means that the group's setting at the broker applies. For an [Orderly]
+// consumer, 0 means no limit.
 //
-// Note that the broker's setting (retryMaxTimes, 'goddard group create --retry-max') and RocketMQ's
-// maxReconsumeTimes count retries, without the first attempt: 16, the default, means that a message
-// is handled 17 times.
+// MaxAttempts counts the first attempt. The broker's setting (retryMaxTimes, 'goddard group create --retry-max')
+// and RocketMQ's maxReconsumeTimes count only the retries. Their default of 16 means that a message is handled 17
+// times.
 //
-// -1, the default of an earlier release, means the same as 0.
+// The value -1, which was the default in an earlier release, means the same as 0.
 func MaxAttempts(n int) ConsumerOption {
 	if n == -1 {
 		n = 0
@@ -98,54 +102,58 @@ func MaxAttempts(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxAttempts = n })
 }
 
-// CommitInterval sets the interval at which the group's progress is stored. Default 5 s (RocketMQ:
-// persistConsumerOffsetInterval).
+// CommitInterval sets how often the consumer stores the group's progress (its consumer offsets). The default is 5
+// seconds (RocketMQ: persistConsumerOffsetInterval).
 func CommitInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.commitInterval = d })
 }
 
-// RebalanceInterval sets the interval at which the assignment of queues is checked. It is also
-// checked when a broker reports that members joined or left, and when a topic's route changes.
-// Default 20 s (RocketMQ: rocketmq.client.rebalance.waitInterval).
+// RebalanceInterval sets how often the consumer checks which queues are assigned to it. The consumer also checks
+// when a broker reports that members have joined or left, and when the route of a topic changes. The default is 20
+// seconds (RocketMQ: rocketmq.client.rebalance.waitInterval).
 func RebalanceInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.rebalance = d })
 }
 
-// CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at
-// the limit, which the last pull can exceed by [PullBatch]. Default 1000 (RocketMQ: pullThresholdForQueue).
+// CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at the limit. The
+// last pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000 (RocketMQ:
+// pullThresholdForQueue).
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }
 
-// CachedSpan limits the difference between the offsets of the oldest unfinished message of a queue and the newest pulled
-// one. Messages behind an unfinished one are delivered again after a crash, and this limits their number. Default 2000
-// (RocketMQ: consumeConcurrentlyMaxSpan).
+// CachedSpan limits how far the consumer pulls ahead of the oldest unfinished message of a queue, measured in
+// offsets. After a crash, all messages that follow an unfinished message are delivered again, so this option limits
+// the number of such duplicates. The default is 2000 (RocketMQ: consumeConcurrentlyMaxSpan).
 func CachedSpan(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxSpan = n })
 }
 
-// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler: perQueue in one queue, and
-// total in all queues of the consumer. Pulling pauses at a limit. A queue without waiting messages pulls also when total
-// is exceeded, at most 256 KiB or one message, so that it does not depend on the others. At least 1 MiB each. Default 100 MiB and 512 MiB
-// (RocketMQ: pullThresholdSizeForQueue, pullThresholdSizeForTopic).
+// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. perQueue is the limit
+// for one queue, and total is the limit for all queues of the consumer together. Pulling pauses when a limit is
+// reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB (RocketMQ:
+// pullThresholdSizeForQueue, pullThresholdSizeForTopic).
+//
+// A queue that has no waiting messages is pulled even if total is exceeded, so that other queues cannot block it.
+// Such a pull adds at most 256 KiB, or one larger message.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }
 
-// PullInterval sets the time between two pulls from a queue, to limit the rate at which messages arrive. Default 0: the next
-// pull follows immediately (RocketMQ: pullInterval).
+// PullInterval sets a pause between two pulls from a queue, to limit the rate at which messages arrive. The default
+// is 0, so the next pull follows immediately (RocketMQ: pullInterval).
 func PullInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.pullInterval = d })
 }
 
-// HandlerTimeout sets the time after which the context of a handler is canceled. Default 15 min
+// HandlerTimeout sets the time after which the context of a handler is canceled. The default is 15 minutes
 // (RocketMQ: consumeTimeout).
 func HandlerTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.handlerTimeout = d })
 }
 
-// DrainTimeout sets how long Close waits for running handlers. Messages whose handlers take longer
-// are delivered again. Default 30 s (RocketMQ: awaitTerminationMillisWhenShutdown, default 0).
+// DrainTimeout sets how long [Consumer.Close] waits for running handlers. Messages whose handlers take longer are
+// delivered again. The default is 30 seconds (RocketMQ: awaitTerminationMillisWhenShutdown, whose default is 0).
 func DrainTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.drain = d })
 }

@@ -9,100 +9,104 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// ProducerGroup sets the name of the producer group, which should be shared by all producers of the
-// same application. Default DEFAULT_PRODUCER (RocketMQ: producerGroup).
+// ProducerGroup sets the name of the producer group. All producers of one application should use the same name. The
+// default is DEFAULT_PRODUCER (RocketMQ: producerGroup).
 func ProducerGroup(group string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.group = group })
 }
 
-// SendTimeout sets the timeout of a send with all its retries. An earlier deadline of the context
-// takes precedence. Default 3 s (RocketMQ: sendMsgTimeout).
+// SendTimeout sets the timeout of a send, including all its retries. If the context has an earlier deadline, that
+// deadline applies. The default is 3 seconds (RocketMQ: sendMsgTimeout).
 func SendTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.sendTimeout = d })
 }
 
-// TryTimeout sets the timeout of an attempt, so that a broker that does not respond cannot use up the
-// whole SendTimeout. It applies only if another broker has not been tried yet. Default 1 s; 0 means no
-// separate timeout (RocketMQ: sendMsgMaxTimeoutPerRequest, default 0).
+// TryTimeout sets the timeout of a single attempt to send, so that a broker that does not respond cannot use up the
+// whole [SendTimeout]. It applies only while the topic has another broker that has not been tried yet. The default
+// is 1 second, and 0 means no separate timeout (RocketMQ: sendMsgMaxTimeoutPerRequest, whose default is 0).
 //
-// If the broker stores the message after the timeout, the message exists twice, with the same ID.
+// If the first broker stores the message after the timeout, the message exists twice, with the same ID.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
 
-// SendRetries sets how many times a send is retried, at another broker if there is one, after a
-// connection failure, a timeout, or a response that may differ at another broker, such as SYSTEM_BUSY.
-// Default 2 (RocketMQ: retryTimesWhenSendFailed, retryTimesWhenSendAsyncFailed).
+// SendRetries sets how many times a failed send is retried. A retry goes to another broker if the topic has one.
+// Sends are retried after a connection failure, a timeout, or a refusal that another broker might not repeat, such
+// as SYSTEM_BUSY. The default is 2 (RocketMQ: retryTimesWhenSendFailed, retryTimesWhenSendAsyncFailed).
 //
-// If no broker of the topic can be reached, a send waits for one until SendTimeout has passed, unless n is 0.
+// If no broker of the topic can be reached, a send keeps trying until [SendTimeout] has passed, unless n is 0.
 func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }
 
-// RetryNotDurable enables retries at other brokers if a message is stored, but not as safely as the
-// broker is configured to store it, see [ErrNotDurable]. They end when a second broker has stored it. The
-// message then exists twice. Default: off
-// (RocketMQ: retryAnotherBrokerWhenNotStoreOK).
+// RetryNotDurable makes the producer retry at other brokers if a message was stored, but was not flushed to disk or
+// not replicated in time. See [ErrNotDurable]. The retries end when a second broker has stored the message, which
+// then exists twice. The option is off by default (RocketMQ: retryAnotherBrokerWhenNotStoreOK).
 func RetryNotDurable() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retryNotDurable = true })
 }
 
-// SelectQueue sets the function that selects the queue of each message among the writable queues of
-// its topic. If it returns the zero Queue, the next queue in turn is used. Otherwise the message is
-// sent only once, to the selected queue. Default: the queue is selected by [Message].ShardingKey
-// (RocketMQ: MessageQueueSelector).
+// SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's
+// topic. The message is then sent only once, to the selected queue. If f returns the zero Queue, the producer
+// selects a queue by round robin. Without this option, [Message.ShardingKey] selects the queue (RocketMQ:
+// MessageQueueSelector).
 func SelectQueue(f func(m *Message, queues []Queue) Queue) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.selectQueue = f })
 }
 
-// CompressOver sets the size from which message bodies are compressed, in bytes. A body that does
-// not become smaller is sent uncompressed, and so are batches. Default 4096 (RocketMQ:
+// CompressOver makes the producer compress message bodies that have at least the given size, in bytes. A body that
+// does not become smaller is sent uncompressed. Batches are never compressed. The default is 4096 (RocketMQ:
 // compressMsgBodyOverHowmuch).
 func CompressOver(bytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.compressOver = bytes })
 }
 
-// Compression is a format for message bodies.
+// Compression is a compression format for message bodies.
 type Compression int32
 
-// Formats for CompressWith.
+// Compression formats for [CompressWith].
 const (
-	Zlib Compression = Compression(message.CompressionZlib) // all clients can read it
-	LZ4  Compression = Compression(message.CompressionLZ4)  // fast; consumers need RocketMQ 5 or Goddard
-	Zstd Compression = Compression(message.CompressionZstd) // small and fast; consumers need RocketMQ 5 or Goddard
+	// Zlib is the format that all RocketMQ clients can read.
+	Zlib Compression = Compression(message.CompressionZlib)
+	// LZ4 is fast. Consumers need a client of RocketMQ 5 or of Goddard to read it.
+	LZ4 Compression = Compression(message.CompressionLZ4)
+	// Zstd is fast and compresses well. Consumers need a client of RocketMQ 5 or of Goddard to read it.
+	Zstd Compression = Compression(message.CompressionZstd)
 )
 
-// CompressWith sets the format of compressed message bodies, see [CompressOver]. Default [Zlib]
-// (RocketMQ: compressType).
+// CompressWith sets the format of compressed message bodies, see [CompressOver]. The default is [Zlib] (RocketMQ:
+// compressType).
 func CompressWith(c Compression) ProducerOption {
 	return producerOption(func(p *producerConfig) { p.compression = c })
 }
 
-// TopicTemplate sets the topic whose settings are copied when a message is sent to a topic that
-// does not exist. Brokers create topics this way only with autoCreateTopicEnable=true. "" disables
-// it. Default TBW102 (RocketMQ: createTopicKey).
+// TopicTemplate sets the template for auto-created topics. When a message is sent to a topic that does not exist,
+// the broker creates the topic with the settings of the template topic. Brokers do this only with
+// autoCreateTopicEnable=true. An empty name disables auto-creation for this producer. The default is TBW102
+// (RocketMQ: createTopicKey).
 func TopicTemplate(topic string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.template = topic })
 }
 
-// NewTopicQueues limits the number of queues per broker of a topic that is created by sending to
-// it, see [TopicTemplate]. Default 4 (RocketMQ: defaultTopicQueueNums).
+// NewTopicQueues sets the maximum number of queues per broker for a topic that is auto-created by a send. See
+// [TopicTemplate]. The default is 4 (RocketMQ: defaultTopicQueueNums).
 func NewTopicQueues(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.templateQueues = n })
 }
 
-// Linger enables automatic batching: Send and SendAsync wait up to d for other messages to the same
-// topic, and send them in one request of at most maxBytes. This costs less CPU time per message and
-// delays each by up to d. Delayed messages and transactions are sent at once. Default: off. Try 5 ms and
-// 256 KiB (RocketMQ: autoBatch, batchMaxDelayMs, batchMaxBytes).
+// Linger enables automatic batching. Send and SendAsync wait up to d for other messages to the same topic, and send
+// them together in one request of at most maxBytes. Batching saves CPU time per message, but delays each message by
+// up to d. Delayed messages and transactional messages are never batched. The option is off by default. Good values
+// to start with are 5 ms and 256 KiB (RocketMQ: autoBatch, batchMaxDelayMs, batchMaxBytes).
 //
-// If a broker refuses a batch as illegal or too large, its messages are sent in smaller batches, so that a bad message fails alone.
+// If a broker refuses a batch as illegal or too large, the producer sends its messages again in smaller batches, so
+// that only the bad message fails.
 func Linger(d time.Duration, maxBytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.linger, c.lingerBytes = d, maxBytes })
 }
 
-// MaxInFlight limits the number of SendAsync calls without a result. Further calls block. Default
-// 1024 (RocketMQ: backPressureForAsyncSendNum).
+// MaxInFlight limits the number of [Producer.SendAsync] calls that have no result yet. At the limit, further calls
+// block. The default is 1024 (RocketMQ: backPressureForAsyncSendNum).
 func MaxInFlight(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.inFlight = n })
 }

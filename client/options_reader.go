@@ -3,28 +3,28 @@
 
 package client
 
-// ReadGroup sets the consumer group whose progress Commit stores and Committed reads. The Reader
-// does not join the group. Default TOOLS_CONSUMER, which exists on every broker.
+// ReadGroup sets the consumer group whose progress [Reader.Commit] stores and [Committed] starts from. The Reader
+// does not join the group. The default is TOOLS_CONSUMER, a group that exists on every broker.
 func ReadGroup(group string) ReaderOption {
 	return readerOption(func(c *readerConfig) { c.group = group })
 }
 
-// ReadFilter selects the messages to read. Default: all.
+// ReadFilter makes the Reader return only the messages that match f. By default, it returns all messages.
 func ReadFilter(f Filter) ReaderOption {
 	return readerOption(func(c *readerConfig) { c.filter = f })
 }
 
-// ReadQueues limits reading to the given queues. Default: all queues of the topic, including those
-// created later.
+// ReadQueues limits the Reader to the given queues. By default, it reads all queues of the topic, including queues
+// that are created later.
 func ReadQueues(queues ...Queue) ReaderOption {
 	return readerOption(func(c *readerConfig) { c.queues = append(c.queues, queues...) })
 }
 
-// UntilEnd stops the Reader after the messages that were the newest when reading started. Poll
-// then returns io.EOF.
+// UntilEnd makes the Reader stop at the end that each queue had when reading started. [Reader.Poll] then returns
+// io.EOF.
 //
-// RocketMQ's brokers add messages to queues shortly after they have confirmed them. If reading starts at once, it may end before
-// the last ones. Goddard's brokers do not have this delay.
+// RocketMQ's brokers add a message to its queue shortly after they have confirmed the send. So a Reader that starts
+// immediately after a send may stop before that message. Goddard's brokers do not have this delay.
 func UntilEnd() ReaderOption {
 	return readerOption(func(c *readerConfig) { c.untilEnd = true })
 }

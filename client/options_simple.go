@@ -10,7 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SimpleConsumerOption is an option of NewSimpleConsumer.
+// SimpleConsumerOption is an option of [NewSimpleConsumer].
 type SimpleConsumerOption interface{ applySimple(*simpleConfig) }
 
 type simpleOption func(*simpleConfig)
@@ -26,16 +26,18 @@ func (o combined) applySimple(c *simpleConfig) {
 	}
 }
 
-// ReceiveFilter selects the messages of a [SimpleConsumer]. All members of a group must have the same filter. Default: all messages.
+// ReceiveFilter makes a [SimpleConsumer] receive only the messages that match f. All members of a group must have
+// the same filter. By default, the consumer receives all messages.
 func ReceiveFilter(f Filter) SimpleConsumerOption {
 	return simpleOption(func(c *simpleConfig) { c.filter = f })
 }
 
-// FIFO makes a [SimpleConsumer] receive the messages of each queue in order. Messages with the same [Message.ShardingKey] are in the same
-// queue. All members of a group must have this option, or none.
+// FIFO makes a [SimpleConsumer] receive the messages of each queue in order. Messages with the same
+// [Message.ShardingKey] are in the same queue. Either all members of a group must have this option, or none.
 //
-// The group receives no more messages of a queue until those that it has are acknowledged or their invisible time has ended. Then the
-// unacknowledged messages come first. Handle the result of Receive in its order, and stop at a message that fails.
+// The group receives no further messages from a queue until the messages that it has received are acknowledged, or
+// until their invisible time has ended. In the second case, the unacknowledged messages are delivered first. Handle
+// the messages in the order in which Receive returns them, and stop at the first message that fails.
 func FIFO() SimpleConsumerOption {
 	return simpleOption(func(c *simpleConfig) { c.fifo = true })
 }

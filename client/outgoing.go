@@ -16,24 +16,33 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// outgoing is an encoded message or batch. All attempts to send it share it; only the queue
-// changes.
+// outgoing is an encoded message or batch. All attempts to send the message use the same outgoing, and only the
+// queue in its header changes.
 type outgoing struct {
-	topic  string
-	id     string // unique id; for a batch, the ids of its messages separated by commas
+	topic string
+	// id is the unique id of the message. For a batch, it holds the ids of all messages, separated by commas.
+	id     string
 	code   int32
 	header protocol.SendRequest
 	body   []byte
-	memory *batchMemory  // of a batch, see release
-	async  bool          // of SendAsync
-	first  *firstAttempt // begun by SendAsync; nil once sendOnce has finished it
-	half   bool          // part of a transaction
-	events []trace.Event // one per message, completed and recorded when it has been sent
+	// memory holds the reusable buffers of a batch. The method release returns them to their pool.
+	memory *batchMemory
+	async  bool // whether SendAsync sends the message
+	// first is the attempt that SendAsync has begun. It is nil for other sends, and after sendOnce has finished the
+	// attempt.
+	first *firstAttempt
+	half  bool // whether this is the half message of a transaction
+	// events holds one trace event for each message. The events are completed and recorded after the send.
+	events []trace.Event
 
-	// For topics with a deduplication window.
-	keys   []string             // of a single message
-	home   string               // the broker group; "": it depends on keys and id
-	places []protocol.SentPlace // from the response, if there were duplicates
+	// The remaining fields are used only for topics with a deduplication window.
+
+	// keys holds the business keys of the message. It is not set for a batch.
+	keys []string
+	// home is the broker group to which all attempts go. If it is empty, the keys and the id determine the group.
+	home string
+	// places holds the position of each message, if the broker's response reported duplicates.
+	places []protocol.SentPlace
 }
 
 // command returns the request that sends the message to q.
@@ -42,13 +51,16 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 	return &req
 }
 
-// request is command without an allocation. The result of both is valid until the next call.
+// request returns the request that sends the message to q. Unlike command, it does not allocate. The result of
+// either method is valid until the next call of either.
 func (o *outgoing) request(q Queue) remoting.Command {
-	o.header.QueueID, o.header.BrokerName = int32(q.ID), readOnly(q.Broker)
+	o.header.QueueID = int32(q.ID)
+	o.header.BrokerName = readOnly(q.Broker)
 	return remoting.Command{Code: o.code, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue of the next attempt: the one that SendAsync has chosen, or else the result of choose.
+// nextQueue returns the queue of the next attempt. If SendAsync has begun an attempt, that is the queue of this
+// attempt. Otherwise it is the result of choose.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue
@@ -56,7 +68,7 @@ func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	return choose()
 }
 
-// readOnly returns the bytes of s without copying them. They must not be changed.
+// readOnly returns the bytes of s without copying them. The caller must not change the bytes.
 func readOnly(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 // checkMessage returns an error if m is invalid.
@@ -84,7 +96,9 @@ func (c *producerConfig) checkMessage(m *Message) error {
 	if err := checkProperties(m); err != nil {
 		return err
 	}
-	if propertyBytes(m) > maxPropertiesBytes { // an estimate
+	// propertyBytes only estimates the size. If the estimate is too large, encode the properties to get their exact
+	// size.
+	if propertyBytes(m) > maxPropertiesBytes {
 		if n := len(appendProperties(nil, m, message.NewUniqueID())); n > maxPropertiesBytes {
 			return illegal(m, "%d bytes of properties: at most %d are allowed", n, maxPropertiesBytes)
 		}
@@ -92,10 +106,12 @@ func (c *producerConfig) checkMessage(m *Message) error {
 	return nil
 }
 
-// maxPropertiesBytes is the largest value of the 16-bit length field in a stored message.
+// maxPropertiesBytes is the maximum size of the encoded properties of a message. A stored message has a signed
+// 16-bit field for this size.
 const maxPropertiesBytes = 32767
 
-// illegal returns an error with the code that a broker would return for the message.
+// illegal returns an error for an invalid message. The error has the code that a broker would return,
+// CodeMessageIllegal.
 func illegal(m *Message, format string, a ...any) error {
 	return &Error{Code: CodeMessageIllegal, Op: opSend(m), Err: fmt.Errorf(format, a...)}
 }
@@ -109,14 +125,18 @@ func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) 
 	return o, nil
 }
 
-// encode is outgoing for an empty o, whose memory for keys and properties it reuses. o shares only the body with m.
+// encode checks, compresses and encodes m into the empty o. It reuses the memory that o has for keys and
+// properties. Afterwards, o shares only the body with m.
 func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {
 	if err := c.checkMessage(m); err != nil {
 		return err
 	}
 	properties := slices.Grow(o.header.Properties[:0], propertyBytes(m))
 	o.id = string(message.AppendUniqueIDAt(properties, now))
-	o.topic, o.code, o.body, o.keys = c.cluster.fullName(m.Topic), protocol.SendMessageV2, m.Body, append(o.keys[:0], m.Keys...)
+	o.topic = c.cluster.fullName(m.Topic)
+	o.code = protocol.SendMessageV2
+	o.body = m.Body
+	o.keys = append(o.keys[:0], m.Keys...)
 	o.header = c.header(o.topic, now)
 	o.header.Flag = m.Flag
 	if c.traceTopic != "" {
@@ -129,7 +149,8 @@ func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {
 			return fmt.Errorf("compress the body: %w", err)
 		}
 		if len(packed) < len(m.Body) {
-			o.body, o.header.SysFlag = packed, message.FlagCompressed|int32(c.compression)
+			o.body = packed
+			o.header.SysFlag = message.FlagCompressed | int32(c.compression)
 		}
 	}
 	return nil

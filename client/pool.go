@@ -11,32 +11,33 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pool runs the handlers of a consumer on a fixed number of workers, which the assigned queues
-// share.
+// pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
+// consumer share these workers.
 //
-// A free worker takes a task of a topic without a worker, else of a queue without a worker, else of
-// the queue with the fewest workers. Because a handler cannot be interrupted, a queue with slow
-// handlers would still get all workers after a while: one each time the other queues have no task
-// for a moment. Therefore some workers are reserved for topics and queues without a worker, even if
-// these have no tasks (see reserved).
+// A free worker prefers a task of a topic that has no worker. Its second choice is a task of a queue that has no
+// worker. Otherwise it serves the queue with the fewest workers.
 //
-// The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their
-// messages wait.
+// That order alone is not fair, because a handler cannot be interrupted. A queue with slow handlers would gain a
+// worker whenever the other queues have no task for a moment, until it has all workers. Therefore some workers are
+// reserved for topics and queues that have no worker, even while these have no tasks. See pool.reserved.
+//
+// The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
 	size int
 
 	// mu guards the fields below, and those of taskQueue and poolTopic.
 	mu      sync.Mutex
 	ready   *sync.Cond   // signaled when a worker may get a task, and when the pool is closed
-	waiting []*taskQueue // queues from which a worker may take a task, in no order
+	waiting []*taskQueue // the queues from which a worker may take a task, in any order
 	topics  map[string]*poolTopic
-	free    int    // workers without a task
+	free    int    // number of workers that have no task
 	turn    uint64 // number of tasks started so far
-	running int    // worker goroutines
+	running int    // number of worker goroutines
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
-	// Number of active queues without a worker, and of topics with active queues but no worker. Both include expected ones.
+	// idleQueues is the number of active queues that have no worker. idleTopics is the number of topics that have
+	// active queues but no worker. Both include the queues and topics that were announced with expect.
 	idleQueues, idleTopics int
 }
 
@@ -48,18 +49,18 @@ type poolTopic struct {
 
 // taskQueue holds the messages of one queue that wait for a handler, in order.
 type taskQueue struct {
-	serial  bool // one worker at a time
+	serial  bool // whether at most one worker may serve the queue at a time
 	topic   *poolTopic
 	tasks   []*task
 	workers int
-	turn    uint64 // value of pool.turn when it last got a worker
-	active  bool   // a worker may be reserved for it
-	listed  bool   // in pool.waiting
-	paused  bool   // a failed task is the first one, and is not due yet
+	turn    uint64 // the value of pool.turn when the queue last got a worker
+	active  bool   // whether a worker may be reserved for the queue
+	listed  bool   // whether the queue is in pool.waiting
+	paused  bool   // whether the first task has failed and waits for its retry
 	closed  bool
 }
 
-// ready reports whether a worker may take a task.
+// ready reports whether a worker may take a task from l.
 func (l *taskQueue) ready() bool {
 	return len(l.tasks) > 0 && !l.closed && !l.paused && !(l.serial && l.workers > 0)
 }
@@ -70,7 +71,7 @@ func newPool(size int) *pool {
 	return p
 }
 
-// start starts the workers, which call run with one or more tasks of a queue.
+// start starts the workers. A worker calls run with one or more tasks, which all belong to the same queue.
 func (p *pool) start(run func([]*task)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,19 +81,22 @@ func (p *pool) start(run func([]*task)) {
 	}
 }
 
-// work runs tasks until the pool is closed. l is the queue of the worker's last tasks, or nil.
+// work is the loop of a worker: it runs tasks until the pool is closed. l is the queue that the worker has served
+// last, or nil for a new worker.
 func (p *pool) work(l *taskQueue, run func([]*task)) {
 	closed := false
 	defer func() {
 		if closed {
 			p.workerDone()
-		} else { // a handler has called runtime.Goexit
+		} else {
+			// A handler has called runtime.Goexit, which ends this goroutine. Continue on a new goroutine.
 			go p.work(l, run)
 		}
 	}()
 	for {
 		var tasks []*task
-		if l, tasks = p.next(l); tasks == nil {
+		l, tasks = p.next(l)
+		if tasks == nil {
 			closed = true
 			return
 		}
@@ -124,8 +128,9 @@ func (p *pool) workerDone() {
 	}
 }
 
-// newTaskQueue adds a queue of the given topic. The caller must close it. No worker is reserved for
-// a retry topic before its first message arrives, because most groups never have one.
+// newTaskQueue returns a new task queue for a queue of the given topic. The caller must close it with
+// closeTaskQueue. No worker is reserved for a retry topic before its first message arrives, because most groups
+// never retry a message.
 func (p *pool) newTaskQueue(topic string) *taskQueue {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -137,8 +142,8 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 	return l
 }
 
-// expect reserves workers for topics and queues that are about to be added, until done is called. Otherwise the first queue that is added could
-// get all workers.
+// expect reserves workers for the given numbers of topics and queues, which are about to be added. The reservation
+// ends when the caller calls done. Without it, the first queue that is added could get all workers.
 func (p *pool) expect(topics, queues int) (done func()) {
 	add := func(sign int) {
 		p.mu.Lock()
@@ -165,8 +170,8 @@ func (p *pool) setActiveLocked(l *taskQueue, active bool) {
 	p.addIdleLocked(l, 1)
 }
 
-// addIdleLocked adds n to idleQueues and idleTopics if l or its topic is idle. To change l, call it
-// with -1 before and with 1 after the change.
+// addIdleLocked adds n to idleQueues if l is idle, and to idleTopics if the topic of l is idle. To keep these
+// counts correct, call it with -1 before a change to l, and with 1 after the change.
 func (p *pool) addIdleLocked(l *taskQueue, n int) {
 	if l.active && l.workers == 0 {
 		p.idleQueues += n
@@ -176,7 +181,7 @@ func (p *pool) addIdleLocked(l *taskQueue, n int) {
 	}
 }
 
-// add appends tasks to a queue. It discards them if the queue or the pool is closed.
+// add appends tasks to a queue. It discards the tasks if the queue or the pool is closed.
 func (p *pool) add(l *taskQueue, tasks ...*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -191,8 +196,9 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 	}
 }
 
-// putBack returns tasks to the front of their queue. No worker takes them, or those behind them, before d has passed; if d is
-// negative, none ever does. The caller is the worker that got the tasks.
+// putBack returns tasks to the front of their queue and pauses the queue for d. While the queue is paused, no
+// worker takes any of its tasks. If d is negative, the pause never ends. Only the worker that took the tasks may
+// call putBack.
 func (p *pool) putBack(l *taskQueue, tasks []*task, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -200,7 +206,8 @@ func (p *pool) putBack(l *taskQueue, tasks []*task, d time.Duration) {
 		return
 	}
 	l.tasks = slices.Concat(tasks, l.tasks)
-	if l.paused = d != 0; d > 0 {
+	l.paused = d != 0
+	if d > 0 {
 		time.AfterFunc(d, func() { p.resume(l) })
 	}
 	p.listLocked(l)
@@ -214,7 +221,7 @@ func (p *pool) resume(l *taskQueue) {
 	p.ready.Signal()
 }
 
-// listLocked adds l to the waiting queues, or removes it, as its state requires.
+// listLocked adds l to p.waiting if a worker may take a task from l, and otherwise removes l from p.waiting.
 func (p *pool) listLocked(l *taskQueue) {
 	ready := l.ready() && !p.closed
 	if ready == l.listed {
@@ -225,7 +232,8 @@ func (p *pool) listLocked(l *taskQueue) {
 		p.waiting = append(p.waiting, l)
 		return
 	}
-	i, last := slices.Index(p.waiting, l), len(p.waiting)-1
+	i := slices.Index(p.waiting, l)
+	last := len(p.waiting) - 1
 	p.waiting[i] = p.waiting[last]
 	p.waiting[last] = nil
 	p.waiting = p.waiting[:last]
@@ -242,8 +250,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 	p.ready.Broadcast() // fewer workers are reserved now
 }
 
-// next blocks until there are tasks for the calling worker. done is the queue of the worker's last
-// tasks, or nil. The returned tasks are nil if the pool is closed.
+// next blocks until there are tasks for the calling worker, and returns them with their queue. done is the queue
+// that the worker has just served, or nil. The returned tasks are nil if the pool is closed.
 func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -251,7 +259,9 @@ func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 		p.addWorkersLocked(done, -1)
 		p.listLocked(done)
 		if done.serial && len(p.waiting) > 1 {
-			p.ready.Signal() // this worker takes tasks of one queue, and another may have none
+			// The serial queue may be ready again, and this worker can serve only one of the waiting queues. Wake
+			// another worker for the others.
+			p.ready.Signal()
 		}
 	}
 	for !p.closed {
@@ -263,8 +273,8 @@ func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	return nil, nil
 }
 
-// nextLocked returns the index in waiting of the queue to serve next. It returns -1 if there is
-// none, or if the free workers are reserved for others.
+// nextLocked returns the index in p.waiting of the queue to serve next. It returns -1 if no queue is waiting, or if
+// all free workers are reserved for other queues.
 func (p *pool) nextLocked() int {
 	best := -1
 	for i, l := range p.waiting {
@@ -278,7 +288,7 @@ func (p *pool) nextLocked() int {
 	return best
 }
 
-// before reports whether l is served before o.
+// before reports whether the queue l gets a worker before the queue o.
 func (l *taskQueue) before(o *taskQueue) bool {
 	if a, b := l.rank(), o.rank(); a != b {
 		return a < b
@@ -292,7 +302,8 @@ func (l *taskQueue) before(o *taskQueue) bool {
 	return l.turn < o.turn
 }
 
-// rank returns 0 if the queue's topic has no worker, 1 if only the queue has none, and 2 otherwise.
+// rank returns the priority of the queue, where a lower number is served first. It is 0 if the queue's topic has no
+// worker, 1 if the topic has a worker but the queue has none, and 2 otherwise.
 func (l *taskQueue) rank() int {
 	switch {
 	case l.topic.workers == 0:
@@ -303,9 +314,11 @@ func (l *taskQueue) rank() int {
 	return 2
 }
 
-// reserved returns how many free workers l must leave to others: one for each topic without a
-// worker, up to an eighth of all workers; if l has a worker, one for each queue without one, up to
-// a quarter.
+// reserved returns how many free workers the queue l must leave for other queues:
+//   - If the topic of l has no worker, nothing is reserved.
+//   - If the topic has a worker but l has none, one worker is reserved for each idle topic, up to an eighth of all
+//     workers.
+//   - If l has a worker, one worker is reserved for each idle queue, up to a quarter of all workers.
 func (p *pool) reserved(l *taskQueue) int {
 	switch l.rank() {
 	case 0:
@@ -316,7 +329,8 @@ func (p *pool) reserved(l *taskQueue) int {
 	return min(p.size/4, p.idleQueues)
 }
 
-// beginLocked removes and returns the first tasks of the queue with index i in waiting: one, or as many as its handler accepts at once.
+// beginLocked gives a worker to the queue p.waiting[i]. It removes as many tasks from the front of the queue as the
+// handler accepts in one call, and returns them.
 func (p *pool) beginLocked(i int) (*taskQueue, []*task) {
 	l := p.waiting[i]
 	n := batchSize(l.tasks)
@@ -329,7 +343,7 @@ func (p *pool) beginLocked(i int) (*taskQueue, []*task) {
 	return l, tasks
 }
 
-// batchSize returns how many of the first tasks go to one call of a handler.
+// batchSize returns how many tasks from the front of the slice are passed to one call of a handler.
 func batchSize(tasks []*task) int {
 	first := tasks[0]
 	if first.s == nil || first.alone {
@@ -351,8 +365,8 @@ func (p *pool) addWorkersLocked(l *taskQueue, n int) {
 	p.addIdleLocked(l, 1)
 }
 
-// drain closes the pool, discards the waiting tasks and waits for running ones, at most d. It
-// returns the number of tasks that still run.
+// drain closes the pool, discards the waiting tasks, and waits up to d for the running handlers. It returns the
+// number of handlers that are still running.
 func (p *pool) drain(d time.Duration) int {
 	p.mu.Lock()
 	p.closed = true

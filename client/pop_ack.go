@@ -16,8 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ErrInvisibleTimeEnded is wrapped by the error of [SimpleConsumer.Ack] or [SimpleConsumer.ChangeInvisible] if the call was too late. The
-// group may receive the message again.
+// ErrInvisibleTimeEnded is wrapped by the error of [SimpleConsumer.Ack] or [SimpleConsumer.ChangeInvisible] if the
+// invisible time of the message had already ended. The group may receive the message again.
 var ErrInvisibleTimeEnded = errors.New("the invisible time has ended, and the message may be delivered again")
 
 // maxInvisible is the longest invisible time that brokers accept.
@@ -37,8 +37,9 @@ func (l *lease) headerLocked() protocol.AckHeader {
 	return protocol.AckHeader{ConsumerGroup: l.group, Topic: h.StoredTopic(l.group, l.topic), QueueID: h.QueueID, Offset: h.Offset, ExtraInfo: h.String()}
 }
 
-// Ack acknowledges a message from Receive. After a nil error, a Goddard broker never delivers it to the group again. After an error
-// other than [ErrInvisibleTimeEnded], Ack can be called again.
+// Ack acknowledges a message that [SimpleConsumer.Receive] has returned. If Ack returns nil, a Goddard broker never
+// delivers the message to the group again. After an error other than [ErrInvisibleTimeEnded], Ack can be called
+// again.
 func (c *SimpleConsumer) Ack(ctx context.Context, m *Received) error {
 	l, err := c.leaseOf(m)
 	if err != nil {
@@ -55,8 +56,9 @@ func (c *SimpleConsumer) Ack(ctx context.Context, m *Received) error {
 	return err
 }
 
-// ChangeInvisible lets the invisible time of a message from Receive end after d, counted from now. A longer time gives slow work room to
-// finish. A shorter time, also 0, sets when a failed message is delivered again.
+// ChangeInvisible sets the remaining invisible time of a received message to d, counted from now. Use a long time
+// to give slow work more time to finish. Use a short time, or 0, to choose when a failed message is delivered
+// again.
 func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d time.Duration) error {
 	l, err := c.leaseOf(m)
 	if err = errors.Join(err, checkInvisible(d, 0)); err != nil {

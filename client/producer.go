@@ -21,27 +21,30 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	recent   *recentQueues // for messages whose queue depends on their content
-	homes    route.Homes   // for topics with a deduplication window
+	// recent remembers queues that have just left a route, so that a sharding key keeps its queue during a short
+	// outage of the broker.
+	recent *recentQueues
+	// homes chooses the broker group for each message of a topic with a deduplication window.
+	homes    route.Homes
 	inFlight *inFlight
-	batches  *openBatches // nil without Linger
-	tracer   *tracer      // nil without Trace
-	checks   *checks      // nil without CheckTransaction
+	batches  *openBatches // nil unless the option Linger is set
+	tracer   *tracer      // nil unless the option Trace is set
+	checks   *checks      // nil unless the option CheckTransaction is set
 	replies  *replies
 
-	// For SendAsync.
+	// SendAsync uses flusher to write its requests, and callbacks to call the application's done functions.
 	flusher   flusher
 	callbacks callbackQueue
 
-	// mu guards closed. It is held for reading while a send is added to sends, so that no send
-	// starts after Close has begun to wait.
+	// mu guards closed. A send holds mu for reading while it adds itself to sends, so that no send starts after
+	// Close has begun to wait.
 	mu     sync.RWMutex
 	closed bool
 	sends  sync.WaitGroup
 }
 
-// NewProducer returns a producer. It does not connect to any server. The error names every invalid
-// option.
+// NewProducer returns a producer. It does not connect to any server. If options are invalid, the error names all of
+// them.
 func NewProducer(options ...ProducerOption) (*Producer, error) {
 	cfg := defaultProducer()
 	for _, o := range options {
@@ -66,7 +69,9 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	}
 	waiting := newReplies()
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
-	// JSON headers would take a fifth of the CPU time of a send. But brokers require the template's field, and a binary header drops empty fields.
+	// Binary request headers are preferred, because JSON headers would take a fifth of the CPU time of a send. They
+	// cannot be used without a topic template: a binary header omits empty fields, and brokers require the template
+	// field.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -83,8 +88,14 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 		return nil, err
 	}
 	p := &Producer{
-		cfg: cfg, s: s, tracer: t, checks: c, replies: waiting, rotation: newRoundRobin(), inFlight: newInFlight(cfg.inFlight),
-		recent: newRecentQueues(cfg.cluster.routeRefresh),
+		cfg:      cfg,
+		s:        s,
+		tracer:   t,
+		checks:   c,
+		replies:  waiting,
+		rotation: newRoundRobin(),
+		inFlight: newInFlight(cfg.inFlight),
+		recent:   newRecentQueues(cfg.cluster.routeRefresh),
 	}
 	p.callbacks.report = p.report
 	if cfg.linger > 0 {
@@ -93,9 +104,10 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	return p, nil
 }
 
-// Close waits for running sends, which takes at most SendTimeout, for the done functions of SendAsync, and for
-// running requests and local transactions. Then it closes the connections. Later calls fail with ErrClosed. The
-// returned error is always nil.
+// Close waits for the producer's running work and then closes its connections. It waits for sends, which take at
+// most [SendTimeout], for the done functions of SendAsync, for request-reply calls and for local transactions.
+//
+// After Close, the other methods fail with [ErrClosed]. Close always returns nil.
 func (p *Producer) Close() error {
 	p.mu.Lock()
 	closed := p.closed
@@ -112,8 +124,8 @@ func (p *Producer) Close() error {
 	return nil
 }
 
-// beginSend registers a send, for which Close waits until end is called. It fails if the producer
-// is closed.
+// beginSend registers a running send. Close waits until the caller has called end. beginSend returns an error if
+// the producer is closed.
 func (p *Producer) beginSend(op string) (end func(), err error) {
 	if !p.register() {
 		return nil, invalid(op, ErrClosed)
@@ -131,7 +143,8 @@ func (p *Producer) register() bool {
 	return !p.closed
 }
 
-// closedError returns the error of a closed producer for m. A fault of the message takes precedence.
+// closedError returns the error for sending m with a closed producer. If m is also invalid, it returns that error
+// instead.
 func (p *Producer) closedError(m *Message) *Error {
 	if err := p.cfg.checkMessage(m); err != nil {
 		return invalid(opSend(m), err)
@@ -139,22 +152,25 @@ func (p *Producer) closedError(m *Message) *Error {
 	return invalid(opSend(m), ErrClosed)
 }
 
-// Send sends a message and blocks until a broker has stored it, as safely as the broker is configured
-// to store messages. If a broker is unreachable or refuses temporarily, Send retries at others, see
-// [SendRetries]. A message with a ShardingKey is sent only once, to the queue of its key.
+// Send sends a message and blocks until a broker has stored it. The broker's settings decide whether that includes
+// flushing to disk and replication. If a broker is unreachable or refuses the message temporarily, Send retries at
+// other brokers, see [SendRetries]. A message with a ShardingKey is sent only once, to the queue of its key.
 //
-// If the topic has a deduplication window, all attempts go to the broker group of the message's id or keys, or to its chosen queue, and
-// are repeated there until SendTimeout while there is no response or no master. The message is stored once, see [SendResult.Duplicate].
-// Each call gives the message a new id, so only a window by key recognizes a message that the application sends again.
+// A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
+// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group. The id or the keys
+// of the message determine that group, unless a queue was chosen for the message. While the group does not respond
+// or has no master, Send repeats the attempt until [SendTimeout] has passed. Each call of Send gives the message a
+// new id. So if the application itself sends a message again, only a window that compares keys recognizes the
+// duplicate.
 //
-// After some errors the message may be stored nevertheless, see [Error.MaybeStored] and
-// [ErrNotDurable].
+// After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 	return p.sendMessage(ctx, m, Queue{})
 }
 
-// SendTo sends a message to the given queue and blocks until the broker has stored it. It does not
-// retry, unless the topic has a deduplication window, but waits for a broker that cannot be reached, see [SendRetries].
+// SendTo sends a message to the given queue and blocks until the broker has stored it. While the broker cannot be
+// reached, SendTo waits for it, see [SendRetries]. After other failures SendTo does not retry, unless the topic has
+// a deduplication window.
 func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult, error) {
 	if m != nil && q.Topic != "" && q.Topic != m.Topic {
 		return SendResult{}, invalid(opSend(m), fmt.Errorf("queue %s does not belong to topic %s", q, m.Topic))
@@ -165,7 +181,7 @@ func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult,
 	return p.sendMessage(ctx, m, q)
 }
 
-// sendMessage sends m to q, or to any queue if q is zero.
+// sendMessage sends m to q, or to any queue if q is zero, and reports the send to the application's tracers.
 func (p *Producer) sendMessage(ctx context.Context, m *Message, q Queue) (SendResult, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	res, err := p.sendAndWait(ctx, m, q)
@@ -173,7 +189,8 @@ func (p *Producer) sendMessage(ctx context.Context, m *Message, q Queue) (SendRe
 	return res, err
 }
 
-// sendAndWait is sendMessage without the tracers.
+// sendAndWait sends m to q, or to any queue if q is zero, and waits for the result. It does not call the
+// application's tracers.
 func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendResult, error) {
 	if !p.register() {
 		return SendResult{}, p.closedError(m)
@@ -193,10 +210,11 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 	return result(p.sendEncoded(ctx, m, o, q))
 }
 
-// lingers reports whether m waits for other messages, see [Linger].
+// lingers reports whether m waits for other messages, to be sent with them in one batch. See [Linger].
 func (p *Producer) lingers(m *Message) bool { return p.batches != nil && p.cfg.checkBatched(m) == nil }
 
-// sendEncoded sends m, encoded as o.
+// sendEncoded sends o, which is the encoded form of m. If q is zero, the sharding key of m or the application's
+// SelectQueue function may choose the queue.
 func (p *Producer) sendEncoded(ctx context.Context, m *Message, o *outgoing, q Queue) (SendResult, *Error) {
 	deadline := time.Now().Add(p.cfg.sendTimeout)
 	if q == (Queue{}) && p.cfg.selectsQueue(m) {
@@ -211,7 +229,7 @@ func (p *Producer) sendEncoded(ctx context.Context, m *Message, o *outgoing, q Q
 	return p.send(ctx, deadline, o, q)
 }
 
-// result converts a nil *Error to a nil error.
+// result returns its arguments, with err converted to the type error. A nil *Error becomes a nil error.
 func result(res SendResult, err *Error) (SendResult, error) {
 	if err != nil {
 		return res, err
@@ -219,7 +237,8 @@ func result(res SendResult, err *Error) (SendResult, error) {
 	return res, nil
 }
 
-// Queues returns the writable queues of a topic. It blocks while the route is requested.
+// Queues returns the writable queues of a topic. If the topic's route is not cached, Queues blocks while it asks a
+// name server.
 func (p *Producer) Queues(ctx context.Context, topic string) ([]Queue, error) {
 	end, err := p.beginSend("queues of topic " + topic)
 	if err != nil {
@@ -240,7 +259,8 @@ func opSend(m *Message) string {
 	return "send to topic " + m.Topic
 }
 
-// selectsQueue reports whether the queue of m depends on the message.
+// selectsQueue reports whether m needs a particular queue, because m has a sharding key or the application has set
+// a SelectQueue function.
 func (c *producerConfig) selectsQueue(m *Message) bool {
 	return m.ShardingKey != "" || c.selectQueue != nil
 }
@@ -254,12 +274,14 @@ func (p *Producer) selectQueue(m *Message, r *route.Route) (Queue, *Error) {
 	queues := p.cfg.cluster.shortQueues(queuesOf(writable))
 	q := p.cfg.selectQueue(m, queues)
 	if q != (Queue{}) && !slices.Contains(queues, q) {
-		return q, &Error{Code: CodeClient, Op: opSend(m), Err: fmt.Errorf("the function of SelectQueue returned %s, which is not one of the topic's %d queues", q, len(queues))}
+		err := fmt.Errorf("the function of SelectQueue returned %s, which is not one of the topic's %d queues",
+			q, len(queues))
+		return q, &Error{Code: CodeClient, Op: opSend(m), Err: err}
 	}
 	return p.cfg.cluster.fullQueue(q), nil
 }
 
-// send sends o to q, or with retries to any queue if q is zero.
+// send looks up the route of the topic and sends o to q. If q is zero, it sends o to any queue, with retries.
 func (p *Producer) send(ctx context.Context, deadline time.Time, o *outgoing, q Queue) (SendResult, *Error) {
 	r, failed := p.route(ctx, deadline, o.topic)
 	if failed != nil {
@@ -268,8 +290,10 @@ func (p *Producer) send(ctx context.Context, deadline time.Time, o *outgoing, q 
 	return p.sendByRoute(ctx, deadline, o, r, q)
 }
 
-// sendByRoute is send with the route of the topic.
-func (p *Producer) sendByRoute(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue) (res SendResult, failed *Error) {
+// sendByRoute sends o to q, or to any queue if q is zero. r is the route of the topic.
+func (p *Producer) sendByRoute(
+	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
+) (res SendResult, failed *Error) {
 	switch {
 	case r.Dedup:
 		res, failed = p.sendDeduplicated(ctx, deadline, o, r, q)
@@ -278,7 +302,9 @@ func (p *Producer) sendByRoute(ctx context.Context, deadline time.Time, o *outgo
 	default:
 		res, failed = p.sendWithRetries(ctx, deadline, o, r)
 	}
-	if ended := ctx.Err(); failed != nil && ended != nil && !errors.Is(failed, ended) { // it has waited for another attempt
+	// If ctx ended while the send was waiting for its next attempt, the error describes only the previous attempt.
+	// Add the error of ctx to it.
+	if ended := ctx.Err(); failed != nil && ended != nil && !errors.Is(failed, ended) {
 		if failed.Err != nil {
 			ended = fmt.Errorf("%w: %w", failed.Err, ended)
 		}
@@ -287,9 +313,12 @@ func (p *Producer) sendByRoute(ctx context.Context, deadline time.Time, o *outgo
 	return res, failed
 }
 
-// sendToQueue sends o to q once. While the broker cannot be reached or is shutting down, it tries again until the deadline, which does
-// not change the order of the messages. If no route contains the broker, it fails immediately.
-func (p *Producer) sendToQueue(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue) (SendResult, *Error) {
+// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until
+// the deadline. That keeps the order of messages, because the failed attempts have stored nothing. If no current or
+// recent route contains the broker, sendToQueue fails immediately.
+func (p *Producer) sendToQueue(
+	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
+) (SendResult, *Error) {
 	_, known := p.s.broker(q)
 	recent := p.recent.add(r, r.Write, time.Now())
 	known = known || slices.Contains(recent, q.wire())
@@ -302,12 +331,16 @@ func (p *Producer) sendToQueue(ctx context.Context, deadline time.Time, o *outgo
 	}
 }
 
-// sendWithRetries sends o to one queue after another until a broker stores it. If none can be reached, it waits for a restart
-// or for a new master until the deadline. If all are busy, it pauses between attempts.
+// sendWithRetries sends o to one queue after another until a broker stores it. If no broker can be reached, it
+// waits until the deadline for a broker to restart or for a new master. If all brokers are busy, it pauses between
+// attempts.
 //
-// A half message that may have been stored is not sent again: the transaction check would find both.
-func (p *Producer) sendWithRetries(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route) (SendResult, *Error) {
-	var tried []string // brokers of failed attempts
+// A half message (the uncommitted message of a transaction) is not sent again if it may have been stored. Otherwise
+// the transaction check would find both copies.
+func (p *Producer) sendWithRetries(
+	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route,
+) (SendResult, *Error) {
+	var tried []string // names of the brokers at which an attempt has failed
 	var notDurable, last *Error
 	maybeStored := false
 	retries := p.cfg.retriesOf(o)
@@ -319,22 +352,29 @@ func (p *Producer) sendWithRetries(ctx context.Context, deadline time.Time, o *o
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		if last == nil || err.Code != CodeTimeout || err.MaybeStored { // no time left to connect: the error before tells more
+		// A timeout before the request was sent only means that no time was left to connect. The error of the
+		// previous attempt is more useful then, so keep that error.
+		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if err.Result != nil {
+			// The message is stored, but not durably. With RetryNotDurable, the retries end as soon as a second
+			// broker has stored a copy.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
-				return res, err // with RetryNotDurable, two copies are enough
+				return res, err
 			}
 			notDurable = err
-		} else if !err.retryable() || err.MaybeStored && (o.half || notDurable != nil) {
+		} else if !err.retryable() || (err.MaybeStored && (o.half || notDurable != nil)) {
 			break
 		}
-		unreachable := err.unreachable() && p.cfg.retriesOf(o) > 0 && (err.Code != CodeGoAway || !hasOther(r, nil, q.Broker))
-		if retries == 0 && !unreachable || ctx.Err() != nil || !time.Now().Before(deadline) {
+		unreachable := err.unreachable() && p.cfg.retriesOf(o) > 0 &&
+			(err.Code != CodeGoAway || !hasOther(r, nil, q.Broker))
+		if (retries == 0 && !unreachable) || ctx.Err() != nil || !time.Now().Before(deadline) {
 			break
 		}
-		if !unreachable { // an election may take more attempts than there are retries
+		// An attempt at an unreachable broker does not use up a retry, because the election of a new master may
+		// last longer than all retries.
+		if !unreachable {
 			retries--
 		}
 		r = p.updatedRoute(r)
@@ -357,9 +397,11 @@ func (p *Producer) sendWithRetries(ctx context.Context, deadline time.Time, o *o
 	return SendResult{}, last
 }
 
-// tryDeadline returns the deadline of one attempt. TryTimeout applies only while there is a broker
-// that was not tried: it would not help to send the message to the same broker again.
-func (p *Producer) tryDeadline(now, deadline time.Time, r *route.Route, tried []string, broker string, retries int) time.Time {
+// tryDeadline returns the deadline of one attempt at the given broker. TryTimeout shortens the attempt only if
+// another broker has not been tried yet, because it would not help to send the message to the same broker again.
+func (p *Producer) tryDeadline(
+	now, deadline time.Time, r *route.Route, tried []string, broker string, retries int,
+) time.Time {
 	if p.cfg.tryTimeout == 0 || retries == 0 {
 		return deadline
 	}
@@ -369,7 +411,8 @@ func (p *Producer) tryDeadline(now, deadline time.Time, r *route.Route, tried []
 	return deadline
 }
 
-// hasOther reports whether a topic has a writable queue at a broker other than the given one and those in tried.
+// hasOther reports whether the route r has a writable queue at a broker that is neither the given broker nor in
+// tried.
 func hasOther(r *route.Route, tried []string, broker string) bool {
 	for _, q := range r.Write {
 		if q.BrokerName != broker && !slices.Contains(tried, q.BrokerName) {
@@ -382,13 +425,14 @@ func hasOther(r *route.Route, tried []string, broker string) bool {
 // masterPoll is the time between two attempts to reach the master of a queue.
 const masterPoll = 50 * time.Millisecond
 
-// waitForMaster waits for masterPoll. It returns false if the deadline passes or ctx is canceled first.
+// waitForMaster sleeps for masterPoll and returns true. It returns false if the sleep would pass the deadline, or
+// if ctx is canceled.
 func waitForMaster(ctx context.Context, deadline time.Time) bool {
 	return time.Now().Add(masterPoll).Before(deadline) && sleep.For(ctx, masterPoll)
 }
 
-// recentRoute requests the route of the topic of r again. Concurrent sends share the request. If there is no writable queue it
-// returns r.
+// recentRoute returns a route of the same topic as r that is at most masterPoll old. Concurrent sends share one
+// request to the name server. If the request fails or the new route has no writable queue, recentRoute returns r.
 func (p *Producer) recentRoute(ctx context.Context, deadline time.Time, r *route.Route) *route.Route {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -399,7 +443,8 @@ func (p *Producer) recentRoute(ctx context.Context, deadline time.Time, r *route
 	return latest
 }
 
-// updatedRoute returns the current route of the topic of r, after a send has failed.
+// updatedRoute returns the cached route of the topic, which may be newer than r. It returns r if the cache has no
+// route with a writable queue. It is called after a failed attempt.
 func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 	if latest, ok := p.s.routes.Cached(r.Topic); ok && len(latest.Write) > 0 {
 		return latest
@@ -407,11 +452,15 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 	return r
 }
 
-// sendOnce sends o to one queue, without retrying. If SendAsync has begun the attempt, sendOnce finishes that.
-func (p *Producer) sendOnce(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue) (SendResult, *Error) {
+// sendOnce makes one attempt to send o to q. If SendAsync has already sent the request, sendOnce only processes the
+// outcome of that request.
+func (p *Producer) sendOnce(
+	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
+) (SendResult, *Error) {
 	var t trip
 	if o.first != nil {
-		t, o.first = o.first.trip, nil
+		t = o.first.trip
+		o.first = nil
 	}
 	var failed *Error
 	if t.conn == nil {
@@ -422,7 +471,8 @@ func (p *Producer) sendOnce(ctx context.Context, deadline time.Time, o *outgoing
 		t.begin = time.Now()
 	}
 	resp, err := p.s.finishTrip(ctx, deadline, t, o.command(q))
-	addr, took := t.addr, time.Since(t.begin)
+	addr := t.addr
+	took := time.Since(t.begin)
 	var res SendResult
 	if err != nil {
 		failed = p.s.failure(opQueue(q), addr, err)
@@ -437,10 +487,14 @@ func (p *Producer) sendOnce(ctx context.Context, deadline time.Time, o *outgoing
 	return res, failed
 }
 
-// attempted is called after each attempt to send to a broker. Later messages avoid a broker that has failed.
+// attempted records the outcome of an attempt to send to a broker, so that later messages avoid a broker that has
+// failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	_, isDefault := p.cfg.faults.(*faults) // the rules of an application get each attempt
-	if outdated := isDefault && failed != nil && p.replaced(topic, broker, addr); p.cfg.faults != nil && !outdated {
+	// The default fault tolerance ignores the failure of a master that has been replaced since. A
+	// LatencyFaultTolerance of the application is told about every attempt.
+	_, isDefault := p.cfg.faults.(*faults)
+	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
+	if p.cfg.faults != nil && !outdated {
 		p.cfg.faults.Record(broker, took, asError(failed))
 	}
 	if failed != nil && failed.retryable() {
@@ -448,13 +502,13 @@ func (p *Producer) attempted(topic, broker, addr string, took time.Duration, fai
 	}
 }
 
-// replaced reports whether a broker has another master than the one at addr.
+// replaced reports whether the master of the named broker group now has an address other than addr.
 func (p *Producer) replaced(topic, broker, addr string) bool {
 	b, _ := p.s.broker(Queue{Topic: topic, Broker: broker})
 	return b.Master() != "" && b.Master() != addr
 }
 
-// asError returns err as an error that is nil if err is nil.
+// asError converts err to the type error. A nil *Error becomes a nil error.
 func asError(err *Error) error {
 	if err == nil {
 		return nil
@@ -462,19 +516,21 @@ func asError(err *Error) error {
 	return err
 }
 
-// master returns the address of the broker that stores messages of q.
+// master returns the address of the master that stores the messages of q.
 func (p *Producer) master(r *route.Route, q Queue) (string, *Error) {
 	b, ok := r.Broker(q.Broker)
 	if !ok {
 		b, ok = p.s.routes.Broker(q.Broker)
 	}
 	if !ok || b.Master() == "" {
-		return "", &Error{Code: CodeNoBroker, Op: opQueue(q), Err: fmt.Errorf("broker %s has no registered master", q.Broker)}
+		err := fmt.Errorf("broker %s has no registered master", q.Broker)
+		return "", &Error{Code: CodeNoBroker, Op: opQueue(q), Err: err}
 	}
 	return b.Master(), nil
 }
 
-// masterOf returns the address of a broker of a topic, also if the topic is read-only now.
+// masterOf returns the address of the master of the named broker group, from the route of the topic. It also works
+// if the topic is read-only.
 func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, *Error) {
 	r, err := p.s.routes.GetOrTemplate(ctx, topic, p.cfg.template, int32(p.cfg.templateQueues), 0)
 	if err != nil {
@@ -489,9 +545,9 @@ func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, 
 
 func opQueue(q Queue) string { return "send to queue " + q.String() }
 
-// pick returns the queue for the next attempt. tried holds the brokers of earlier attempts. Every
-// broker is tried once before one is tried again, and no broker twice in a row unless it is the
-// only one.
+// pick returns the queue for the next attempt. tried holds the brokers of the earlier attempts. Every broker is
+// tried once before any broker is tried again. No broker is tried twice in a row, unless the topic has no other
+// broker.
 func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	isNew := func(b string) bool { return !slices.Contains(tried, b) }
 	isHealthy := func(b string) bool { return isNew(b) && (p.cfg.faults == nil || p.cfg.faults.Available(b)) }
@@ -499,7 +555,8 @@ func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	return queueOf(p.rotation.next(r.Topic, r.Write, isHealthy, isNew, isOther))
 }
 
-// route returns the route of a topic, or the route that it will have if it does not exist yet.
+// route returns the route of a topic, which has at least one writable queue. If the topic does not exist yet, route
+// returns the route that the topic will have once it is auto-created.
 func (p *Producer) route(ctx context.Context, deadline time.Time, topic string) (*route.Route, *Error) {
 	if r, ok := p.s.routes.Cached(topic); ok && len(r.Write) > 0 {
 		return r, nil
@@ -514,7 +571,8 @@ func (p *Producer) route(ctx context.Context, deadline time.Time, topic string) 
 	if len(r.Write) > 0 {
 		return r, nil
 	}
-	// The cached route has no writable queue. Request it again: it may be outdated, or a new master is being elected.
+	// The cached route has no writable queue. Request the route again, because it may be outdated, or a new master
+	// may be about to be elected.
 	for {
 		r, err = p.s.routes.GetRecent(ctx, topic, masterPoll)
 		if err == nil && len(r.Write) > 0 {

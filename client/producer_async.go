@@ -10,16 +10,19 @@ import (
 	"time"
 )
 
-// SendAsync sends a message like [Producer.Send], but returns immediately, unless MaxInFlight
-// messages have no result yet: then it blocks until one has. Messages that wait for the same broker are written together, without a delay.
+// SendAsync sends a message like [Producer.Send], but does not wait for the result. It blocks only while
+// [MaxInFlight] messages have no result yet. Requests that are waiting for the same broker are written to the
+// connection together, but no message is delayed for that purpose.
 //
-// It calls done exactly once, on another goroutine. Calls of done may run concurrently, and one that blocks delays no other.
-// If ctx ends before the message has a result, done receives its error: a message that must
-// outlive the request of a web server needs [context.WithoutCancel].
+// SendAsync calls done exactly once, on another goroutine. If done is nil, the result is ignored. Calls of done may
+// run concurrently, and a call that blocks does not delay the others. done must not call Flush or Close, because
+// these methods wait for done to return.
 //
-// Messages that wait for their results at the same time may be stored in any order. The body must not
-// be changed before done is called. done must not call Flush or Close, which wait for it. If done is nil,
-// the result is ignored.
+// If ctx ends before the message has a result, done receives the error of ctx. So if the send must outlive a
+// request to a web server, wrap the context of that request with [context.WithoutCancel].
+//
+// Messages that are in flight at the same time may be stored in any order. The caller must not change the body
+// before done is called.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResult, error)) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	c := asyncCalls.Get().(*asyncCall)
@@ -45,8 +48,8 @@ func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	return failed
 }
 
-// Flush blocks until every message that was passed to SendAsync before has a result and its done
-// function has returned. It returns the error of ctx if that ends first.
+// Flush blocks until all earlier calls of [Producer.SendAsync] have a result and their done functions have
+// returned. If ctx ends first, Flush returns an error that wraps the error of ctx.
 func (p *Producer) Flush(ctx context.Context) error {
 	p.batches.sendAll()
 	select {
@@ -117,9 +120,8 @@ func (f *inFlight) flushed() <-chan struct{} {
 	return done
 }
 
-// SendOneway sends a message without requesting a response. It blocks while the topic's route is
-// requested or a connection is opened. A nil error does not mean that a broker has received the
-// message.
+// SendOneway sends a message without requesting a response. It blocks while the topic's route is requested or a
+// connection is opened. A nil error does not mean that a broker has received the message.
 func (p *Producer) SendOneway(ctx context.Context, m *Message) error {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	err := p.sendOneway(ctx, m)

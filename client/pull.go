@@ -14,11 +14,17 @@ import (
 
 // Timeouts and delays of pull requests, as in RocketMQ's DefaultMQPushConsumerImpl.
 const (
-	pullExtraTimeout     = 15 * time.Second       // added to PullHold
-	pullErrorDelay       = time.Second            // after a failed pull
-	pullFlowControlDelay = 20 * time.Millisecond  // after the response FLOW_CONTROL
-	pullFullDelay        = 50 * time.Millisecond  // while too many messages wait for handlers
-	firstPullDelay       = 500 * time.Millisecond // after a queue was assigned: its last owner may still be storing its progress
+	// pullExtraTimeout is added to PullHold to get the timeout of a pull request.
+	pullExtraTimeout = 15 * time.Second
+	// pullErrorDelay is the pause after a failed pull.
+	pullErrorDelay = time.Second
+	// pullFlowControlDelay is the pause after a broker has responded with FLOW_CONTROL.
+	pullFlowControlDelay = 20 * time.Millisecond
+	// pullFullDelay is the time between checks while too many messages wait for handlers.
+	pullFullDelay = 50 * time.Millisecond
+	// firstPullDelay is the pause before the first pull from a newly assigned queue. The previous owner of the
+	// queue may still be storing its progress.
+	firstPullDelay = 500 * time.Millisecond
 )
 
 // maxPullBytes limits the size of a pull response (RocketMQ: pullBatchSizeInBytes).
@@ -28,10 +34,12 @@ const maxPullBytes = 256 << 10
 type pullStatus uint8
 
 const (
-	pullFound         pullStatus = iota
-	pullNoNewMessage             // no new message within PullHold
-	pullNoMatch                  // the filter excluded all messages
-	pullOffsetIllegal            // the queue does not have the offset, or it was reset: continue at next
+	pullFound        pullStatus = iota // the response contains messages
+	pullNoNewMessage                   // no new message arrived within PullHold
+	pullNoMatch                        // the filter excluded all messages
+	// pullOffsetIllegal means that the offset is outside the queue, or that the group's offset was reset. The next
+	// pull must start at pullResult.next.
+	pullOffsetIllegal
 )
 
 var pullStatusOf = map[int32]pullStatus{
@@ -43,18 +51,24 @@ var pullStatusOf = map[int32]pullStatus{
 
 // pullRequest holds the parameters of a pull.
 type pullRequest struct {
-	queue        Queue
-	group        string
-	offset       int64
-	commit       int64 // progress to store at the broker, -1: none
-	inline       bool  // send the subscription with the request: the broker need not know the group
+	queue  Queue
+	group  string
+	offset int64
+	// commit is the group's progress, which the broker stores when it gets the pull. It is -1 if there is nothing
+	// to store.
+	commit int64
+	// inline is true if the request carries the subscription. The broker then needs no heartbeat of the group.
+	inline       bool
 	subscription *protocol.SubscriptionData
-	large        int   // messages that the pull could use, see pull_size.go
-	brokerID     int64 // broker suggested by the last response
+	// large is the number of messages that this pull may ask for if there is a backlog. See pull_size.go.
+	large int
+	// brokerID selects the master or the slave to pull from. The previous response has suggested it.
+	brokerID int64
 }
 
-// pullResult is the response to a pull. messages holds those that match the filter. next is the
-// offset to continue at, min that of the oldest message, max that after the newest.
+// pullResult is the response to a pull. messages holds the messages that match the filter. next is the offset at
+// which the next pull starts. min is the offset of the oldest message in the queue, and max is the offset after the
+// newest message.
 type pullResult struct {
 	status         pullStatus
 	messages       []*Received
@@ -70,10 +84,15 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if failed != nil {
 		return nil, failed
 	}
-	r.brokerID = protocol.MasterID // unless the caller gets a response and sets the suggested broker
+	// The next pull goes to the master, unless this pull succeeds and the caller sets the broker that the response
+	// suggests.
+	r.brokerID = protocol.MasterID
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
-	req, t := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}, trip{addr: addr}
-	if r.large > cfg.batch { // small pulls gain more from sharing their system calls
+	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
+	t := trip{addr: addr}
+	// Only a large pull reads its response into a reused buffer. Small pulls take the usual path, on which several
+	// requests share one system call, because that saves them more.
+	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)
 		defer buffer.release()
@@ -90,26 +109,35 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if err := h.Decode(resp.Fields); err != nil {
 		return nil, wrap(op, addr, err)
 	}
-	a := &pullResult{status: status, next: h.NextBeginOffset, min: h.MinOffset, max: h.MaxOffset, suggested: h.SuggestBrokerID}
+	a := &pullResult{
+		status:    status,
+		next:      h.NextBeginOffset,
+		min:       h.MinOffset,
+		max:       h.MaxOffset,
+		suggested: h.SuggestBrokerID,
+	}
 	r.grow(a)
 	if status != pullFound {
 		return a, nil
 	}
 	messages, err := readRecords(resp.Body, r.queue.Broker, cfg.maxBody)
 	if err != nil {
-		s.cfg.logger.Error("pulled messages are damaged and skipped", "topic", r.queue.Topic, "broker", r.queue.Broker,
-			"queue", r.queue.ID, "offset", r.offset, "next", a.next, "err", err)
+		s.cfg.logger.Error("pulled messages are damaged and skipped", "topic", r.queue.Topic,
+			"broker", r.queue.Broker, "queue", r.queue.ID, "offset", r.offset, "next", a.next, "err", err)
 	}
 	a.messages = make([]*Received, 0, len(messages))
 	for _, m := range messages {
-		if m.Offset >= r.offset && wants(r.subscription, m) { // brokers return a whole inner batch, also for an offset within it
+		// If the offset lies within a batch that is stored as one record, the broker returns the whole batch. Skip
+		// the messages before the offset.
+		if m.Offset >= r.offset && wants(r.subscription, m) {
 			a.messages = append(a.messages, m)
 		}
 	}
 	return a, nil
 }
 
-// pullFailed requests the route of a topic if it may be the reason why a pull has failed: another broker can be the master now.
+// pullFailed requests a route refresh for the topic if an outdated route may have caused err. Another broker may be
+// the master now.
 func (s *session) pullFailed(topic string, err *Error) {
 	if err.isNetwork() || err.Code == CodeNoBroker || err.Code == CodeNotAvailable {
 		s.refreshSoon(topic)
@@ -138,14 +166,15 @@ func (cfg *pullConfig) header(r *pullRequest, slave bool) *protocol.PullRequest 
 		h.SysFlag |= protocol.PullSubscription
 		h.Subscription = []byte(r.subscription.SubString)
 	}
-	if h.CommitOffset = max(r.commit, 0); r.commit >= 0 && !slave { // slaves do not accept progress
+	h.CommitOffset = max(r.commit, 0)
+	if r.commit >= 0 && !slave { // slaves do not store the progress of groups
 		h.SysFlag |= protocol.PullCommit
 	}
 	return h
 }
 
-// readAddr returns the address to pull q from: that of the broker with the given id, or else of
-// another broker of the same name.
+// readAddr returns the address from which to pull q. It prefers the broker with the given id, and otherwise returns
+// another broker of the same broker group.
 func (s *session) readAddr(op string, q Queue, id int64) (addr string, slave bool, failed *Error) {
 	b, ok := s.broker(q)
 	if !ok || b.Addr(id) == "" {
@@ -155,7 +184,7 @@ func (s *session) readAddr(op string, q Queue, id int64) (addr string, slave boo
 	return addr, addr != b.Master(), nil
 }
 
-// broker returns the broker group that has q.
+// broker returns the broker group (a master and its slaves) that stores q.
 func (s *session) broker(q Queue) (route.Broker, bool) {
 	if r, ok := s.routes.Cached(q.Topic); ok {
 		if b, ok := r.Broker(q.Broker); ok {

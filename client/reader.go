@@ -20,10 +20,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Reader reads the queues of one topic, each in order, from any position. It does not join a group:
-// every Reader of a queue receives all its messages. Its methods may be called concurrently, but
-// concurrent calls of Poll receive different messages (RocketMQ: DefaultLitePullConsumer with
-// assign and seek).
+// Reader reads the queues of one topic, starting at any position. It returns the messages of each queue in order. A
+// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue. Its
+// methods may be called concurrently. Concurrent calls of Poll receive different messages (RocketMQ:
+// DefaultLitePullConsumer with assign and seek).
 type Reader struct {
 	cfg          readerConfig
 	topic        string
@@ -59,8 +59,8 @@ type delivery struct {
 	end   bool
 }
 
-// NewReader returns a reader of a topic. It connects to servers on the first call of Poll, Seek,
-// Range or Queues. The error names every invalid option.
+// NewReader returns a reader of a topic. The reader connects to servers on the first call of Poll, Seek, Range or
+// Queues. If options are invalid, the error names all of them.
 func NewReader(topic string, options ...ReaderOption) (*Reader, error) {
 	cfg := defaultReader()
 	for _, o := range options {
@@ -89,8 +89,8 @@ func NewReader(topic string, options ...ReaderOption) (*Reader, error) {
 	return r, nil
 }
 
-// Close stops reading and waits for the reader's goroutines. A blocked Poll returns ErrClosed. The
-// returned error is always nil.
+// Close stops reading and waits for the reader's goroutines. A blocked call of Poll returns [ErrClosed]. Close
+// always returns nil.
 func (r *Reader) Close() error {
 	r.mu.Lock()
 	r.cancel() // under the lock, so that no goroutine starts after this
@@ -287,15 +287,15 @@ func (r *Reader) followRoute() {
 	}
 }
 
-// Poll blocks until a queue has messages and returns some of them, all of one queue.
+// Poll blocks until a queue has messages, and returns one or more of them. All messages of one call come from the
+// same queue.
 //
-// It returns
-//
-//   - no messages and no error if the deadline of ctx passes first,
-//   - the context's error if ctx is canceled or had ended before the call,
-//   - an error if a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]).
-//     Reading continues, so that a later Poll may succeed,
-//   - io.EOF after the last message, with [UntilEnd].
+// Poll returns no messages in these cases:
+//   - If the deadline of ctx passes while Poll waits, the error is nil.
+//   - If ctx is canceled, or had already ended before the call, Poll returns the error of ctx.
+//   - If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error.
+//     Reading continues, so a later call may succeed.
+//   - With [UntilEnd], Poll returns io.EOF after the last message.
 func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 	d, err := r.poll(ctx)
 	if err == nil && len(d.msgs) > 0 {
@@ -313,8 +313,9 @@ func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 //		fmt.Println(string(m.Body))
 //	}
 //
-// It ends when ctx ends, after the last message with [UntilEnd], and after an error, see [Reader.Poll]. Another loop continues
-// with the next message. [Reader.Position] and [Reader.Commit] include the messages up to that of the current iteration.
+// The loop ends when ctx ends, after an error (see [Reader.Poll]), and with [UntilEnd] after the last message. A
+// later loop continues with the next message. Inside the loop, [Reader.Position] and [Reader.Commit] count the
+// message of the current iteration as read.
 func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 	return func(yield func(*Received, error) bool) {
 		for ctx.Err() == nil {
@@ -431,7 +432,7 @@ func (r *Reader) atEnd() bool {
 	return true
 }
 
-// Queues returns the queues that this reader reads, sorted.
+// Queues returns the queues that this reader reads, in sorted order.
 func (r *Reader) Queues(ctx context.Context) ([]Queue, error) {
 	if err := r.start(ctx); err != nil {
 		return nil, err
@@ -441,8 +442,8 @@ func (r *Reader) Queues(ctx context.Context) ([]Queue, error) {
 	return r.cfg.cluster.shortQueues(slices.SortedFunc(maps.Keys(r.queues), func(a, b Queue) int { return a.wire().Compare(b.wire()) })), nil
 }
 
-// Position returns the offset after the last message of q that Poll has returned, or the start
-// position if there is none. It returns false if the reader does not read q.
+// Position returns the offset after the last message of q that Poll has returned. If Poll has not returned a
+// message of q yet, Position returns the start position. The second result is false if the reader does not read q.
 func (r *Reader) Position(q Queue) (int64, bool) {
 	q = r.cfg.cluster.fullQueue(q)
 	r.mu.Lock()
@@ -456,8 +457,8 @@ func (r *Reader) Position(q Queue) (int64, bool) {
 
 var errNotRead = errors.New("this reader does not read the queue")
 
-// Seek continues reading queue q at another position. Messages pulled from the old position are
-// discarded. After an error, reading continues where it was.
+// Seek moves the reader to another position in the queue q. Messages that were already pulled from the old position
+// are discarded. If Seek returns an error, reading continues at the old position.
 func (r *Reader) Seek(ctx context.Context, q Queue, to Start) error {
 	q = r.cfg.cluster.fullQueue(q)
 	if err := r.start(ctx); err != nil {
@@ -486,8 +487,9 @@ func (r *Reader) Seek(ctx context.Context, q Queue, to Start) error {
 	return nil
 }
 
-// Assign replaces the queues that this reader reads. Queues that it has already continue at their position, the others start
-// as set by [StartAt]. Queues that are created later are not added. After an error nothing has changed.
+// Assign replaces the set of queues that this reader reads. Queues that the reader already reads keep their
+// position, and the other queues start at the position set by [StartAt]. After Assign, the reader no longer adds
+// queues that are created later. If Assign returns an error, nothing has changed.
 func (r *Reader) Assign(ctx context.Context, queues ...Queue) error {
 	queues = r.cfg.cluster.fullQueues(queues)
 	if err := r.start(ctx); err != nil {
@@ -529,7 +531,7 @@ func (r *Reader) Assign(ctx context.Context, queues ...Queue) error {
 	return nil
 }
 
-// Pause stops reading the given queues, or all if none is given. They keep their position.
+// Pause stops reading the given queues, or all queues if none is given. The queues keep their position.
 func (r *Reader) Pause(queues ...Queue) {
 	queues = r.cfg.cluster.fullQueues(queues)
 	r.mu.Lock()
@@ -542,7 +544,7 @@ func (r *Reader) Pause(queues ...Queue) {
 	}
 }
 
-// Resume continues to read the given queues after Pause, or all if none is given.
+// Resume continues to read the given queues after [Reader.Pause], or all queues if none is given.
 func (r *Reader) Resume(queues ...Queue) {
 	queues = r.cfg.cluster.fullQueues(queues)
 	r.mu.Lock()
@@ -555,8 +557,8 @@ func (r *Reader) Resume(queues ...Queue) {
 	}
 }
 
-// Range returns the offset of the oldest message of q and the offset that its next message will
-// get. They are equal if q is empty.
+// Range returns the offset of the oldest message in q, and the offset that the next message in q will get. The two
+// offsets are equal if q is empty.
 func (r *Reader) Range(ctx context.Context, q Queue) (first, end int64, err error) {
 	q = r.cfg.cluster.fullQueue(q)
 	if err := r.start(ctx); err != nil {
@@ -569,8 +571,8 @@ func (r *Reader) Range(ctx context.Context, q Queue) (first, end int64, err erro
 	return first, end, err
 }
 
-// Commit stores the positions of all queues as the progress of the group set by [ReadGroup]. A
-// Reader or Consumer that starts at [Committed] continues there.
+// Commit stores the reader's position in each queue as the progress of the group set by [ReadGroup]. A Reader or
+// Consumer of that group that starts at [Committed] continues from these positions.
 func (r *Reader) Commit(ctx context.Context) error {
 	positions := map[Queue]int64{}
 	r.mu.Lock()

@@ -15,11 +15,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// Recall cancels a message with [After] or [At] that is not delivered yet. handle is the RecallHandle of
-// the [SendResult]; it may be stored and used by another process. If the message is delivered
-// already, the error has CodeIllegalOperation.
+// Recall cancels a message that was delayed with [After] or [At] and has not been delivered yet. handle is the
+// [SendResult.RecallHandle] of the message. The handle may be stored and used by another process. If the message
+// has already been delivered, the error has the code [CodeIllegalOperation].
 //
-// Brokers need the setting recallMessageEnable=true, which RocketMQ has from 5.4 on.
+// The brokers need the setting recallMessageEnable=true, which RocketMQ has since version 5.4.
 func (p *Producer) Recall(ctx context.Context, handle string) error {
 	const op = "recall message"
 	h, err := protocol.ParseRecallHandle(handle)

@@ -17,34 +17,53 @@ import (
 
 // Received is a message that was read from a broker.
 //
-// Keys, properties and ids are decoded when the methods are called.
+// The keys, the properties and the offset id are not fields. Methods decode them on each call.
 type Received struct {
-	Topic  string
-	Body   []byte
-	Tag    string
-	ID     string // unique id, set by the sending client (RocketMQ: msgId, property UNIQ_KEY)
-	Queue  Queue
-	Offset int64 // in the queue
-	Flag   int32 // set by the sender, not interpreted by brokers
-	// Attempt is 1 when the consumer group receives the message for the first time, and one more after
-	// each failure (RocketMQ: reconsumeTimes + 1).
-	Attempt   int
-	BornAt    time.Time // when the message was sent, by the sender's clock
-	BornHost  netip.AddrPort
-	StoredAt  time.Time // when the message was stored, by the broker's clock
+	// Topic is the topic of the message. For a retried message, it is the original topic.
+	Topic string
+	// Body is the content of the message, after decompression.
+	Body []byte
+	// Tag is the tag of the message, or "" if it has none.
+	Tag string
+	// ID is the unique id that the sending client has generated (RocketMQ: msgId, property UNIQ_KEY).
+	ID string
+	// Queue is the queue from which the message was read.
+	Queue Queue
+	// Offset is the position of the message in that queue.
+	Offset int64
+	// Flag is the number that the sender has set in [Message.Flag].
+	Flag int32
+	// Attempt is 1 when the consumer group receives the message for the first time, and increases by one after each
+	// failure (RocketMQ: reconsumeTimes + 1).
+	Attempt int
+	// BornAt is the time when the message was sent, by the sender's clock.
+	BornAt time.Time
+	// BornHost is the address of the sender.
+	BornHost netip.AddrPort
+	// StoredAt is the time when the message was stored, by the broker's clock.
+	StoredAt time.Time
+	// StoreHost is the address of the broker that stored the message.
 	StoreHost netip.AddrPort
 
-	// Deprecated: use Attempt, which is one more.
+	// Attempts is the number of earlier, failed attempts.
+	//
+	// Deprecated: use Attempt, which is greater by one.
 	Attempts int
-	// System has the properties whose names are reserved by RocketMQ.
+	// System holds the properties whose names are reserved by RocketMQ.
 	//
 	// Deprecated: use [Received.Property].
 	System map[string]string
-	// Deprecated: use [Received.Property] with DELAY.
+	// DelayLevel is the delay level with which the message was sent.
+	//
+	// Deprecated: use [Received.Property] with the name DELAY.
 	DelayLevel int
-	// Deprecated: use [Received.Property] with TIMER_DELIVER_MS.
+	// DeliverAt is the delivery time with which the message was sent.
+	//
+	// Deprecated: use [Received.Property] with the name TIMER_DELIVER_MS.
 	DeliverAt time.Time
-	// Deprecated: use [Received.Property] with WAIT.
+	// NoWait reports whether the message was sent with [Message.NoWait].
+	//
+	// Deprecated: use [Received.Property] with the name WAIT.
 	NoWait bool
 
 	properties     string      // as encoded by package message
@@ -54,7 +73,7 @@ type Received struct {
 	lease          *lease      // nil unless the message is from a SimpleConsumer
 }
 
-// NewReceived returns m as a consumer would receive it, for tests of handlers.
+// NewReceived returns m in the form in which a consumer would receive it. Use it to test handlers without a broker.
 func NewReceived(m *Message) *Received {
 	r := &Received{Topic: m.Topic, Body: m.Body, Flag: m.Flag, Queue: Queue{Topic: m.Topic}, Attempt: 1, BornAt: time.Now(), StoredAt: time.Now()}
 	r.setProperties(string(appendProperties(nil, m, message.NewUniqueID())))
@@ -101,7 +120,7 @@ func (r *Received) Property(name string) string {
 	return found
 }
 
-// Properties returns the application's own properties, as in [Message].
+// Properties returns the application's own properties, which the sender has set in [Message.Properties].
 func (r *Received) Properties() map[string]string {
 	own := map[string]string{}
 	for name, value := range properties(r.properties) {
@@ -115,23 +134,26 @@ func (r *Received) Properties() map[string]string {
 // allProperties returns all properties, including those with reserved names.
 func (r *Received) allProperties() map[string]string { return maps.Collect(properties(r.properties)) }
 
-// Keys returns the business keys.
+// Keys returns the business keys of the message, see [Message.Keys].
 func (r *Received) Keys() []string { return message.SplitKeys(r.Property(message.PropKeys), "") }
 
-// ShardingKey returns the key that selected the queue, or "".
+// ShardingKey returns the key that selected the queue of the message, or "" if the message has no sharding key.
 func (r *Received) ShardingKey() string { return r.Property(message.PropShardingKey) }
 
-// OffsetID returns an id that consists of the broker's address and the position in its commit log
-// (RocketMQ: offsetMsgId).
+// OffsetID returns an id that encodes the address of the broker and the position of the message in the broker's
+// commit log (RocketMQ: offsetMsgId).
 func (r *Received) OffsetID() string { return message.OffsetID(r.StoreHost, r.physicalOffset) }
 
-// FailureReason returns the error of the last failed attempt of the consumer group, or "" if it is
-// unknown. Only Goddard brokers store it.
+// FailureReason returns the error text of the consumer group's last failed attempt to handle the message. It
+// returns "" if the reason is unknown. Only Goddard brokers store the reason.
 func (r *Received) FailureReason() string { return r.Property(message.PropFailureReason) }
 
-// Message returns a message with the same content, which can be sent to the same or another topic.
-// It has the application's properties, and is delivered immediately. That of a dead letter has the topic where the message was before.
-// [Message.Resend] is set. Clear it to forward messages to a topic whose deduplication window should drop repeated keys.
+// Message returns a new message with the same content, which can be sent to the same topic or to another topic. The
+// new message has the application's properties, and no delay. If r is a dead letter, the new message has the
+// original topic instead of the dead-letter topic.
+//
+// The new message has [Message.Resend] set. Clear that field if you forward messages to a topic whose deduplication
+// window should drop repeated keys.
 func (r *Received) Message() *Message {
 	topic := r.Topic
 	if protocol.IsDeadLetterTopic(topic) {

@@ -19,10 +19,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Request sends a message and blocks until a consumer has replied with [Producer.Reply]. It waits until
-// the deadline of ctx, or for SendTimeout if there is none. If no reply arrives in time, the error has
-// CodeNoReply; a consumer may have processed the message nevertheless. If a deduplication window drops the message,
-// the error wraps [ErrDuplicate].
+// Request sends a message and blocks until a consumer has replied with [Producer.Reply]. It waits until the
+// deadline of ctx, or for [SendTimeout] if ctx has no deadline.
+//
+// If no reply arrives in time, the error has the code [CodeNoReply]. A consumer may have processed the message
+// nevertheless. If the topic's deduplication window drops the message, the error wraps [ErrDuplicate].
 func (p *Producer) Request(ctx context.Context, m *Message) (*Received, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	reply, res, err := p.request(ctx, m)
@@ -81,8 +82,8 @@ func (p *Producer) request(ctx context.Context, m *Message) (reply *Received, re
 	return nil, res, &Error{Code: CodeClient, Op: op, Err: ctx.Err(), MaybeStored: true}
 }
 
-// Reply sends the response to a message that was sent with [Producer.Request], and blocks until the
-// requesting client has received it. It fails if the client is gone.
+// Reply sends the reply to a message that was sent with [Producer.Request], and blocks until the requesting client
+// has received the reply. It returns an error if that client is no longer connected.
 func (p *Producer) Reply(ctx context.Context, to *Received, body []byte) (err error) {
 	op := "reply to message " + to.ID
 	id, client, cluster := to.Property(message.PropCorrelationID), to.Property(message.PropReplyTo), to.Property(message.PropCluster)

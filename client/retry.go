@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// ErrUnfinished is an error for a [Handler] to return when the consumer is about to be closed. The
-// message is neither done nor retried, and the group's progress stays before it. It is delivered
-// again when another member takes over the queue or the consumer is restarted.
+// ErrUnfinished is an error that a [Handler] can return when the consumer is about to be closed. The message is
+// then neither marked as done nor retried, and the group's progress does not move past it. The message is delivered
+// again when another member takes over the queue, or when the consumer is restarted.
 var ErrUnfinished = errors.New("message not finished")
 
-// RetryAfter returns an error for a [Handler] to return: the message is delivered again after d. err is the reason, and may
-// be nil.
+// RetryAfter returns an error that a [Handler] can return to have the message delivered again after d. err is the
+// reason for the failure, and may be nil.
 //
-// Brokers have 18 delays, see [Level], of which the next longer one is used, 2 hours at most. In an [Orderly] consumer the
-// queue waits for exactly d.
+// Brokers support only 18 fixed delays (see [Level]), so d is rounded up to the next of these, and to at most 2
+// hours. In an [Orderly] consumer, the queue pauses for exactly d.
 func RetryAfter(d time.Duration, err error) error { return &retryError{delay: max(d, 1), err: err} }
 
-// DeadLetter returns an error for a [Handler] to return: the message becomes a dead letter immediately, because another
-// attempt would fail, too. err is the reason, and may be nil.
+// DeadLetter returns an error that a [Handler] can return to move the message to the dead-letter queue immediately.
+// Use it if another attempt would fail too. err is the reason for the failure, and may be nil.
 func DeadLetter(err error) error { return &retryError{delay: -1, err: err} }
 
 // retryError sets the delay until the next attempt. A negative delay makes the message a dead letter.
@@ -47,15 +47,15 @@ func (e *retryError) Error() string {
 // Unwrap returns the cause.
 func (e *retryError) Unwrap() error { return e.err }
 
-// BatchError is an error for a [BatchHandler] to return if only some messages have failed. It has one element per message,
-// nil for those that are done. With fewer or more elements, all messages are delivered again. An [Orderly] consumer also delivers
-// those behind the first failed one again.
+// BatchError is an error that a [BatchHandler] can return if only some messages have failed. It must have one
+// element per message, which is nil if the message is done. If the number of elements is wrong, all messages are
+// delivered again. An [Orderly] consumer also handles all messages after the first failed message again.
 type BatchError []error
 
-// Error returns the errors of all failed messages.
+// Error returns the error texts of all failed messages, one on each line.
 func (e BatchError) Error() string { return fmt.Sprint(errors.Join(e...)) }
 
-// Unwrap returns the errors.
+// Unwrap returns the elements of e, for errors.Is and errors.As.
 func (e BatchError) Unwrap() []error { return e }
 
 // batchResult returns the result of a handler for n messages, nil if all are done. A BatchError for another number of messages becomes an

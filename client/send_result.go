@@ -13,17 +13,29 @@ import (
 // SendResult describes where a message is stored. The zero value means that no broker has confirmed
 // the message.
 type SendResult struct {
-	ID            string // unique id, set by this client (RocketMQ: msgId)
-	OffsetID      string // broker address and position in its commit log (RocketMQ: offsetMsgId)
-	Queue         Queue
-	Offset        int64  // in the queue; for a delayed message, in the system queue where it waits
-	TransactionID string // "" if the message is not part of a transaction
-	RecallHandle  string // for Producer.Recall, "" if the message cannot be recalled
-	Region        string // region of the broker (RocketMQ: regionId)
-	// Duplicate reports that the deduplication window of the topic had the message already, from an earlier attempt or an earlier
-	// send. The other fields then describe that first message.
+	// ID is the unique id of the message, which this client has generated (RocketMQ: msgId).
+	ID string
+	// OffsetID encodes the address of the broker and the position of the message in the broker's commit log
+	// (RocketMQ: offsetMsgId).
+	OffsetID string
+	// Queue is the queue in which the message is stored.
+	Queue Queue
+	// Offset is the position of the message in its queue. For a delayed message, it is the position in the system
+	// queue in which the message waits.
+	Offset int64
+	// TransactionID identifies the transaction. It is empty if the message is not part of a transaction.
+	TransactionID string
+	// RecallHandle is the value to pass to [Producer.Recall]. It is empty if the message cannot be recalled.
+	RecallHandle string
+	// Region is the region of the broker (RocketMQ: regionId).
+	Region string
+	// Duplicate reports whether the topic's deduplication window already contained the message, from an earlier
+	// attempt or an earlier send. If so, the message was not stored again, and the other fields describe the first
+	// message.
 	Duplicate bool
 
+	// Status describes how durably the message is stored.
+	//
 	// Deprecated: check whether the error wraps [ErrNotDurable].
 	Status SendStatus
 }

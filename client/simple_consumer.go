@@ -16,12 +16,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SimpleConsumer receives the messages of one topic for a consumer group, and acknowledges them one by one. Members own no queues: a
-// slow message holds up no other, and a group can have more members than the topic has queues. Its methods may be called concurrently.
-// It needs Goddard or RocketMQ 5 (RocketMQ: SimpleConsumer, POP consumption).
+// SimpleConsumer receives the messages of one topic for a consumer group, and acknowledges them one by one. The
+// members of the group own no queues. So a slow message does not delay other messages, and a group can have more
+// members than the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or
+// RocketMQ 5 (RocketMQ: SimpleConsumer, POP consumption).
 //
-// The group's settings at the brokers decide after how many attempts a message becomes a dead letter. A group must not read a topic
-// with both a SimpleConsumer and a [Consumer].
+// The group's settings at the brokers decide after how many attempts a message becomes a dead letter. A group must
+// not read the same topic with both a SimpleConsumer and a [Consumer].
 type SimpleConsumer struct {
 	cfg          simpleConfig
 	group, topic string // the names at the brokers
@@ -35,7 +36,8 @@ type SimpleConsumer struct {
 	cancel context.CancelFunc
 }
 
-// NewSimpleConsumer returns a member of a group. It connects to servers on the first call of Receive. The error names every invalid option.
+// NewSimpleConsumer returns a consumer that receives the messages of topic as a member of group. It connects to
+// servers on the first call of Receive. If options are invalid, the error names all of them.
 func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*SimpleConsumer, error) {
 	cfg := simpleConfig{cluster: defaultCluster(), pull: defaultPull(Latest())}
 	for _, o := range options {
@@ -59,8 +61,8 @@ func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*S
 	return c, nil
 }
 
-// Close leaves the group. A blocked Receive returns ErrClosed. Messages that are not acknowledged are delivered again when their invisible
-// time ends. The returned error is always nil.
+// Close leaves the group and closes the connections. A blocked call of Receive returns [ErrClosed]. Messages that
+// were not acknowledged are delivered again when their invisible time ends. Close always returns nil.
 func (c *SimpleConsumer) Close() error {
 	c.cancel()
 	c.sources.close()
@@ -68,11 +70,13 @@ func (c *SimpleConsumer) Close() error {
 	return nil
 }
 
-// Receive blocks until there are messages or ctx ends. It returns at least one message, and at most n or 32. Nobody else in the group
-// receives them for the invisible time. After that time, those without [SimpleConsumer.Ack] are delivered again.
+// Receive blocks until messages are available or ctx ends. It returns between 1 and n messages, but never more than
+// 32. For the duration invisible, no other member of the group receives these messages. After that time, the
+// messages that were not acknowledged with [SimpleConsumer.Ack] are delivered again.
 //
-// Receive waits for brokers that are down or busy. It returns an error if the topic does not exist or a broker refuses the group, and
-// can then be called again. If ctx ends while a response is on its way, its messages are delivered again after the invisible time.
+// Receive waits for brokers that are down or busy. It returns an error if the topic does not exist or if a broker
+// refuses the group. After an error, Receive can be called again. If ctx ends while a response is on its way, the
+// messages in that response are delivered again after the invisible time.
 func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Duration) ([]*Received, error) {
 	op := "receive from topic " + c.topic
 	if err := errors.Join(between("number of messages", n, 1, 1<<30), checkInvisible(invisible, time.Millisecond)); err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Start is a position in a queue, for [StartAt] and [Reader.Seek].
+// Start is a position in a queue at which reading starts. It is the argument of [StartAt] and [Reader.Seek].
 type Start struct {
 	kind   startKind
 	offset int64
@@ -33,9 +33,9 @@ func Latest() Start { return Start{kind: startLatest} }
 
 // AtOffset returns the position of the message with the given queue offset.
 //
-// If a queue does not have this offset, a Consumer starts at the nearest one that exists, and so
-// does a Reader as long as one of its queues has the offset. Otherwise reading fails, and so does
-// Seek.
+// If a queue does not contain this offset, a Consumer starts at the nearest offset that exists. A Reader does the
+// same, provided that at least one of its queues contains the offset. If none does, reading fails. [Reader.Seek]
+// fails if its queue does not contain the offset.
 func AtOffset(offset int64) Start { return Start{kind: startOffset, offset: offset} }
 
 // AtTime returns the position of the first message that was stored at time t or later.

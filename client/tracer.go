@@ -8,24 +8,25 @@ import (
 	"maps"
 )
 
-// Tracer observes the messages of a producer or consumer, for tracing and metrics. Package clientotel
-// has one for OpenTelemetry, package clientprom one for Prometheus. See [TraceWith].
+// Tracer observes the messages of a producer or consumer, for tracing and metrics. Package clientotel provides a
+// Tracer for OpenTelemetry, and package clientprom provides one for Prometheus. See [TraceWith].
 //
-// Methods are called concurrently and must not block.
+// The methods are called concurrently and must not block.
 type Tracer interface {
-	// SendStart is called before a message is sent. m is a copy: the tracer may add properties, which
-	// consumers receive. The returned context is passed to SendEnd.
+	// SendStart is called before a message is sent. m is a copy of the application's message. The tracer may add
+	// properties to m, and consumers receive them. The returned context is passed to SendEnd.
 	SendStart(ctx context.Context, m *Message) context.Context
-	// SendEnd is called with the result of the message, after the local transaction or the reply if there is one.
+	// SendEnd is called with the result of the send. For a transactional message, it is called after the local
+	// transaction. For a request, it is called after the reply.
 	SendEnd(ctx context.Context, r SendResult, err error)
-	// HandleStart is called before a handler receives a message. The handler gets the returned context,
-	// unless it handles several messages at once.
+	// HandleStart is called before a handler receives a message. The returned context is passed to the handler,
+	// unless the handler receives several messages in one call.
 	HandleStart(ctx context.Context, m *Received) context.Context
 	// HandleEnd is called with the context returned by HandleStart and the result of the handler.
 	HandleEnd(ctx context.Context, err error)
 }
 
-// TraceWith adds tracers, which observe every message that is sent or handled.
+// TraceWith adds tracers, which observe every message that the client sends or handles.
 func TraceWith(t ...Tracer) TraceOption { return tracersOption(t) }
 
 type tracersOption []Tracer

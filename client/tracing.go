@@ -16,7 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// TraceOption is an option of NewProducer and NewConsumer.
+// TraceOption is an option of [NewProducer] and [NewConsumer].
 type TraceOption interface {
 	ProducerOption
 	ConsumerOption
@@ -27,12 +27,13 @@ type traceOption string
 func (o traceOption) applyProducer(c *producerConfig) { c.traceTopic = string(o) }
 func (o traceOption) applyConsumer(c *consumerConfig) { c.traceTopic = string(o) }
 
-// Trace records every message that is sent or handled in a trace topic, for tools such as 'goddard
-// message trace'. "" selects RMQ_SYS_TRACE_TOPIC, which brokers create with traceTopicEnable=true.
-// Default: no trace (RocketMQ: enableMsgTrace, customizedTraceTopic).
+// Trace makes the client record an event in a trace topic for every message that it sends or handles. Tools such as
+// 'goddard message trace' read these events. An empty topic name selects RMQ_SYS_TRACE_TOPIC, which brokers create
+// if they have the setting traceTopicEnable=true. By default, no trace is recorded (RocketMQ: enableMsgTrace,
+// customizedTraceTopic).
 //
-// Trace events are sent in the background. They are dropped and counted in the log if they cannot
-// be sent in time; sends and handlers never wait for them.
+// Trace events are sent in the background, so sends and handlers never wait for them. Events that cannot be sent in
+// time are dropped, and their number is logged.
 func Trace(topic string) TraceOption {
 	if topic == "" {
 		topic = protocol.TopicTrace

@@ -15,23 +15,24 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// ErrUndecided is returned by a local transaction whose outcome is unknown, see
-// [Producer.SendInTransaction].
+// ErrUndecided is the error that a local transaction or a [TransactionCheck] returns if it does not know whether
+// the transaction was committed. See [Producer.SendInTransaction].
 var ErrUndecided = errors.New("outcome unknown")
 
-// SendInTransaction sends a message together with a local transaction, for example of a database.
-// It stores the message at a broker, hidden from consumers, and then calls local. Consumers receive
-// the message if local returns nil, and never if local returns an error. SendInTransaction returns
-// that error.
+// SendInTransaction sends a message that consumers receive only if a local transaction, for example in a database,
+// is committed. It first stores the message at a broker, hidden from consumers, and then calls local. If local
+// returns nil, the message is delivered. If local returns an error, the message is never delivered, and
+// SendInTransaction returns that error. m must not be a delayed message.
 //
-// If local cannot find out whether its transaction was committed, it returns [ErrUndecided]. Then
-// the function set by [CheckTransaction] decides when the broker asks for the outcome, by default
-// after 6 to 36 seconds (RocketMQ: transactionTimeOut, transactionCheckInterval). The same happens
-// if this process ends, or cannot reach the broker, before the outcome is stored there. Consumers may
-// then receive later messages first.
+// If local cannot find out whether its transaction was committed, it must return [ErrUndecided]. The broker then
+// asks for the outcome later, by default after 6 to 36 seconds (RocketMQ: transactionTimeOut,
+// transactionCheckInterval), and the function set by [CheckTransaction] answers. The broker also asks if this
+// process ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may
+// receive later messages before this message.
 //
-// local is not called if the message cannot be stored. Nor is it called if the deduplication window of the topic has a committed
-// transaction with the same keys: then the error wraps [ErrDuplicate], and the result describes the first message. m must not be delayed.
+// local is not called if the message cannot be stored. It is also not called if the topic's deduplication window
+// contains a committed transaction with the same keys. In that case the error wraps [ErrDuplicate], and the result
+// describes the earlier message.
 func (p *Producer) SendInTransaction(ctx context.Context, m *Message, local func(context.Context) error) (SendResult, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	res, err := p.sendInTransaction(ctx, m, local)

@@ -16,17 +16,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// TransactionCheck reports whether the local transaction of a message was committed. After an error
-// the broker asks again later. See [CheckTransaction].
+// TransactionCheck is a function that reports whether the local transaction of a message was committed. If it
+// returns an error, the broker asks again later. See [CheckTransaction].
 type TransactionCheck func(ctx context.Context, m *Received) (committed bool, err error)
 
-// CheckTransaction sets the function that decides transactions whose outcome the broker does not
-// know, because a process or a connection failed. [Producer.SendInTransaction] requires it.
+// CheckTransaction sets the function that the producer calls when a broker asks for the outcome of a transaction. A
+// broker asks if it has not learned the outcome, for example because a process or a connection failed.
+// [Producer.SendInTransaction] requires this option.
 //
-// Brokers ask any producer of the same group, so the function must find the outcome in a place that
-// all of them share, such as the database of the local transaction. Look for a key of the message
-// there. If the local transaction may still be running, return ErrUndecided. Calls run concurrently,
-// each for at most 30 seconds (RocketMQ: TransactionListener.checkLocalTransaction).
+// A broker may ask any producer of the same group. So f must look up the outcome in a place that all these
+// producers share, usually by searching the database of the local transaction for a key of the message. If the
+// local transaction may still be running, f must return [ErrUndecided]. Calls of f run concurrently, each for at
+// most 30 seconds (RocketMQ: TransactionListener.checkLocalTransaction).
 func CheckTransaction(f TransactionCheck) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.check = f })
 }

@@ -26,8 +26,9 @@ import (
 
 const scope = "github.com/goddard-mq/goddard/client/clientotel"
 
-// New returns a tracer that creates spans with a provider and writes the trace context with a propagator. If they are nil,
-// those of the package otel are used, which applications set at their start. One tracer can serve many clients.
+// New returns a tracer for [client.TraceWith] that creates OpenTelemetry spans with provider, and writes the trace
+// context into messages with propagator. If either argument is nil, New uses the global value from package otel,
+// which applications usually set at startup. One tracer can serve many clients.
 func New(provider trace.TracerProvider, propagator propagation.TextMapPropagator) client.Tracer {
 	if provider == nil {
 		provider = otel.GetTracerProvider()

@@ -22,8 +22,8 @@ import (
 	"github.com/goddard-mq/goddard/client"
 )
 
-// New returns a tracer that updates metrics, and registers them. Use one tracer for all clients of a process: the metrics
-// can be registered only once.
+// New returns a tracer for [client.TraceWith] that updates Prometheus metrics, and registers these metrics with
+// registry. Use one tracer for all clients of a process, because the metrics can be registered only once.
 func New(registry prometheus.Registerer) (client.Tracer, error) {
 	histogram := func(name, help string) *prometheus.HistogramVec {
 		return prometheus.NewHistogramVec(prometheus.HistogramOpts{

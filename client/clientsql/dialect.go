@@ -5,13 +5,17 @@ package clientsql
 
 import "strings"
 
-// Dialect is the kind of a database.
+// Dialect identifies the kind of database, which determines the SQL statements that an [Inbox] uses.
 type Dialect int
 
 // The supported databases.
 const (
+	// PostgreSQL is the dialect of PostgreSQL.
 	PostgreSQL Dialect = iota + 1
-	MySQL              // also MariaDB. The tables of the handler must have transactions, too: InnoDB
+	// MySQL is the dialect of MySQL and MariaDB. The tables that the handler changes must use a storage engine with
+	// transactions, such as InnoDB.
+	MySQL
+	// SQLite is the dialect of SQLite.
 	SQLite
 )
 

@@ -3,9 +3,10 @@
 
 // Package clientsql lets a consumer handle each business key once, although messages are delivered at least once.
 //
-// [Inbox.Handler] writes the key of a message to a table, in the same transaction of database/sql in which the handler does its work. So
-// either both are committed or neither is, and a message whose key is in the table is acknowledged without being handled. Effects outside
-// the database, such as a request to another service, can still happen twice.
+// [Inbox.Handler] writes the key of a message to a database table. It does so in the same database/sql transaction
+// in which the application's handler does its work, so either both are committed or neither is. A message whose key
+// is already in the table is acknowledged without being handled. Effects outside the database, such as a request to
+// another service, can still happen twice.
 //
-// The package links no driver: open the database with the one that the application uses anyway.
+// The package imports no database driver. Open the database with the driver that the application already uses.
 package clientsql

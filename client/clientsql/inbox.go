@@ -20,23 +20,27 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Config describes an [Inbox].
+// Config holds the settings of an [Inbox].
 type Config struct {
-	DB      *sql.DB
+	// DB is the database that has the inbox table and the application's own tables. It is required.
+	DB *sql.DB
+	// Dialect is the kind of the database. It is required.
 	Dialect Dialect
-	// Consumer names who handles the messages, usually the consumer group. Consumers with different names can share a table, and each
-	// handles every key. It has at most 255 bytes.
+	// Consumer is a name for whoever handles the messages, usually the name of the consumer group. It must have 1
+	// to 255 bytes. Consumers with different names can share a table, and each of them handles every key once.
 	Consumer string
-	// Table is the name of the table, optionally after a schema and a dot. The default is goddard_inbox.
+	// Table is the name of the inbox table, in the form table or schema.table. The default is goddard_inbox.
 	Table string
-	// Key returns the business key of a message. Keys of different topics never collide. The default is [ByKeys].
+	// Key returns the business key of a message. The same key in two topics counts as two different keys. The
+	// default is [ByKeys].
 	Key func(*client.Received) string
-	// TxOptions are those of each transaction. nil: the defaults of the database.
+	// TxOptions holds the options of each transaction. If it is nil, the defaults of the database apply.
 	TxOptions *sql.TxOptions
 }
 
-// ByKeys returns the keys of a message, all together and sorted, or its id if it has none. Two messages of a topic with the same keys are then handled
-// once, whatever their bodies are.
+// ByKeys returns a business key that consists of all keys of the message, in sorted order. If the message has no
+// keys, the business key is made from the id of the message. So of two messages with the same topic and keys, only
+// the first is handled, even if their bodies differ.
 func ByKeys(m *client.Received) string {
 	if keys := message.ExactKeySet([]byte(m.Property(message.PropKeys)), []byte(m.Property(message.PropKeyLengths))); keys != nil {
 		return string(keys)
@@ -44,7 +48,8 @@ func ByKeys(m *client.Received) string {
 	return " " + m.ID // no key begins with a space
 }
 
-// Inbox is a table of the keys that a consumer has handled. Its methods may be called concurrently, also by several processes.
+// Inbox is a database table of the keys that a consumer has handled. Its methods may be called concurrently, and
+// several processes may use the same table.
 type Inbox struct {
 	cfg     Config
 	sql     statements
@@ -58,7 +63,7 @@ const (
 	forgetBatch = 500 // rows
 )
 
-// New returns an inbox. It does not use the database yet.
+// New returns an inbox, or an error if cfg is invalid. It does not access the database.
 func New(cfg Config) (*Inbox, error) {
 	cfg.Table = cmp.Or(cfg.Table, "goddard_inbox")
 	if cfg.Key == nil {
@@ -78,11 +83,12 @@ func New(cfg Config) (*Inbox, error) {
 	return &Inbox{cfg: cfg, sql: statements}, nil
 }
 
-// Schema returns the statement that CreateTable executes, for tools that migrate databases.
+// Schema returns the SQL statement that [Inbox.CreateTable] executes, for use in a database migration tool.
 func (in *Inbox) Schema() string { return in.sql.create }
 
-// CreateTable creates the table unless it exists. On MySQL, it adds the index on (consumer, handled_ms) to a table that lacks it. The inbox
-// works without the index, so a failure to add it is only logged, with the statement for an administrator.
+// CreateTable creates the inbox table if it does not exist. On MySQL, it also adds the index on (consumer,
+// handled_ms) if an existing table lacks that index. The inbox works without the index, so a failure to add it is
+// not an error. CreateTable then logs the statement, which an administrator can run.
 func (in *Inbox) CreateTable(ctx context.Context) error {
 	_, err := in.cfg.DB.ExecContext(ctx, in.sql.create)
 	if err != nil { // PostgreSQL refuses one of two processes that create it at the same time
@@ -112,14 +118,17 @@ func (in *Inbox) hasIndex(ctx context.Context) bool {
 	return rows.Next()
 }
 
-// Work handles a message in a transaction. It must neither commit nor roll back tx.
+// Work is a function that handles a message inside the database transaction tx. It must neither commit nor roll
+// back tx.
 type Work func(ctx context.Context, tx *sql.Tx, m *client.Received) error
 
-// Handler returns a handler that calls work for each message whose key is not in the table, and commits work and key together. If work
-// returns an error or panics, both are rolled back, and the consumer treats the error as that of any handler. If two consumers have the same key at the
-// same time, the second one waits for the outcome of the first.
+// Handler returns a message handler that calls work for each message whose key is not yet in the table. The changes
+// of work and the new key are committed in one transaction. If work returns an error or panics, the transaction is
+// rolled back, and the consumer retries the message as after any failed handler. If two consumers handle the same
+// key at the same time, the second waits for the outcome of the first.
 //
-// A message with an empty key fails: it could not be told from others.
+// The handler returns an error for a message with an empty key, because it could not distinguish that message from
+// others.
 func (in *Inbox) Handler(work Work) client.Handler {
 	return func(ctx context.Context, m *client.Received) error {
 		key := in.cfg.Key(m)
@@ -159,11 +168,13 @@ func (in *Inbox) add(ctx context.Context, tx *sql.Tx, topic, key string) (bool, 
 	return rows > 0, err
 }
 
-// Skipped returns the number of messages that the handlers of this inbox have acknowledged without handling them.
+// Skipped returns the number of messages that the handlers of this inbox have acknowledged without handling them,
+// because their keys were already in the table.
 func (in *Inbox) Skipped() int64 { return in.skipped.Load() }
 
-// Forget removes the keys that the consumer has handled before a time, and returns their number. Their messages are handled again if they
-// are delivered again. So keep keys for longer than the brokers keep messages.
+// Forget removes the keys that the consumer has handled before the given time, and returns how many it removed. If
+// a message with a removed key is delivered again, it is handled again. So keep keys for longer than the brokers
+// keep messages.
 func (in *Inbox) Forget(ctx context.Context, before time.Time) (int64, error) {
 	forget := in.forgetAtOnce
 	if in.hasIndex(ctx) {

@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Cluster is a name server and its brokers.
+// Cluster is a name server and its brokers, which run inside a test.
 type Cluster struct {
 	t       testing.TB
 	servers *testcluster.Cluster
@@ -34,12 +34,15 @@ type Cluster struct {
 // other delays do.
 var retryDelays = strings.TrimSpace(strings.Repeat("0s ", 18))
 
-// Start starts a name server and the given number of brokers, which are named broker-a, broker-b and so on. They end with the
-// test. If the test fails, it prints their logs.
+// Start starts a name server and the given number of brokers, which are named broker-a, broker-b and so on. The
+// servers stop when the test ends. If the test fails, their logs are printed.
 //
-// Topics are created by the first message to them, with 4 queues per broker. Consumers can filter by properties, and
-// producers can recall messages. Failed messages are delivered again immediately. Producers are asked for the outcome of an
-// undecided transaction after a second, and then again until they know it.
+// The brokers have settings that suit tests:
+//   - A topic is auto-created by its first message, with 4 queues per broker.
+//   - Consumers can filter by properties, and producers can recall messages.
+//   - Failed messages are delivered again immediately.
+//   - A broker asks for the outcome of an undecided transaction after one second, and keeps asking until a producer
+//     knows the outcome.
 func Start(t testing.TB, brokers int) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -57,11 +60,12 @@ func (c *Cluster) Option() client.Option {
 	return client.Options(client.NameServers(c.servers.NameServerText()), client.Dialer(c.dial))
 }
 
-// NameServer returns the address of the name server, for clients that [Cluster.On] does not affect.
+// NameServer returns the address of the name server. The faults of [Cluster.On] do not affect a client that uses
+// this address instead of [Cluster.Option].
 func (c *Cluster) NameServer() string { return c.servers.NameServerText() }
 
-// CreateTopic creates a topic with the given number of queues on each broker. Unlike a topic that is created by its first
-// message, a Reader can use it immediately.
+// CreateTopic creates a topic with the given number of queues on each broker. A Reader can use the topic
+// immediately, which is not the case for an auto-created topic.
 func (c *Cluster) CreateTopic(name string, queues int) {
 	c.t.Helper()
 	a, err := admin.New(admin.Config{NameServers: []string{c.NameServer()}})
@@ -76,13 +80,14 @@ func (c *Cluster) CreateTopic(name string, queues int) {
 	}
 }
 
-// Stop stops a broker, or the name server, which is named nameserver. Its address and data stay reserved for [Cluster.Restart].
+// Stop stops the named server. The name is that of a broker, or "nameserver". The server keeps its address and its
+// data for [Cluster.Restart].
 func (c *Cluster) Stop(server string) {
 	c.t.Helper()
 	c.server(server).Stop()
 }
 
-// Restart starts a stopped server again.
+// Restart starts a server again that [Cluster.Stop] has stopped.
 func (c *Cluster) Restart(server string) {
 	c.t.Helper()
 	c.server(server).Start()

@@ -13,11 +13,11 @@ import (
 
 // Request is a request from a client to a server.
 type Request struct {
-	Server string // name of the broker, or nameserver
-	Name   string // RocketMQ's name, such as SEND_MESSAGE_V2 or PULL_MESSAGE
-	Code   int    // RocketMQ's number
-	Topic  string // "" if the request has none
-	Group  string // producer or consumer group, "" if the request has none
+	Server string // the name of the broker, or "nameserver"
+	Name   string // RocketMQ's name of the request, such as SEND_MESSAGE_V2 or PULL_MESSAGE
+	Code   int    // RocketMQ's request code
+	Topic  string // the topic, or "" if the request has none
+	Group  string // the producer or consumer group, or "" if the request has none
 }
 
 // IsSend reports whether the request sends one or more messages.
@@ -29,18 +29,24 @@ func (r Request) IsSend() bool {
 	return false
 }
 
-// Fault is what happens to a request. The zero Fault changes nothing.
+// Fault describes a failure to inject into a request. With the zero Fault, the request is served normally.
 type Fault struct {
-	Delay        time.Duration // the server receives the request later
-	Drop         bool          // the server never receives it, and the client no response
-	LoseResponse bool          // the server executes it, and the client receives no response
-	Close        bool          // the connection is closed, and the server does not receive the request
-	Code         client.Code   // if not 0, the server does not receive the request, and the client receives this response code
-	Remark       string        // error message for Code
+	// Delay is the time by which the request is delayed on its way to the server.
+	Delay time.Duration
+	// Drop discards the request: the server does not receive it, and the client gets no response.
+	Drop bool
+	// LoseResponse lets the server execute the request, but discards the response.
+	LoseResponse bool
+	// Close closes the connection before the server receives the request.
+	Close bool
+	// Code, if it is not 0, is the response code that the client receives. The server does not receive the request.
+	Code client.Code
+	// Remark is the error message that the client receives together with Code.
+	Remark string
 }
 
-// On sets a function that is called for each request of a client with [Cluster.Option], and returns what happens to it. It
-// replaces the previous function; nil ends all faults. f is called concurrently.
+// On sets a function that chooses the fault for each request. It applies to the clients that were created with
+// [Cluster.Option]. f replaces the previous function, and nil ends all faults. f is called concurrently.
 func (c *Cluster) On(f func(Request) Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
