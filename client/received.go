@@ -19,7 +19,7 @@ import (
 //
 // The keys, the properties and the offset id are not fields. Methods decode them on each call.
 type Received struct {
-	// Topic is the topic of the message. For a retried message, it is the original topic.
+	// Topic is the topic of the message. A [Consumer] sets the original topic for a retried message.
 	Topic string
 	// Body is the content of the message, after decompression.
 	Body []byte

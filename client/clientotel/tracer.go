@@ -6,8 +6,9 @@
 //	tracer := clientotel.New(nil, nil)
 //	producer, err := client.NewProducer(client.TraceWith(tracer), ...)
 //
-// Each message that is sent or handled gets a span. The trace context travels in the properties of the message, so that the
-// span of the handler belongs to the trace of the sender. The attributes follow version 1.44 of OpenTelemetry's semantic conventions.
+// Each message that is sent or handled gets a span. The trace context is carried in the properties of the message,
+// so the span of the handler belongs to the same trace as the span of the sender. The span attributes follow
+// version 1.44 of OpenTelemetry's semantic conventions.
 package clientotel
 
 import (

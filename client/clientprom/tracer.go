@@ -7,8 +7,9 @@
 //	...
 //	producer, err := client.NewProducer(client.TraceWith(metrics), ...)
 //
-// goddard_client_send_seconds and goddard_client_handle_seconds are histograms of the time to send a message, and to handle
-// one. Their labels are the topic and a code: 0 for success, or the value of [client.CodeOf].
+// The histogram goddard_client_send_seconds measures the time to send a message, and goddard_client_handle_seconds
+// measures the time to handle a message. Both have the labels topic and code. The code is 0 for success, and
+// otherwise the value of [client.CodeOf].
 package clientprom
 
 import (
