@@ -17,17 +17,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Decision is the outcome of asking brokers to have a change decided.
+// Decision is the result of asking the controllers, through a broker, to decide a change. A decided change is part
+// of the cluster's shared metadata, and the brokers apply it by themselves.
 type Decision struct {
-	Position string                       // "": the change is not decided
-	Groups   []string                     // broker groups that apply it by themselves
-	Executed map[string]*remoting.Command // the responses of brokers that have made the change instead, by address
+	// Position is the position of the change in the shared metadata. It is empty if the change was not decided.
+	Position string
+	// Groups lists the broker groups that apply the decided change by themselves.
+	Groups []string
+	// Executed holds the responses of the brokers that have made the change directly instead of having it decided.
+	// The key is the address of the broker.
+	Executed map[string]*remoting.Command
 }
 
-// Covers reports whether a broker group gets the change without a further request.
+// Covers reports whether the broker group applies the decided change without a further request.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
-// withScope returns a copy of a request with the fields of a scope.
+// withScope returns a copy of req that also has the header fields of scope.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	fields := header.Collect(header.Of(scope))
 	if req.Header != nil {
@@ -36,7 +41,8 @@ func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	return &remoting.Command{Code: req.Code, Fields: fields, Body: req.Body}
 }
 
-// Request returns the request for a broker after the decision.
+// Request returns the request to send to each broker after the decision. If the change was decided, that request
+// makes the broker respond once it has applied the change. Otherwise it is req itself.
 func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	if d.Position == "" {
 		return req
@@ -44,10 +50,18 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide sends a request to one broker after the other until the change is decided for all of them. With all, it is also decided for broker
-// groups that are not registered. With required, it is an error if the controllers do not answer. Another error means that a broker has refused
-// the change. The name servers must have been asked for the brokers before.
-func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command) (*Decision, error) {
+// Decide asks the controllers to decide the change in req for the given brokers. It sends the request to one broker
+// after another, until a broker reports the decision. If all is true, the change is also decided for broker groups
+// that are not registered now.
+//
+// If the controllers do not answer, Decide returns an error only if required is true. Any other error means that a
+// broker has refused the change.
+//
+// The caller must have listed the brokers through this Conn before, because that shows whether the cluster has
+// shared metadata.
+func (a *Conn) Decide(
+	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
+) (*Decision, error) {
 	d := &Decision{Executed: map[string]*remoting.Command{}}
 	if !a.shared.Load() {
 		return d, nil
@@ -57,10 +71,18 @@ func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool,
 		names = append(names, b.Name)
 	}
 	slices.Sort(names)
-	scoped := withScope(req, &protocol.Scope{Groups: strings.Join(slices.Compact(names), ","), All: all, Required: required, Request: rand.Int64()})
-	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" }) {
-		// Another master has it decided. It does not make the change itself.
-		masters, _ := a.Masters(ctx, AllClusters) // without any, the change fails below
+	scoped := withScope(req, &protocol.Scope{
+		Groups:   strings.Join(slices.Compact(names), ","),
+		All:      all,
+		Required: required,
+		Request:  rand.Int64(),
+	})
+	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
+	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
+		// None of the given broker groups has a master. Send the request to the master of another group, which
+		// passes it to the controllers without making the change itself. If there is no master at all, the change
+		// fails below.
+		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
 		}
@@ -78,7 +100,8 @@ func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool,
 		case err != nil:
 			return d, err
 		case answer.Decided != "":
-			d.Position, d.Groups = answer.Decided, strings.Split(answer.Groups, ",")
+			d.Position = answer.Decided
+			d.Groups = strings.Split(answer.Groups, ",")
 			return d, nil
 		}
 		if !answer.Skipped {
@@ -92,30 +115,35 @@ func (a *Conn) Decide(ctx context.Context, brokers []Broker, all, required bool,
 	return d, nil
 }
 
-// isNoLongerMaster reports whether a broker may have refused a request because it is a slave now.
+// isNoLongerMaster reports whether the broker b may have refused req because it has become a slave.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
 
-// Notice passes a text to Config.Notice, if that is set.
+// Notice formats a message for the user and passes it to Config.Notice, if that function is set.
 func (a *Conn) Notice(format string, args ...any) {
 	if a.notice != nil {
 		a.notice(fmt.Sprintf(format, args...))
 	}
 }
 
-// applyWait is how long a tool waits for a master that is applying a decision.
+// applyWait is the longest time for which a tool waits for a master that is applying a decided change.
 const applyWait = 2 * time.Minute
 
-// applyGap is the pause between two requests to such a master.
+// applyGap is the pause between two requests to a master that is still applying a decided change.
 const applyGap = 10 * time.Millisecond
 
-// ChangeAll makes a change on masters, and returns those that have it. If the controllers decide it, a group without a master is no error: its
-// next master applies the change. all is that of decide.
-func (a *Conn) ChangeAll(ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command) ([]Broker, *Decision, error) {
-	// Without a decision, a deletion would stay half done.
+// ChangeAll makes the change in req on the given masters, and returns the masters that have applied it. If the
+// controllers have decided the change, a broker group without a master is not an error, because its next master
+// applies the change. For the meaning of all, see Decide.
+func (a *Conn) ChangeAll(
+	ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command,
+) ([]Broker, *Decision, error) {
+	// If some broker group has no master, a deletion requires a decision of the controllers. Otherwise the deletion
+	// would stay half done.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
-	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) || all && len(a.Absent(AllClusters)) > 0
+	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
+		(all && len(a.Absent(AllClusters)) > 0)
 	d, err := a.Decide(ctx, masters, all, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {
@@ -133,8 +161,11 @@ func (a *Conn) ChangeAll(ctx context.Context, op string, masters []Broker, all b
 	return done, d, err
 }
 
-// Confirm calls send for the masters that do not have a change yet, and returns all that have it then.
-func (a *Conn) Confirm(ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error) ([]Broker, error) {
+// Confirm calls send for each master that has not already made the change during the decision d. It repeats the
+// call while a master is still applying the decided change. It returns the masters that have the change.
+func (a *Conn) Confirm(
+	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
+) ([]Broker, error) {
 	later := make(chan string, len(masters))
 	end := time.Now().Add(applyWait)
 	done, err := changeMasters(op, masters, func(b *Broker) error {
@@ -155,7 +186,7 @@ func (a *Conn) Confirm(ctx context.Context, op string, masters []Broker, d *Deci
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			b.Name = "" // see changeMasters
+			b.Name = "" // changeMasters leaves a broker without a name out of its result
 			return nil
 		}
 		return err
@@ -166,18 +197,23 @@ func (a *Conn) Confirm(ctx context.Context, op string, masters []Broker, d *Deci
 	return done, err
 }
 
-// isApplying reports whether the error of a decided change comes from a master that still works on the change. A master with a slow disk may not
-// respond in time, but it serves clients: a deletion that counted as done would still remove their new messages.
+// isApplying reports whether err comes from a master that is still applying a decided change.
+//
+// A timeout counts as such an error if the master answers other requests. A master with a slow disk may not respond
+// to the change in time, while it still serves clients. If the tool reported a deletion as done at that point, the
+// deletion would later remove the messages that clients have sent since.
 func (a *Conn) isApplying(ctx context.Context, b *Broker, err error) bool {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return IsCode(err, protocol.SystemBusy)
 	}
-	_, err = a.Call(ctx, b.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo}) // a refusal is a response, too
+	// Check whether the master responds at all. A refusal also counts as a response.
+	_, err = a.Call(ctx, b.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo})
 	return err == nil
 }
 
-// Shared reports whether the cluster had shared metadata at the last call that asked for the brokers.
+// Shared reports whether the cluster had shared metadata when this Conn last asked the name servers for the
+// brokers.
 func (a *Conn) Shared() bool { return a.shared.Load() }
 
-// IsWhole reports whether a target is a whole cluster.
+// IsWhole reports whether the target is a whole cluster rather than one broker.
 func (t Target) IsWhole() bool { return t.Broker == "" }

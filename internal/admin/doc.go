@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package admin connects tools to a cluster. A Conn finds the servers and sends them requests.
+// Package admin connects administration tools to a cluster. A Conn finds the servers and sends requests to them. A
+// Target selects a whole cluster or one broker (RocketMQ: DefaultMQAdminExt, on which mqadmin is built).
 //
-// The operations are functions that take a Conn, in one package for each subject. A package imports only those before it:
-// topicadmin, groupadmin, messageadmin, safety, clusteradmin, accessadmin. The SDK uses the first three, so they import no server code.
+// The operations are functions that take a Conn. They are in one subpackage for each subject, in this order:
+// topicadmin, groupadmin, messageadmin, safety, clusteradmin, accessadmin. Each of these packages imports only
+// packages that come before it. The Go SDK uses the first three, so these three must not import server code.
 //
-// A change is sent to every master that it concerns. If some of them fail, the error lists which masters applied it and
-// which did not. A query that no broker answered is an error, never an empty result.
-//
-// A Target selects a cluster or one broker (RocketMQ: DefaultMQAdminExt, on which mqadmin is built).
+// A change is sent to every master that it concerns. If some masters fail, the error lists which masters have
+// applied the change and which have not. If no broker answers a query, the result is an error, never an empty
+// result.
 package admin

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package backup copies a running cluster to an archive, and makes a data directory from such a copy. See docs/operate/backup.md and
-// docs/internals/formats/archive.md.
+// Package backup copies a running cluster to an archive, and restores a data directory from such a copy. See
+// docs/operate/backup.md and docs/internals/formats/archive.md.
 //
-//	manifest  lists the objects of one backup. It is written last: without it there is no backup
-//	chunk     an object with the records of a range of a group's log. Backups share their chunks
+// The package uses these terms:
+//   - A manifest lists the objects that belong to one backup. It is written last, so a backup exists only once its
+//     manifest exists.
+//   - A chunk is an object that holds one range of a broker group's log. Several backups can share a chunk.
 //
-// The process that runs Create reads from the masters (package broker/snapshot) and writes to the archive. That is a command, or a
-// server with package schedule.
+// The process that calls Create reads the data from the masters (see package broker/snapshot) and writes it to the
+// archive. That process is either a command, or a server that makes scheduled backups (see package schedule).
 //
 // RocketMQ has no counterpart.
 package backup

@@ -3,26 +3,32 @@
 
 package console
 
-// operations returns all operations of the API.
+// operations returns the table of all operations of the API. Each entry has the HTTP method and path, the role that
+// a user needs, a summary for the documentation, and the function that serves the request.
 func operations() []*operation {
 	return []*operation{
 		operate("GET /overview", viewer, "state of the cluster", overview).shownBy("overview"),
-		operate("GET /search", viewer, "find topics, groups and brokers by name", searchNames).shownBy("search").fromBrokers(),
+		operate("GET /search", viewer, "find topics, groups and brokers by name", searchNames).
+			shownBy("search").fromBrokers(),
 		operate("GET /history", viewer, "read the numbers of a chart", readHistory),
 
 		operate("GET /topics", viewer, "list topics", listTopics).shownBy("topics").fromBrokers(),
 		operate("POST /topics", operator, "create a topic", createTopic),
 		operate("GET /topics/{topic}", viewer, "show a topic", showTopic).shownBy("topic").fromBrokers(),
-		operate("GET /topics/{topic}/lite", viewer, "list the lite topics of a topic", listLiteTopics).shownBy("lite").fromBrokers(),
-		operate("GET /topics/{topic}/plan", viewer, "show the warnings about a change of a topic, and change nothing", planTopic),
+		operate("GET /topics/{topic}/lite", viewer, "list the lite topics of a topic", listLiteTopics).
+			shownBy("lite").fromBrokers(),
+		operate("GET /topics/{topic}/plan", viewer,
+			"show the warnings about a change of a topic, and change nothing", planTopic),
 		operate("PUT /topics/{topic}", operator, "change a topic", changeTopic),
 		operate("DELETE /topics/{topic}", manager, "delete a topic", deleteTopic),
 		operate("GET /topics/{topic}/tail", viewer, "follow new messages (server-sent events)", tailTopic),
 		operate("POST /topics/{topic}/messages", operator, "send a message", sendMessage).often().withMessage(),
 
 		operate("GET /messages", viewer, "find messages", findMessages).shownBy("messages").fromBrokers(),
-		operate("GET /messages/{topic}/{place}", viewer, "show a message", showMessage).reads().shownBy("message").fromBrokers(),
-		operate("GET /messages/{topic}/{place}/body", viewer, "download the body of a message", downloadBody).reads().file(anyContent),
+		operate("GET /messages/{topic}/{place}", viewer, "show a message", showMessage).
+			reads().shownBy("message").fromBrokers(),
+		operate("GET /messages/{topic}/{place}/body", viewer, "download the body of a message", downloadBody).
+			reads().file(anyContent),
 		operate("POST /messages/{topic}/{place}/resend", operator, "send a message again", resendMessage).reads(),
 
 		operate("GET /groups", viewer, "list consumer groups", listGroups).shownBy("groups").fromBrokers(),
@@ -30,16 +36,22 @@ func operations() []*operation {
 		operate("GET /groups/{group}", viewer, "show a consumer group", showGroup).shownBy("group").fromBrokers(),
 		operate("PUT /groups/{group}", operator, "change a consumer group", changeGroup),
 		operate("DELETE /groups/{group}", manager, "delete a consumer group", deleteGroup),
-		operate("GET /groups/{group}/members/{client}", viewer, "show what a member of a group does", showMember).shownBy("member").fromBrokers(),
-		operate("GET /groups/{group}/offsets", viewer, "preview a reset of offsets", previewReset).shownBy("reset").fromBrokers(),
+		operate("GET /groups/{group}/members/{client}", viewer, "show what a member of a group does", showMember).
+			shownBy("member").fromBrokers(),
+		operate("GET /groups/{group}/offsets", viewer, "preview a reset of offsets", previewReset).
+			shownBy("reset").fromBrokers(),
 		operate("PUT /groups/{group}/offsets", operator, "reset offsets", resetOffsets),
 		operate("POST /groups/{group}/skip", operator, "skip the next message of a queue", skipMessage),
-		operate("POST /groups/{group}/receive", operator, "receive messages for a group, waits for new ones", receiveMessages).often(),
+		operate("POST /groups/{group}/receive", operator,
+			"receive messages for a group, waits for new ones", receiveMessages).often(),
 		operate("POST /groups/{group}/acknowledge", operator, "acknowledge received messages", acknowledge).often(),
 
-		operate("GET /dead-letters", viewer, "list groups with dead letters", listDeadLetters).shownBy("deadletters").fromBrokers(),
-		operate("GET /dead-letters/{group}", viewer, "show the dead letters of a group", showDeadLetters).shownBy("deadletter").fromBrokers(),
-		operate("GET /dead-letters/{group}/export", viewer, "download the dead letters of a group", exportDeadLetters).reads().file(kindJSONL, kindCSV),
+		operate("GET /dead-letters", viewer, "list groups with dead letters", listDeadLetters).
+			shownBy("deadletters").fromBrokers(),
+		operate("GET /dead-letters/{group}", viewer, "show the dead letters of a group", showDeadLetters).
+			shownBy("deadletter").fromBrokers(),
+		operate("GET /dead-letters/{group}/export", viewer, "download the dead letters of a group", exportDeadLetters).
+			reads().file(kindJSONL, kindCSV),
 		operate("POST /dead-letters/{group}/resend", operator, "resend dead letters", resendDeadLetters),
 		operate("DELETE /dead-letters/{group}", manager, "delete the dead letters of a group", clearDeadLetters),
 		operate("GET /jobs/{job}", viewer, "show the progress of a job", showJob).shownBy("job"),
@@ -47,15 +59,21 @@ func operations() []*operation {
 
 		operate("GET /timers", viewer, "list timed messages", listTimers).shownBy("timers").fromBrokers(),
 		operate("POST /timers/cancel", operator, "cancel a timed message", cancelTimer),
-		operate("GET /transactions", viewer, "list pending transactions", listTransactions).shownBy("transactions").fromBrokers(),
-		operate("GET /transactions/{transaction}", viewer, "show a pending transaction", showTransaction).reads().shownBy("transaction").fromBrokers(),
+		operate("GET /transactions", viewer, "list pending transactions", listTransactions).
+			shownBy("transactions").fromBrokers(),
+		operate("GET /transactions/{transaction}", viewer, "show a pending transaction", showTransaction).
+			reads().shownBy("transaction").fromBrokers(),
 		operate("POST /transactions/{transaction}/end", operator, "commit or roll back a transaction", endTransaction),
 
-		operate("GET /backups", viewer, "show the scheduled backups, and the servers that make them", listBackups).shownBy("backups"),
+		operate("GET /backups", viewer, "show the scheduled backups, and the servers that make them", listBackups).
+			shownBy("backups"),
 		operate("GET /events", viewer, "list what has happened at all servers", listEvents).shownBy("events"),
-		operate("GET /servers", viewer, "list the servers, their controllers, and where the brokers of each group are", listServers).shownBy("servers"),
+		operate("GET /servers", viewer,
+			"list the servers, their controllers, and where the brokers of each group are", listServers).
+			shownBy("servers"),
 		operate("GET /brokers", viewer, "list brokers", listBrokers).shownBy("brokers"),
-		operate("GET /brokers/{broker}", viewer, "show a broker and its settings", showBroker).shownBy("broker").fromBrokers(),
+		operate("GET /brokers/{broker}", viewer, "show a broker and its settings", showBroker).
+			shownBy("broker").fromBrokers(),
 		operate("DELETE /brokers/{broker}", operator, "forget a missing broker", forgetBroker),
 		operate("PUT /brokers/{broker}/settings", manager, "change a setting of a broker", changeSetting),
 		operate("GET /producers", viewer, "list connected producers", listProducers).shownBy("producers").fromBrokers(),
@@ -66,7 +84,8 @@ func operations() []*operation {
 		operate("DELETE /users/{name}", manager, "delete a user", deleteUser),
 		operate("GET /access", manager, "list the users of access control", listAccess).shownBy("access"),
 		operate("POST /access", manager, "create a user with a key", createAccessUser),
-		operate("GET /access/{name}", manager, "show the keys and rights of a user", showAccessUser).shownBy("accessuser"),
+		operate("GET /access/{name}", manager, "show the keys and rights of a user", showAccessUser).
+			shownBy("accessuser"),
 		operate("PUT /access/{name}", manager, "change the role or state of a user", changeAccessUser),
 		operate("DELETE /access/{name}", manager, "delete a user with its keys", deleteAccessUser),
 		operate("PUT /access/{name}/password", manager, "set the password of a user", setLogin),

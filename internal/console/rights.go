@@ -3,8 +3,9 @@
 
 package console
 
-// The role of a user decides which operations it may use. With access control, the entries of the user that deny also apply. The console
-// checks them here, because its requests to brokers have the rights of a server.
+// The role of a user decides which operations the user may call. With access control, the user's deny entries also
+// apply. The console has to check those entries itself, because it sends its requests to the brokers with the
+// rights of a server.
 
 import (
 	"encoding/json"
@@ -19,21 +20,23 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// names are the parameters of an operation that name resources.
+// names holds the parameters of an operation that contain the names of topics and groups.
 type names struct {
 	Topic string `json:"topic"`
 	Group string `json:"group"`
 	Name  string `json:"name"`
 	Key   string `json:"key"`
 
-	DeadLetter bool `json:"deadLetter"` // the operation copies a message of Topic
+	DeadLetter bool `json:"deadLetter"` // whether the operation copies a message of Topic
 }
 
-// require names the rights that an operation needs. An operation that can reach a message of any topic needs the right to all.
+// require adds the rights that the operation needs to the check k. An operation that can reach a message of any
+// topic needs the right to all topics, which an empty name stands for.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		if name == protocol.TopicTrace && actions == auth.Sub {
-			name = "" // its messages have the keys and tags of all topics
+			// Trace messages contain the keys and tags of all topics, so require the right to all topics.
+			name = ""
 		}
 		k.Need(actions, auth.Topic, []byte(name))
 	}
@@ -52,9 +55,11 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "POST /messages/{topic}/{place}/resend":
 		topic(auth.Sub, n.Topic)
 		if protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic) || protocol.IsSystemTopic(n.Topic) {
-			n.Topic = "" // the copy goes to the topic of the original
+			// The copy goes to the topic of the original message, which can be any topic.
+			n.Topic = ""
 		}
-		if topic(auth.Pub, n.Topic); n.Group != "" {
+		topic(auth.Pub, n.Topic)
+		if n.Group != "" {
 			group(auth.Sub, n.Group)
 		}
 	case "POST /groups/{group}/receive":
@@ -69,7 +74,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		group(auth.Sub, n.Group)
 		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 		topic(auth.Pub, "")
-	case "GET /timers", "GET /transactions": // they have the keys of messages
+	case "GET /timers", "GET /transactions": // these lists show the keys of messages
 		topic(auth.Get, n.Topic)
 	case "GET /transactions/{transaction}":
 		topic(auth.Sub, "")
@@ -98,14 +103,17 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 }
 
-// caller returns the user of a call for the guard. restricted is false if only the role of the user matters.
+// caller returns the guard, and the user of the call in the form that the guard checks. restricted is false if the
+// user's role alone decides, so that the guard does not have to be asked.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
-	return guard, auth.Caller{Addr: c.remote, User: c.user.Name}, c.user.byKey || guard != nil && slices.ContainsFunc(stored.Entries, func(e auth.Entry) bool { return e.Deny })
+	denies := func(e auth.Entry) bool { return e.Deny }
+	restricted = c.user.byKey || (guard != nil && slices.ContainsFunc(stored.Entries, denies))
+	return guard, auth.Caller{Addr: c.remote, User: c.user.Name}, restricted
 }
 
-// checkRights returns an error if an entry of the user denies an operation with its parameters.
+// checkRights returns an error if the user's entries do not allow the operation o with the parameters in.
 func (c *call) checkRights(o *operation, in any) error {
 	guard, caller, restricted := c.caller()
 	if !restricted {
@@ -121,8 +129,11 @@ func (c *call) checkRights(o *operation, in any) error {
 	}
 	k := guard.Begin(caller, o.method+" "+o.path)
 	o.require(k, n)
-	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && (protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)) {
-		k.Need(auth.Pub, auth.Topic, nil) // the message can pass for a retry of another topic
+	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
+	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
+		// A message in a retry or dead-letter topic can claim to come from any other topic, so require the right to
+		// send to all topics.
+		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {
 		return refused(http.StatusForbidden, "%v", e.Remark)

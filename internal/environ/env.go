@@ -13,29 +13,31 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-// Env is the environment of a server. A field that is nil stands for the real machine, so use the methods.
+// Env is the environment of a server: its disk, network, clocks and archives. A nil field stands for the real
+// machine, so use the methods instead of reading the fields.
 type Env struct {
 	Disk    vfs.FS
 	Network Network
 	Boot    *Boot
 	Wall    *WallClock
-	// Buckets returns the storage behind the URL of an archive.
+	// Buckets returns the object storage for the URL of an archive.
 	Buckets func(url string) archive.Bucket
 }
 
-// Network opens TCP ports and connections. Its addresses are *net.TCPAddr, and its listeners have SetDeadline like *net.TCPListener.
+// Network opens TCP ports and connections. Its addresses must have the type *net.TCPAddr, and its listeners must
+// have a SetDeadline method like that of *net.TCPListener.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// FS returns the file system.
+// FS returns the file system for the server's data: e.Disk, or the real file system if e.Disk is nil.
 func (e Env) FS() vfs.FS { return cmp.Or(e.Disk, vfs.OS) }
 
-// PrivateFS returns the file system for directories with secrets, see vfs.Private.
+// PrivateFS returns the file system for directories that contain secrets. See vfs.Private.
 func (e Env) PrivateFS() vfs.FS { return cmp.Or(e.Disk, vfs.Private) }
 
-// Listen opens the TCP port at HOST:PORT.
+// Listen opens a TCP port. addr has the form HOST:PORT.
 func (e Env) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	if e.Network != nil {
 		return e.Network.Listen(ctx, "tcp", addr)
@@ -43,7 +45,7 @@ func (e Env) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	return new(net.ListenConfig).Listen(ctx, "tcp", addr)
 }
 
-// Dial opens a plain TCP connection to HOST:PORT.
+// Dial opens a TCP connection without TLS. addr has the form HOST:PORT.
 func (e Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if e.Network != nil {
 		return e.Network.DialContext(ctx, "tcp", addr)
@@ -51,7 +53,7 @@ func (e Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// Archive returns the archive at a URL. It does not access the archive.
+// Archive returns the archive that the URL names. It does not connect to the archive or read from it.
 func (e Env) Archive(url string) (*archive.Archive, error) {
 	location, err := archive.Parse(url)
 	if err != nil {

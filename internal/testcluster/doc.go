@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package testcluster runs name servers and brokers in the process of a test. They use real sockets and files, and can be
-// stopped and started again with the same addresses and data. Under virtual.Test, they use a network in memory.
+// Package testcluster runs name servers and brokers in the process of a test. The servers use real sockets and
+// files. A test can stop them, and start them again with the same addresses and data. Inside virtual.Test, the
+// servers use an in-memory network instead of sockets.
 package testcluster

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package audit stores who has changed what, and who was refused, for all entry points of a process.
+// Package audit writes the audit log, which records who has changed what and whose requests were refused. One log
+// covers all ports of a process.
 //
-// The log has two series of files with one JSON object per line. audit.log has the changes and everything from the console. refusals.log
-// has the refusals at the other ports. Anybody can cause those, so they must not displace the changes.
+// The log consists of two series of files, with one JSON object per line. audit.log records the changes, and all
+// entries from the web console. refusals.log records the requests that were refused at the other ports. The
+// refusals have their own files because anybody can cause a refusal, and a flood of them must not push the changes
+// out of the log.
 //
 // RocketMQ: the logger RocketmqAuthAudit. See docs/operate/audit.md.
 package audit

@@ -3,10 +3,15 @@
 
 // Package auth authenticates callers and decides what they may do (RocketMQ: the modules acl and auth).
 //
-// A User has keys, a role and entries. An Entry allows or denies actions on resources. A role is a predefined list of entries. Users come
-// from the cluster's metadata (Directory) and from RocketMQ's plain_acl.yml (PlainFiles).
+// A User has keys, a role and a list of entries. Each Entry allows or denies some actions on some resources. A role
+// is a predefined list of entries. Users come from the cluster's metadata (see Directory) and from RocketMQ's file
+// plain_acl.yml (see PlainFiles).
 //
-// A Guard holds the rules of a process: all users, compiled for fast checks. It replaces them as a whole. Each request is one Check. The
-// Guard remembers which rights a connection has used for requests that last, such as held pulls, and closes the connection when one of
-// these rights ends. Without access control there is no Guard.
+// A Guard holds the rules of a process, which are all its users in a form that is fast to check. When a user
+// changes, the Guard replaces the rules atomically. Each request is authorized by one Check.
+//
+// Some requests, such as held pulls, stay in effect after their check. The Guard remembers which rights a
+// connection has used for such requests, and closes the connection when the user loses one of these rights.
+//
+// If access control is off, the process has no Guard.
 package auth

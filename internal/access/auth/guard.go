@@ -23,49 +23,53 @@ import (
 
 // Config is the configuration of a Guard.
 type Config struct {
-	Cluster string // its name in resources
-	// LogOnly serves the requests that would be refused, and reports them.
+	Cluster string // the name of the cluster, as the entries of users refer to it
+	// LogOnly makes the guard report the requests that it would refuse, but allow them.
 	LogOnly bool
 	// NoAuthorization gives every authenticated user all rights, except those of servers and administrators.
 	NoAuthorization bool
-	// Anonymous lists the requests that need no user, and Unchecked those that need a user but no right: codes, or names of gRPC methods.
+	// Anonymous lists the requests that need no user. Unchecked lists the requests that need a user, but no right.
+	// Each element is a request code or the name of a gRPC method.
 	Anonymous, Unchecked []string
-	// Inner are the keys with which servers sign their requests to each other. They have the role admin. Zero: none.
+	// Inner holds the keys with which the servers sign their requests to each other. These keys have the role
+	// admin. The zero value means that there are no such keys.
 	Inner signing.Credentials
-	// Keyed is set if all connections between servers have the cluster key.
+	// Keyed is true if all connections between servers are authenticated with the cluster key.
 	Keyed bool
 
-	Logger    *slog.Logger     // nil: nothing is logged
-	OnRefusal func(Refusal)    // may be nil; must not block
-	Now       func() time.Time // by which keys expire; nil: time.Now
+	Logger    *slog.Logger     // if nil, nothing is logged
+	OnRefusal func(Refusal)    // called for each refusal; may be nil, and must not block
+	Now       func() time.Time // the clock by which keys expire; if nil, time.Now
 }
 
-// Guard decides about the requests to one process. All methods may be called concurrently.
+// Guard authenticates and authorizes the requests to one process. All methods may be called concurrently.
 type Guard struct {
 	cfg     Config
 	log     *slog.Logger
 	cluster atomic.Pointer[[]byte]
-	own     signing.Credentials // see ServerUser
+	own     signing.Credentials // the random keys of the user ServerUser
 
 	rules    atomic.Pointer[rules]
-	holders  sync.Map // Conn to *holder
-	brokers  sync.Map // its keys are RetryTopics
+	holders  sync.Map // maps each Conn with lasting requests to its *holder
+	brokers  sync.Map // the set of the RetryTopics of this process's brokers
 	refusals refusals
 	refused  atomic.Int64
 
-	mu      vsync.Mutex // held while the rules are replaced; guards their sources
+	// mu is held while the rules are replaced. It guards the fields below, from which the rules are built.
+	mu      vsync.Mutex
 	stored  map[string]User
-	inFiles map[string]User // the users of plain
+	inFiles map[string]User // the users from RocketMQ's files, taken from plain
 	plain   Plain
 }
 
-// NewGuard returns a guard that knows no users yet, except for servers.
+// NewGuard returns a guard whose only users are those with which servers sign their requests.
 func NewGuard(cfg Config) *Guard {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
 	g := &Guard{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+		cfg: cfg,
+		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
 	}
 	g.refusals.counts = map[Refusal]*RefusalCount{}
@@ -74,17 +78,19 @@ func NewGuard(cfg Config) *Guard {
 	return g
 }
 
-// SetCluster replaces Config.Cluster. A mirror learns the name from its source. g may be nil.
+// SetCluster replaces the cluster name that was set in Config.Cluster. A mirror needs this, because it learns the
+// name from its source cluster. g may be nil.
 func (g *Guard) SetCluster(name string) {
 	if g != nil {
 		g.cluster.Store(new([]byte(cmp.Or(name, "DefaultCluster"))))
 	}
 }
 
-// LogOnly reports whether refused requests are served.
+// LogOnly reports whether the guard only reports the requests that it would refuse, and allows them.
 func (g *Guard) LogOnly() bool { return g.cfg.LogOnly }
 
-// Mode returns the value for protocol.AccessControlKey. g may be nil.
+// Mode returns whether access control is off, log-only or on, as a value for protocol.AccessControlKey. g may be
+// nil.
 func (g *Guard) Mode() string {
 	switch {
 	case g == nil:
@@ -95,8 +101,9 @@ func (g *Guard) Mode() string {
 	return protocol.AccessOn
 }
 
-// Credentials returns the keys with which this process signs its own requests. Without Config.Inner, only this process accepts them.
-// With the cluster key it needs none. g may be nil.
+// Credentials returns the keys with which this process signs its own requests. These are Config.Inner, if that is
+// set. Otherwise they are empty if the servers use the cluster key, and else random keys that only this process
+// accepts. g may be nil.
 func (g *Guard) Credentials() signing.Credentials {
 	switch {
 	case g == nil:
@@ -107,26 +114,32 @@ func (g *Guard) Credentials() signing.Credentials {
 	return cmp.Or(g.cfg.Inner, g.own)
 }
 
-// Exempt returns what the settings waive for a request: authentication, or only rights.
+// Exempt reports which checks the settings skip for a request. anonymous is true if the request needs no user.
+// unchecked is true if it needs no right.
 func (g *Guard) Exempt(request string) (anonymous, unchecked bool) {
 	unchecked = slices.Contains(g.cfg.Unchecked, request)
 	return slices.Contains(g.cfg.Anonymous, request) && (unchecked || g.cfg.NoAuthorization), unchecked
 }
 
-// ExemptCode is Exempt for a request code.
+// ExemptCode is like Exempt, but takes a request code.
 func (g *Guard) ExemptCode(code int32) (anonymous, unchecked bool) {
 	return g.Exempt(strconv.Itoa(int(code)))
 }
 
-// SetUsers replaces the users that are not from files. When it returns, connections that have lost a right are closed.
+// SetUsers replaces all users except those from RocketMQ's files. Before it returns, it closes the connections that
+// have lost a right that they use.
 func (g *Guard) SetUsers(users []User) { g.update(func() { g.stored = usersByName(users) }) }
 
-// SetPlain is SetUsers for the content of RocketMQ's files.
+// SetPlain is like SetUsers, but replaces the users and settings that come from RocketMQ's plain ACL files.
 func (g *Guard) SetPlain(p Plain) {
-	g.update(func() { g.inFiles, g.plain = usersByName(p.Users), p })
+	g.update(func() {
+		g.inFiles = usersByName(p.Users)
+		g.plain = p
+	})
 }
 
-// usersByName keeps the last of several users with the same name, unless that user has no key.
+// usersByName returns the users in a map by name. If several users have the same name, a later user replaces an
+// earlier user, unless the later user has no key.
 func usersByName(users []User) map[string]User {
 	byName := make(map[string]User, len(users))
 	for _, u := range users {
@@ -137,19 +150,24 @@ func usersByName(users []User) map[string]User {
 	return byName
 }
 
-// update changes the sources of the rules, and replaces all rules.
+// update calls change, which modifies the stored users or the file contents, and then rebuilds all rules. It checks
+// all connections with lasting requests again.
 func (g *Guard) update(change func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	change()
 	next := new(rules)
-	next.trusted, _ = parseAddresses(g.plain.Trusted...) // checked when the files were read
-	servers := []string{g.cfg.Inner.AccessKey, g.own.AccessKey}
-	g.publishLocked(next, slices.AppendSeq(slices.AppendSeq(servers, maps.Keys(g.inFiles)), maps.Keys(g.stored)))
+	// The addresses were already checked when the files were read.
+	next.trusted, _ = parseAddresses(g.plain.Trusted...)
+	names := []string{g.cfg.Inner.AccessKey, g.own.AccessKey}
+	names = slices.AppendSeq(names, maps.Keys(g.inFiles))
+	names = slices.AppendSeq(names, maps.Keys(g.stored))
+	g.publishLocked(next, names)
 	g.reviewAll(func(*holder) bool { return true })
 }
 
-// changeUsers is SetUsers for some users, by name. The zero User deletes. Other accounts and their connections are not checked again.
+// changeUsers is like SetUsers, but replaces only the users with the given names. A zero User deletes the user with
+// that name. The connections of other users are not checked again.
 func (g *Guard) changeUsers(users map[string]User) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -158,7 +176,9 @@ func (g *Guard) changeUsers(users map[string]User) {
 		if reflect.DeepEqual(u, g.stored[name]) {
 			continue
 		}
-		if g.stored[name], changed[name] = u, true; u.Name == "" {
+		g.stored[name] = u
+		changed[name] = true
+		if u.Name == "" {
 			delete(g.stored, name)
 		}
 	}
@@ -169,12 +189,14 @@ func (g *Guard) changeUsers(users map[string]User) {
 	}
 }
 
-// publishLocked prepares the accounts with some names in new rules, and makes checks use these rules.
+// publishLocked rebuilds the accounts with the given names in next, and then makes next the current rules.
 func (g *Guard) publishLocked(next *rules, names []string) {
-	now, prepared := g.cfg.Now(), make(map[string]*account, len(names))
+	now := g.cfg.Now()
+	prepared := make(map[string]*account, len(names))
 	for _, name := range names {
 		a := g.accountLocked(name, now)
-		if prepared[name] = a; a == nil {
+		prepared[name] = a
+		if a == nil {
 			continue
 		}
 		for _, k := range a.Keys {
@@ -187,10 +209,13 @@ func (g *Guard) publishLocked(next *rules, names []string) {
 	g.rules.Store(next)
 }
 
-// accountLocked returns the account with a name, or nil. Of two users with the same name, the one in a file is not used.
+// accountLocked builds the account with the given name, or returns nil if there is no such user. If a stored user
+// and a user in a file have the same name, the stored user wins, provided that it has keys.
 func (g *Guard) accountLocked(name string, now time.Time) *account {
 	u, found := g.stored[name]
-	if other, inFile := g.inFiles[name]; inFile && len(u.Keys) == 0 { // the stored user, if any, is for the console, such as admin
+	// A stored user without keys, such as admin, exists only for logins to the console. So the user in the file
+	// applies.
+	if other, inFile := g.inFiles[name]; inFile && len(u.Keys) == 0 {
 		u, found = other, true
 	}
 	ofServers := name == ServerUser
@@ -199,8 +224,11 @@ func (g *Guard) accountLocked(name string, now time.Time) *account {
 			continue
 		}
 		keys := []Key{{Secret: server.SecretKey}}
-		if u.Role == Admin && !u.Disabled { // the keys of another user with this name must not gain the role
-			keys = append(keys, slices.DeleteFunc(slices.Clone(u.Keys), func(k Key) bool { return k.Secret == server.SecretKey })...)
+		// A user with the same name as the servers keeps its keys only if it is an enabled admin. Otherwise its
+		// keys would gain the role admin.
+		if u.Role == Admin && !u.Disabled {
+			isServerKey := func(k Key) bool { return k.Secret == server.SecretKey }
+			keys = append(keys, slices.DeleteFunc(slices.Clone(u.Keys), isServerKey)...)
 		} else {
 			ofServers = true
 		}
@@ -214,7 +242,8 @@ func (g *Guard) accountLocked(name string, now time.Time) *account {
 	return a
 }
 
-// Users returns all users that can be authenticated or are disabled, sorted by name, with their secrets.
+// Users returns all users that can be authenticated, and all disabled users, sorted by name. The result contains
+// their secret keys.
 func (g *Guard) Users() []User {
 	var users []User
 	for a := range g.rules.Load().accounts.each {
@@ -226,10 +255,11 @@ func (g *Guard) Users() []User {
 	return users
 }
 
-// sweepEvery is the number of seconds after which closed connections are forgotten.
+// sweepEvery is the interval, in seconds, at which Run removes closed connections from the guard.
 const sweepEvery = 5
 
-// Run ends keys that expire, and forgets closed connections, until ctx ends.
+// Run periodically revokes the keys that have expired, and removes closed connections from the guard. It returns
+// when ctx ends.
 func (g *Guard) Run(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package quota limits what a user may send and read, how many connections a user has, and the traffic of a topic.
+// Package quota limits how much a user may send and read, how many connections a user may have, and how much
+// traffic a topic may have.
 //
-// The quotas are in the metadata of the cluster. Each server applies them by itself, to the requests that it serves.
+// The quotas are stored in the metadata of the cluster. Each server applies them independently, to the requests
+// that it serves.
 //
-//   - subject: the user or the topic that a quota is for
-//   - default quota: has the name "*", and applies to each user or topic that has no quota of its own
+// The package uses these terms:
+//   - The subject of a quota is the user or the topic to which the quota applies.
+//   - A default quota has the name "*". It applies to each user or topic that has no quota of its own.
 //
 // RocketMQ has no quotas. See docs/operate/quotas.md.
 package quota

@@ -9,76 +9,99 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 )
 
-// Action is what a request does with its resource. The actions from Pub to List are those of RocketMQ's ACL 2.
+// Action is the operation that a request performs on its resource. The actions from Pub to List are the same as in
+// RocketMQ's ACL 2.0.
 type Action uint8
 
-// Actions.
+// These are the actions that a route can declare.
 const (
-	Open     Action = iota + 1 // needs no right
-	Pub                        // stores or recalls messages
-	Sub                        // reads messages, or acts as a member of a consumer group
-	Create                     // creates the resource, or changes it if it exists
-	Update                     // changes the resource
-	Delete                     // deletes the resource
-	Get                        // returns settings or state of the resource
-	List                       // returns settings or state of all resources of the kind
-	Internal                   // sent by a server, or by a tool that changes a replica group. Needs the cluster key
-	Known                      // needs a user, but no right
-	Manage                     // reads or changes users. Needs the role admin
+	Open   Action = iota + 1 // the request needs no user and no right
+	Pub                      // stores or recalls messages
+	Sub                      // reads messages, or acts as a member of a consumer group
+	Create                   // creates the resource, or changes it if it exists
+	Update                   // changes the resource
+	Delete                   // deletes the resource
+	Get                      // returns the settings or the state of one resource
+	List                     // returns the settings or the state of all resources of a kind
+	// Internal marks a request that a server sends, or a tool that changes a replica group. The caller needs the
+	// cluster key.
+	Internal
+	// Known marks a request that needs an authenticated user, but no particular right.
+	Known
+	// Manage marks a request that reads or changes users. The caller needs the role admin.
+	Manage
 )
 
-// rights returns the action of entries that stands for a.
+// rights returns the action in package auth that corresponds to a. It returns 0 for an action that a user's entries
+// cannot grant, such as Internal.
 func (a Action) rights() auth.Actions {
 	if a < Pub || a > List {
 		return 0
 	}
-	return [...]auth.Actions{Pub: auth.Pub, Sub: auth.Sub, Create: auth.Create, Update: auth.Update, Delete: auth.Delete, Get: auth.Get, List: auth.List}[a]
+	return [...]auth.Actions{
+		Pub:    auth.Pub,
+		Sub:    auth.Sub,
+		Create: auth.Create,
+		Update: auth.Update,
+		Delete: auth.Delete,
+		Get:    auth.Get,
+		List:   auth.List,
+	}[a]
 }
 
-// Resource is a set of the kinds of things on which a request acts.
+// Resource is a bit set of the kinds of resources on which a request acts.
 type Resource uint8
 
 // Kinds of resources.
 const (
-	Cluster Resource = 1 << iota // no particular topic or group
+	Cluster Resource = 1 << iota // the cluster as a whole, not a particular topic or group
 	Topic                        // the topics that the request names
 	Group                        // the consumer groups that the request names
-	Message                      // the topic of the stored message to which the request refers, whichever topic the request names
+	// Message stands for the topic of the stored message to which the request refers. That topic may differ from
+	// the topic that the request names.
+	Message
 )
 
-// ServedBy is which brokers of a replica group can serve a request.
+// ServedBy specifies which brokers of a replica group can serve a request.
 type ServedBy uint8
 
 // Values of ServedBy.
 const (
-	AnyServer     ServedBy = iota
-	Master                 // a replica forwards the request
-	SettledMaster          // as Master. The request also waits until the last messages of the previous master are readable
+	// AnyServer means that masters and replicas serve the request.
+	AnyServer ServedBy = iota
+	// Master means that only the master serves the request. A replica forwards it to the master.
+	Master
+	// SettledMaster is like Master. In addition, a new master delays the request until the last messages of the
+	// previous master are readable.
+	SettledMaster
 )
 
-// Access declares what a request does and where it is served. Every route has an Access, see Action.On.
+// Access declares what a request does and which brokers can serve it. Every route must have an Access. Create one
+// with Action.On.
 type Access struct {
 	Action   Action
 	Resource Resource
 	ServedBy ServedBy
 }
 
-// On returns the Access of a request that any server can serve.
+// On returns the Access of a request that performs the action a on the resource r, and that any server can serve.
 func (a Action) On(r Resource) Access { return Access{Action: a, Resource: r} }
 
-// AtMaster returns a for a request that only a master serves.
+// AtMaster returns a copy of a for a request that only a master can serve.
 func (a Access) AtMaster() Access {
 	a.ServedBy = Master
 	return a
 }
 
-// AtSettledMaster returns a for a request that only a master serves, and that refers to a stored message.
+// AtSettledMaster returns a copy of a for a request that only a master can serve, and that refers to a stored
+// message. See SettledMaster.
 func (a Access) AtSettledMaster() Access {
 	a.ServedBy = SettledMaster
 	return a
 }
 
-var errUndeclared = errors.New("the request declares no action or no resource: set Access, for example to router.Get.On(router.Topic)")
+var errUndeclared = errors.New(
+	"the request declares no action or no resource: set Access, for example to router.Get.On(router.Topic)")
 
-// declared reports whether a has an action and a resource.
+// declared reports whether both the action and the resource of a are set.
 func (a Access) declared() bool { return a.Action != 0 && a.Resource != 0 }

@@ -1,21 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package router passes each request to the handler of its code and sends the response.
+// Package router passes each request to the handler for its request code, and sends the response.
 //
-// Each route declares its Access: what the request does with which kind of resource, and whether only a master serves it. The
-// Gate checks the Caller of each request against that before the request gets to a lane or a handler. With access control, it also
-// authenticates the caller, and checks its rights to the topics and groups that the Rights of the route find in the request.
+// Each route declares its Access: which action the request performs on which kind of resource, and whether only a
+// master can serve it. Before a request reaches a lane or a handler, the Gate checks that the Caller is allowed
+// this access. With access control, the Gate also authenticates the caller, and checks the caller's rights to the
+// topics and groups that the request names. The Rights of the route describe where the request has these names.
 //
-// A lane limits how many requests of one kind run at once, how many wait, and how long. It is what RocketMQ does with a
-// thread pool, its queue and BrokerFastFailure. A handler without a lane runs inline: on the goroutine that read the request.
-// It must not block.
+// A lane limits how many requests of one kind run at once, how many may wait, and how long they may wait. RocketMQ
+// does the same with a thread pool, its queue, and BrokerFastFailure. A handler without a lane runs "inline", on
+// the goroutine that read the request, so it must not block.
 //
 // # Decisions
 //
-//   - If an inline handler would block, it returns router.ErrWouldBlock and the request runs on a lane (router.go). Reason: the common case
-//     costs nothing extra.
-//   - A lane's goroutines exist only while there is work; number, waiting requests, their bytes and their waiting time are limited
-//     (lane.go). Reason: as RocketMQ's thread pools, without idle threads; bytes, because 10,000 requests may have 4 MiB each.
-//   - If a handler panics, only its request fails (router.go, Router.call). Reason: one bad request must not stop the others.
+// The reasons for this design are:
+//   - If an inline handler would block, it returns router.ErrWouldBlock, and the request then runs on a lane
+//     (router.go). Reason: the common case, in which nothing blocks, has no extra cost.
+//   - The goroutines of a lane exist only while there is work. A lane limits its goroutines, and the number, total
+//     size and waiting time of its waiting requests (lane.go). Reason: this behaves like RocketMQ's thread pools,
+//     without idle threads. The size is limited because 10,000 requests may have 4 MiB each.
+//   - If a handler panics, only its request fails (router.go, Router.call). Reason: one bad request must not stop
+//     the others.
 package router

@@ -15,38 +15,47 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Caller is who has made a request. The caller of a forwarded request is the client, not the server that forwarded it.
+// Caller identifies the sender of a request. For a forwarded request, the caller is the client, not the server that
+// forwarded the request.
 type Caller auth.Caller
 
 // ClusterKey is the key that the servers of a cluster share. *clusterkey.Key implements it.
 type ClusterKey interface {
-	// In reports whether the certificates of a connection prove that its client has the key.
+	// In reports whether the TLS certificates of a connection prove that its client has the cluster key.
 	In(certs []*x509.Certificate) bool
-	// Retired reports whether they prove a key that has been replaced since the handshake.
+	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
+	// handshake.
 	Retired(certs []*x509.Certificate) bool
-	// Missing returns the error for a caller that lacks the key for what it requests, or nil if the key is not required.
+	// Missing returns the error for a caller at addr that lacks the cluster key. what names the request in the
+	// error. Missing returns nil if the key is not required.
 	Missing(addr netip.AddrPort, what string) error
 }
 
-// Gate decides whether a caller may make a request. A Router asks it before each handler; an endpoint that calls a broker in the
-// same process must ask it too. The zero value has no cluster key and no access control.
+// Gate decides whether a caller may make a request. A Router asks its Gate before it calls a handler. An endpoint
+// that calls a broker in the same process must also ask the Gate. The zero value has no cluster key and no access
+// control.
 type Gate struct {
-	Key   ClusterKey  // nil: none
-	Guard *auth.Guard // nil: access control is off
-	// CertUser returns the user whom the verified certificates of a client stand for, or "". It may be nil.
+	Key   ClusterKey  // nil if the cluster has no key
+	Guard *auth.Guard // nil if access control is off
+	// CertUser returns the user that a client's verified TLS certificates identify, or "" if they identify none.
+	// The function may be nil.
 	CertUser func([]*x509.Certificate) string
-	// Decorate, if set, is applied to each route when a Router is made. Its handlers run after the gate, at the broker that serves the request.
+	// Decorate, if set, wraps each route when a Router is created. The handlers that it adds run after the gate's
+	// check, at the broker that serves the request.
 	Decorate func(Gate, Route) Route
-	// OpenQueries lets everybody make the requests Known, Get and List. It is for a process that does not know the users of the brokers.
+	// OpenQueries allows every caller to make requests whose action is Known, Get or List. It is meant for a
+	// process that does not know the users of the brokers.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
-	// OnRefusal is called for the refusals that Guard does not report: those for a missing cluster key. It may be nil, and must not block.
+	// OnRefusal is called for each request that is refused because the caller lacks the cluster key. The Guard
+	// reports all other refusals itself. OnRefusal may be nil, and must not block.
 	OnRefusal func(auth.Refusal)
 }
 
-// Check returns an error if an authenticated caller may not make a request on all resources of its kinds. what names the request in the
-// error. Check does not block, and allocates only to refuse.
+// Check returns an error unless the authenticated caller c has the access a to all resources of the kinds that a
+// lists, for example to all topics. what names the request in the error. Check does not block, and allocates memory
+// only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
 	if err := g.checkKey(c, a, what); err != nil || !g.guards(a) {
 		return err
@@ -66,7 +75,7 @@ func (g Gate) checkKey(c Caller, a Access, what string) error {
 	return nil
 }
 
-// reported passes a refusal to OnRefusal and returns it. err may be nil.
+// reported passes the refusal err to OnRefusal, and returns err. If err is nil, it reports nothing.
 func (g Gate) reported(c Caller, what string, err error) error {
 	if err != nil && g.OnRefusal != nil {
 		g.OnRefusal(auth.Refusal{User: c.User, Addr: c.Addr, Request: what, Reason: answerOf(err).Remark})
@@ -74,8 +83,9 @@ func (g Gate) reported(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error unless a caller may read or change the secret keys of users. Keys outlast a start without access control, so
-// the check also applies then, and in log-only mode. local is whether the caller is on the machine of a server.
+// CheckSecretKeys returns an error unless the caller may read or change the secret keys of users. The check also
+// applies while access control is off or in log-only mode, because the keys remain valid when access control is
+// turned on later. local tells whether the caller runs on the machine of a server.
 func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -84,20 +94,23 @@ func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 		return nil
 	}
 	return g.reported(c, what, protocol.Errorf(protocol.NoPermission,
-		"cannot %s while access control is off: start the servers with --auth, or give servers and commands a cluster key", what))
+		"cannot %s while access control is off: "+
+			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards reports whether access control applies to a request.
+// guards reports whether access control applies to a request with the access a.
 func (g Gate) guards(a Access) bool {
-	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && (a.Action == Known || a.Action == Get || a.Action == List))
+	isQuery := a.Action == Known || a.Action == Get || a.Action == List
+	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
 }
 
-// admit authenticates the caller of a request, stores the user in x, and checks its rights.
+// admit authenticates the caller of a request, stores the name of the user in x.User, and checks the user's rights.
+// It returns an error if the request must be refused.
 func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	x.User = ""
 	c, carried := g.caller(x)
 	if certs := x.Conn.PeerCertificates(); len(certs) > 0 && g.Key != nil && g.Key.Retired(certs) {
-		_ = x.Conn.Close() // a server connects again, with the new key
+		_ = x.Conn.Close() // the other server then reconnects with the new key
 		return protocol.Errorf(protocol.ServiceNotAvailable, "the cluster key has changed: connect again")
 	}
 	if err := g.checkOrigin(x, c, r); err != nil {
@@ -107,7 +120,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		return err
 	}
 	req := &x.Request
-	forwarded, fields := req.Remark == ForwardedMark, req.Fields
+	forwarded := req.Remark == ForwardedMark
+	fields := req.Fields
 	if carried || forwarded {
 		fields = withoutCaller(fields)
 	}
@@ -119,7 +133,9 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		}
 	}
 	x.User = k.User()
-	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) { // a master holds a forwarded request for a second only
+	// Tie a lasting request to its connection, so that the connection is closed if the user loses the right. This
+	// is not needed for a request that was forwarded to a master, which holds it for only one second.
+	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
 	if r.unchecked {
@@ -130,10 +146,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	return k.End()
 }
 
-// ForwardedMark is the remark of a request that a replica has forwarded. It is never forwarded again.
+// ForwardedMark is the remark of a request that a replica has forwarded to its master. A request with this remark
+// is never forwarded again.
 const ForwardedMark = "forwarded by a replica"
 
-// Fields in which a forwarded request carries its caller.
+// These are the header fields in which a forwarded request carries the identity of its original caller.
 const (
 	callerAddrField    = "goddardCallerAddr"
 	callerKeyField     = "goddardCallerKey"
@@ -141,12 +158,13 @@ const (
 	callerRelayedField = "goddardCallerRelayed"
 )
 
-// flagCarried is set in a request with ForwardedMark whose fields name the caller. Replicas of earlier releases forward the fields that
-// a client has sent, whatever they claim, but none of its flags.
+// flagCarried is a request flag. In a request with ForwardedMark, it shows that the forwarding server has set the
+// caller fields. The fields alone prove nothing: replicas of earlier releases forward all fields that a client has
+// sent, including forged ones, but they forward none of the client's flags.
 const flagCarried = 1 << 16
 
-// Caller returns the caller of a request that the gate has admitted. Only a connection with the cluster key can name a caller other than
-// itself.
+// Caller returns the caller of a request that the gate has admitted. A request can name a caller other than its
+// sender only if the connection has the cluster key.
 func (g Gate) Caller(x *remoting.Exchange) Caller {
 	c, _ := g.caller(x)
 	if x.User != "" {
@@ -155,7 +173,8 @@ func (g Gate) Caller(x *remoting.Exchange) Caller {
 	return c
 }
 
-// caller returns what the connection proves about the caller, and whether the request carries it.
+// caller returns the identity of the caller, as far as the connection proves it. carried is true if the identity
+// comes from the caller fields that another server has added to the request.
 func (g *Gate) caller(x *remoting.Exchange) (c Caller, carried bool) {
 	if o := x.Conn.Origin(); o != nil {
 		return Caller{Addr: o.Addr, HasKey: o.HasKey, Relayed: o.Unproven}, false
@@ -173,14 +192,15 @@ func (g *Gate) caller(x *remoting.Exchange) (c Caller, carried bool) {
 		c.HasKey = true
 		return c, false
 	}
-	c.Addr, _ = netip.ParseAddrPort(string(addr)) // invalid if the first server did not know the address either
+	// The address is invalid if the forwarding server did not know the client's address either.
+	c.Addr, _ = netip.ParseAddrPort(string(addr))
 	_, c.HasKey = req.Fields.Get(callerKeyField)
 	_, c.Relayed = req.Fields.Get(callerRelayedField)
 	c.User = req.Fields.Text(callerUserField)
 	return c, true
 }
 
-// withoutCaller returns a copy of fields that names no caller.
+// withoutCaller returns a copy of fields without the fields that carry the identity of a caller.
 func withoutCaller(fields header.Fields) header.Fields {
 	return slices.DeleteFunc(slices.Clone(fields), func(f header.Field) bool {
 		switch string(f.Key) {
@@ -191,9 +211,11 @@ func withoutCaller(fields header.Fields) header.Fields {
 	})
 }
 
-// Carry returns a copy of the fields of a request of c, with which a server forwards the request. It drops any caller that the
-// fields name. Servers that do not know the added fields ignore them. But do not send them to a Java broker, which would include
-// them when it verifies the signature of the client.
+// Carry returns the header fields with which a server forwards a request of the caller c. They are a copy of
+// fields, in which the identity of c replaces any caller fields.
+//
+// Servers that do not know the added fields ignore them. But do not send the fields to a Java broker: it would
+// include them when it verifies the client's signature, and the verification would fail.
 func (c Caller) Carry(fields header.Fields) header.Fields {
 	fields = withoutCaller(fields)
 	fields.Add(callerAddrField, c.Addr.String())
@@ -209,13 +231,16 @@ func (c Caller) Carry(fields header.Fields) header.Fields {
 	return fields
 }
 
-// CarryIn is Carry for a request with ForwardedMark.
+// CarryIn adds the identity of c to a request that is forwarded with ForwardedMark. It replaces the request's
+// fields with the result of Carry, and sets flagCarried.
 func (c Caller) CarryIn(req *remoting.Command) {
 	req.Fields = c.Carry(req.Fields)
 	req.Flag |= flagCarried
 }
 
-// WithoutSignature returns a copy of the fields of a request that can be passed on. Whoever has the signature can repeat the request.
+// WithoutSignature returns a copy of a request's fields without the access key, the signature and the security
+// token. The copy is safe to pass on. The original is not, because anybody who has the signature can replay the
+// request.
 func WithoutSignature(fields header.Fields) header.Fields {
 	return slices.DeleteFunc(slices.Clone(fields), func(f header.Field) bool {
 		key := string(f.Key)
@@ -223,8 +248,9 @@ func WithoutSignature(fields header.Fields) header.Fields {
 	})
 }
 
-// Signer returns the remoting.Config.Sign of a server, or nil without credentials. A request with ForwardedMark keeps the signature of
-// its client, and so never gains the rights of the server.
+// Signer returns the function with which a server signs its requests (remoting.Config.Sign), or nil if c is empty.
+// The function does not sign a request with ForwardedMark. Such a request keeps the signature of its client, and so
+// never gains the rights of the server.
 func Signer(c signing.Credentials) func(*remoting.Command) *remoting.Command {
 	if c.AccessKey == "" {
 		return nil

@@ -11,24 +11,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// Rights says where a request names the topics and groups of its Access. Where a name is missing, the caller needs the right to all
-// topics or groups. So the zero value is safe for every request.
+// Rights describes where a request has the names of the topics and groups that it accesses. If a name is missing,
+// the caller needs the right to all topics or all groups. So the zero value is safe for every request.
 type Rights struct {
-	// Topic and Group list the fields of the header with a name. Those of a kind that the Access lacks are not read.
+	// Topic and Group list the header fields that contain a topic name or a group name. A list is ignored if the
+	// route's Access does not include that kind of resource.
 	Topic, Group []string
-	// Find, if set, requires the rights in place of Topic and Group, or of the right to the cluster.
+	// Find, if set, finds the names in the request and adds the required rights to k. It replaces Topic and Group,
+	// and also the check of the right to the cluster.
 	Find func(k *auth.Check, actions auth.Actions, req *remoting.Command)
-	// Or lists further actions, of which each suffices.
+	// Or lists alternative actions. The right to any of them is accepted instead of the right to the route's
+	// action.
 	Or auth.Actions
-	// Stored is set if the handler checks the topic of the stored message, see Message.
+	// Stored is true if the handler itself checks the right to the topic of the stored message. See Message.
 	Stored bool
-	// Lasts is set if the request has an effect on its connection after the check, see auth.Check.Lasts.
+	// Lasts is true if the request stays in effect on its connection after the check, as a held pull does. See
+	// auth.Check.Lasts.
 	Lasts bool
-	// Note adds to the description of the rights in the documentation.
+	// Note is text that is appended to the description of the required rights in the generated documentation.
 	Note string
 }
 
-// require names the rights that a request needs. req may be nil for the zero value.
+// require adds the rights that a request needs to the check k. req may be nil if r is the zero value.
 func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
 	switch a.Action {
 	case Internal:
@@ -38,7 +42,8 @@ func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
 		k.Administrator()
 		return
 	}
-	if k.Known(); a.Action == Known || k.Settled() {
+	k.Known()
+	if a.Action == Known || k.Settled() {
 		return
 	}
 	actions := a.Action.rights() | r.Or
@@ -60,8 +65,9 @@ func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
 	}
 }
 
-// NeedFields requires one of the actions on each resource that one of the fields names, also if a field occurs twice. If a field is
-// missing or empty, or there is no field, it requires them on all resources of the kind.
+// NeedFields makes the check k require one of the actions on every resource that is named in the header fields with
+// the given keys. If a key occurs twice in the request, both values are checked. If a field is missing or empty, or
+// if no keys are given, the caller needs the right to all resources of the kind.
 func NeedFields(k *auth.Check, actions auth.Actions, kind auth.Kind, req *remoting.Command, keys ...string) {
 	if len(keys) == 0 {
 		k.Need(actions, kind, nil)
@@ -80,7 +86,7 @@ func NeedFields(k *auth.Check, actions auth.Actions, kind auth.Kind, req *remoti
 	}
 }
 
-// Needs describes the rights that a request needs, for the documentation.
+// Needs returns a description of the rights that the route's request needs, for the generated documentation.
 func (r *Route) Needs() string {
 	a, rights := r.Access, r.Rights
 	var text string
@@ -107,7 +113,8 @@ func (r *Route) Needs() string {
 		add(Topic, rights.Topic != nil || rights.Find != nil, "the topic", "all topics")
 		add(Group, rights.Group != nil || rights.Find != nil, "the group", "all groups")
 		add(Message, rights.Stored, "the topic of the stored message", "all topics")
-		text = strings.Join(slices.Concat(a.Action.rights().Names(), rights.Or.Names()), " or ") + " on " + strings.Join(resources, " and ")
+		actions := slices.Concat(a.Action.rights().Names(), rights.Or.Names())
+		text = strings.Join(actions, " or ") + " on " + strings.Join(resources, " and ")
 	}
 	if rights.Note != "" {
 		text += "; " + rights.Note

@@ -20,11 +20,11 @@ import (
 
 // Config is the configuration of a Router.
 type Config struct {
-	Logger    *slog.Logger // nil: nothing is logged
-	Role      string       // in log messages: broker or nameserver
-	Observer  Observer     // may be nil
+	Logger    *slog.Logger // if nil, nothing is logged
+	Role      string       // the role that log messages name: "broker" or "nameserver"
+	Observer  Observer     // observes the requests, and may be nil
 	Gate      Gate
-	Forwarder Forwarder // nil: this server serves all requests itself
+	Forwarder Forwarder // if nil, this server serves all requests itself
 }
 
 // Router passes requests to their handlers. It implements remoting.Handler.
@@ -39,7 +39,7 @@ type Router struct {
 
 var _ remoting.Handler = (*Router)(nil)
 
-// States of a Router, in order.
+// These are the states of a Router, in the order in which it passes through them.
 const (
 	open         int32 = iota
 	shuttingDown       // sends GO_AWAY to clients that understand it
@@ -61,7 +61,12 @@ func New(cfg Config, routes []Route) *Router {
 			routes[i] = decorate(cfg.Gate, routes[i])
 		}
 	}
-	r := &Router{routes: routes, log: log, gate: cfg.Gate, table: newTable(routes, cfg.Observer, cfg.Forwarder, cfg.Gate.Guard)}
+	r := &Router{
+		routes: routes,
+		log:    log,
+		gate:   cfg.Gate,
+		table:  newTable(routes, cfg.Observer, cfg.Forwarder, cfg.Gate.Guard),
+	}
 	seen := make(map[*Lane]bool)
 	for _, route := range routes {
 		if l := route.Lane; l != nil && !seen[l] {
@@ -72,13 +77,13 @@ func New(cfg Config, routes []Route) *Router {
 	return r
 }
 
-// Routes returns the routes, for the documentation. They must not be modified.
+// Routes returns the routes of the router, from which documentation is generated. The caller must not modify them.
 func (r *Router) Routes() []Route { return r.routes }
 
 // goAwayVersion is the newest client version that does not understand GO_AWAY.
 const goAwayVersion = 475
 
-// ServeCommand handles or refuses a request. The checks are in RocketMQ's order.
+// ServeCommand passes a request to its handler, or refuses it. It makes its checks in the same order as RocketMQ.
 func (r *Router) ServeCommand(x *remoting.Exchange) {
 	route := r.table.find(x.Request.Code)
 	if route == nil {
@@ -97,7 +102,9 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 		r.refuse(x, err)
 		return
 	}
-	if x.User != "" && x.Request.Remark != ForwardedMark { // a replica forwards for many users
+	// A forwarded request does not set the user of the connection, because a replica forwards the requests of many
+	// users over one connection.
+	if x.User != "" && x.Request.Remark != ForwardedMark {
 		x.Conn.SetUser(x.User)
 	}
 	if route.Lane == nil {
@@ -114,8 +121,9 @@ func (r *Router) submit(route *route, x *remoting.Exchange) {
 	}
 }
 
-// StopRefusal returns the response to a request that was not executed because the server stops. Clients newer than 5.3.1 repeat it on a new
-// connection.
+// StopRefusal returns the error for a request that was not executed because the server is stopping. version is the
+// version of the client. Clients newer than RocketMQ 5.3.1 get GO_AWAY, which makes them repeat the request on a
+// new connection.
 func StopRefusal(version int32) *protocol.Error {
 	if version > goAwayVersion {
 		return &protocol.Error{Code: protocol.GoAway, Remark: "please go away"}
@@ -123,19 +131,20 @@ func StopRefusal(version int32) *protocol.Error {
 	return &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "shutting down"}
 }
 
-// refuse answers with err. It must be called by the connection's reader.
+// refuse answers the request with err. Only the goroutine that reads the connection may call it.
 func (r *Router) refuse(x *remoting.Exchange, err error) {
 	x.ReplyTo().Queue(answerOf(err))
 }
 
-// handle calls the handler and sends its response. flush is false on the connection's reader, which flushes by itself.
+// handle calls the handler and sends its response. flush is true on a lane. It is false on the goroutine that reads
+// the connection, because that goroutine flushes the queued responses itself.
 func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	x.Memory = x.Conn.Account().Reservation()
 	defer x.Memory.Release()
 	resp, err := r.call(route, x)
 	switch {
 	case err == nil && resp == nil:
-		return // the response is sent later
+		return // the handler sends the response itself, later
 	case err == nil:
 		if size := resp.BodyLen(); size > budget.SmallBytes && !reserveResponse(route, x, size, flush) {
 			resp = answerOf(ErrNoMemory)
@@ -156,7 +165,8 @@ func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	}
 }
 
-// call calls the handler. If that panics, only this request fails.
+// call calls the handler of the route. If the handler panics, call logs the panic and returns an error, so that
+// only this request fails.
 func (r *Router) call(route *route, x *remoting.Exchange) (resp *remoting.Command, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -168,7 +178,8 @@ func (r *Router) call(route *route, x *remoting.Exchange) (resp *remoting.Comman
 	return route.Handle(x)
 }
 
-// logError logs an error of a handler. An error in the request itself is logged at debug level only.
+// logError logs an error that a handler has returned. An invalid header field or a *protocol.Error is logged only
+// at the debug level.
 func (r *Router) logError(route *route, x *remoting.Exchange, err error) {
 	level := slog.LevelWarn
 	var field *header.FieldError
@@ -176,7 +187,8 @@ func (r *Router) logError(route *route, x *remoting.Exchange, err error) {
 	if errors.As(err, &field) || errors.As(err, &known) {
 		level = slog.LevelDebug
 	}
-	r.log.Log(context.Background(), level, "request failed", "request", route.Name, "addr", x.Conn.RemoteAddr(), "err", err)
+	r.log.Log(context.Background(), level, "request failed",
+		"request", route.Name, "addr", x.Conn.RemoteAddr(), "err", err)
 }
 
 // answerOf returns the response for an error.
@@ -191,12 +203,13 @@ func answerOf(err error) *remoting.Command {
 	return &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}
 }
 
-// GoAway starts to answer requests with GO_AWAY, for clients that understand it (newer than 5.3.1). They continue with a new
-// connection to another server. Requests of other clients are handled until Close (RocketMQ: enableShutdownGracefully).
+// GoAway starts a graceful shutdown. From now on, the router answers clients newer than RocketMQ 5.3.1 with
+// GO_AWAY, which makes them connect to another server. It handles the requests of older clients until Close is
+// called (RocketMQ: enableShutdownGracefully).
 func (r *Router) GoAway() { r.state.CompareAndSwap(open, shuttingDown) }
 
-// Close refuses further requests and waits until the lanes are idle, for d at most. A lane that is shared with another router
-// becomes idle only after both are closed.
+// Close makes the router refuse further requests, and waits up to d until its lanes are idle. A lane that is shared
+// with another router may not become idle before both routers are closed.
 func (r *Router) Close(d time.Duration) {
 	r.state.Store(closed)
 	timer := time.NewTimer(d)
@@ -211,7 +224,7 @@ func (r *Router) Close(d time.Duration) {
 	}
 }
 
-// RefusalOf returns the response for an error, with an empty set of header fields.
+// RefusalOf returns the response for an error. The response has an empty set of header fields, rather than none.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

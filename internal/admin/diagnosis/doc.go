@@ -3,5 +3,6 @@
 
 // Package diagnosis reads the events of a cluster and writes debug bundles.
 //
-// A tool needs to reach only one server, which asks the others: see package node/diagnostics. The bodies of the requests are plain JSON.
+// A tool needs to reach only one server, which collects the data from the other servers. See package
+// node/diagnostics. The bodies of these requests are standard JSON.
 package diagnosis

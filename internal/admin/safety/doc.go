@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package safety has the rules that tell what a change costs: unread messages, the order of keys, or deduplication.
+// Package safety checks whether an administrative change would lose unread messages, break the order of messages
+// with the same key, or break deduplication.
 //
-// Its functions change nothing. They return warnings, which the command line, the console and mqadmin only show. A front end may refuse a
-// change whose warning is a loss; mqadmin never does, because RocketMQ's tool does not.
+// The functions of this package change nothing. They return warnings, which the front ends (the command line, the
+// console and mqadmin) show to the user. A front end may refuse a change if the warning says that data would be
+// lost. mqadmin never refuses, because RocketMQ's tool of that name does not refuse either.
 package safety

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package topicadmin creates, changes, lists and deletes topics, and checks what a change does to order and deduplication.
+// Package topicadmin creates, changes, lists and deletes topics. It also checks how a change of a topic affects the
+// order of messages and their deduplication.
 package topicadmin

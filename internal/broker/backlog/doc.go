@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package backlog estimates how many unread messages of a queue the filter of a consumer group selects. The lag counts all of them.
+// Package backlog estimates how many of the unread messages in a queue match the filter of a consumer group. The
+// lag, in contrast, counts all unread messages.
 //
-// A short range is counted. Of a long one, evenly spaced samples are counted, and the result is scaled.
+// In a short range of offsets, the matching messages are counted exactly. In a long range, they are counted in
+// evenly spaced samples, and the count is scaled up to the whole range.
 //
 // RocketMQ: ConsumerLagCalculator, ConsumeQueue.estimateMessageCount (estimateAccumulation).
 package backlog

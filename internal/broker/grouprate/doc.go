@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package grouprate limits the messages per second that a consumer group gets from the whole cluster. See docs/operate/quotas.md.
+// Package grouprate limits the number of messages per second that a consumer group receives from the whole cluster.
+// See docs/operate/quotas.md.
 //
-//	rate    the limit of a consumer group, from its quota
-//	demand  how many messages the consumer group could have got from one broker in the last round
-//	share   the part of the rate that one broker group may deliver
+// The package uses these terms:
+//   - The rate is the limit of a consumer group, which comes from the group's quota.
+//   - The demand is the number of messages that the consumer group could have received from one broker in the last
+//     round.
+//   - A share is the part of the rate that one broker group may deliver.
 //
-// In each round, a broker asks the masters of the other broker groups for their demand. All compute the shares by the same rule, so nobody
-// coordinates them, and nothing is stored. The share of a master that does not answer stays reserved, because that master may still use it.
+// The brokers work in rounds. In each round, a broker asks the masters of the other broker groups for their demand.
+// All masters compute the shares by the same rule, so they need no coordinator, and nothing is stored. If a master
+// does not answer, its share stays reserved, because that master may still be using it.
 //
 // RocketMQ has no counterpart.
 package grouprate

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package groupview answers questions about a consumer group in the same terms for pull, POP, FIFO and lite groups: which topics it
-// consumes, what is unread and in flight, what became of one message, and what a change of its position does. Requests of tools and
-// metrics use only these answers.
+// Package groupview answers questions about a consumer group, in the same terms for pull, POP, FIFO and lite
+// groups:
+//   - Which topics does the group consume?
+//   - Which messages are unread, and which are in flight?
+//   - What has happened to a particular message?
+//   - What would a change of the group's position do?
 //
-// A lite group consumes all lite topics of its parent topic, whether or not a client subscribes to them at present. The queues of the
-// parent topic itself do not count for it.
+// Admin requests and metrics get this information only from this package.
 //
-// The package stores nothing. It reads the offset table, the leases of package pop and the store.
+// A lite group counts as a consumer of all lite topics of its parent topic, even those to which no client currently
+// subscribes. It does not count as a consumer of the parent topic's own queues.
+//
+// The package stores nothing. It reads the offset table, the leases of package pop, and the store.
 package groupview

@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package lite delivers the messages of lite topics (RocketMQ: LiteSubscriptionRegistry, LiteEventDispatcher, PopLiteMessageProcessor).
+// Package lite delivers the messages of lite topics (RocketMQ: LiteSubscriptionRegistry, LiteEventDispatcher,
+// PopLiteMessageProcessor).
 //
-// A lite topic is an ordered part of a parent topic, such as one chat. It exists from its first message on, as a light message queue
-// (LMQ). A group is bound to one parent topic, and each of its clients subscribes to some lite topics. In a wildcard group, each client
-// has all of them.
+// A lite topic is an ordered part of a parent topic, such as the messages of one chat. Its first message creates
+// it, and it is stored as a light message queue (LMQ). A consumer group is bound to one parent topic, and each
+// client of the group subscribes to some of its lite topics. In a wildcard group, each client is subscribed to all
+// of them.
 //
-// Package pop keeps the messages in flight: a pop of a client is an ordered pop from one of its queues. This package only tracks which
-// queues are ready, that is, may have a message for a client. It stores nothing: clients repeat their subscriptions every 30 s.
+// Package pop keeps track of the messages in flight: a client's pop request becomes an ordered pop from one of the
+// client's queues. This package only tracks which queues are "ready", which means that they may have a message for
+// a client. It stores nothing on disk, because clients send their subscriptions again every 30 seconds.
 //
-// A broker can have a million lite topics, so only requests that list or reset all of them visit all of them. Lag and expiry use the catalog
-// (catalog.go), which knows what has changed.
+// A broker can have a million lite topics. So the only requests that visit every lite topic are those that list or
+// reset all of them. Lag and expiry are computed from the catalog (catalog.go), which records the lite topics that
+// have changed.
 //
-// Lock order: catalog.reading, the locks of other packages, then either catalog.mu or Service.mu.
+// Lock order: catalog.reading, then the locks of other packages, then either catalog.mu or Service.mu.
 package lite

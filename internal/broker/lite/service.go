@@ -28,48 +28,54 @@ type Store interface {
 	Now() time.Time
 }
 
-// Deps holds the dependencies of a Service. All but Limit are required.
+// Deps holds the dependencies of a Service. All fields except Limit are required.
 type Deps struct {
 	Logger  *slog.Logger
 	Topics  *topic.Table
 	Groups  *group.Table
 	Offsets *offset.Table
 	Store   Store
-	Enabled bool // the store adds messages to LMQs
-	// Pop takes messages from an LMQ.
+	Enabled bool // whether the store supports light message queues (LMQs)
+	// Pop delivers messages from a light message queue, through package pop.
 	Pop func(context.Context, *protocol.PopHeader) (*protocol.PopResult, error)
-	// Progress returns the progress of a group in an LMQ, without reading the disk.
+	// Progress returns the progress of a group in a light message queue. It does not read the disk.
 	Progress func(group, queue string) Progress
 	// Leads reports whether the broker is the master.
 	Leads func() bool
-	// Remove deletes LMQs with the progress of their groups. It blocks.
+	// Remove deletes light message queues, together with the progress of the groups that read them. It blocks.
 	Remove func(queues ...string) error
-	// Limit reduces the limit of a table to what the memory of the broker allows. It takes no lock.
+	// Limit takes the full size limit of a table, and returns the limit that the broker's memory allows, which may
+	// be lower. It takes no lock.
 	Limit func(full int) int
 }
 
-// Limits of a broker.
+// These constants limit the clients of lite topics at one broker.
 const (
 	maxClients       = 100_000
 	maxSubscriptions = 1_000_000
-	maxPolls         = 64 // of one client
+	maxPolls         = 64 // the maximum number of waiting pop requests per client
 	maxPoll          = 10 * time.Minute
-	maxClientID      = 1 << 10 // bytes
+	maxClientID      = 1 << 10 // the maximum length of a client id, in bytes
 	clientExpiry     = 3 * time.Minute
 )
 
-// Service serves the clients of lite topics. All methods may be called concurrently. Errors for clients are of type *protocol.Error.
+// Service serves the clients of lite topics. All methods may be called concurrently. Errors that are meant for
+// clients have the type *protocol.Error.
 type Service struct {
 	d       Deps
 	catalog *catalog
 
-	// mu guards the fields below and those of all clients. No other package is called with it held.
+	// mu guards the fields below, and the fields of all clients. The Service calls no other package while it holds
+	// mu.
 	mu      vsync.Mutex
 	clients map[protocol.LiteSubscriber]*client
-	// subscribers holds the clients by the name of the queue. Those of wildcard groups are under the name of the parent topic.
-	subscribers   map[string][]*client
-	wildcards     map[string]map[string]*inbox // by parent topic and group
-	subscriptions int                          // entries of subscribers
+	// subscribers holds the subscribed clients of each queue, by the name of the queue. The clients of a wildcard
+	// group are stored under the name of the parent topic.
+	subscribers map[string][]*client
+	// wildcards holds the inbox of each wildcard group. The keys are the parent topic and then the group.
+	wildcards map[string]map[string]*inbox
+	// subscriptions is the total number of entries in the lists of subscribers.
+	subscriptions int
 }
 
 // New returns a Service without clients.
@@ -78,38 +84,48 @@ func New(d Deps) *Service {
 		d.Limit = func(full int) int { return full }
 	}
 	return &Service{
-		d: d, catalog: new(catalog),
-		clients: map[protocol.LiteSubscriber]*client{}, subscribers: map[string][]*client{}, wildcards: map[string]map[string]*inbox{},
+		d:           d,
+		catalog:     new(catalog),
+		clients:     map[protocol.LiteSubscriber]*client{},
+		subscribers: map[string][]*client{},
+		wildcards:   map[string]map[string]*inbox{},
 	}
 }
 
-// parent returns the settings of a parent topic.
+// parent returns the settings of a parent topic. It returns an error if the topic does not exist or does not have
+// the message type LITE.
 func (s *Service) parent(name string) (*topic.Config, error) {
 	switch t := s.d.Topics.Get(name); {
 	case t == nil:
 		return nil, protocol.Errorf(protocol.TopicNotExist, "Topic [%.255s] not exist.", name)
 	case t.MessageType != topic.Lite:
-		return nil, protocol.Errorf(protocol.InvalidParameter, "Topic [%s] type not match: lite topics need the attribute message.type=LITE.", name)
+		return nil, protocol.Errorf(protocol.InvalidParameter,
+			"Topic [%s] type not match: lite topics need the attribute message.type=LITE.", name)
 	default:
 		return t, nil
 	}
 }
 
-// group returns the settings of a group that is bound to a parent topic, or to any if parent is "".
+// group returns the settings of a consumer group. It returns an error unless the group is bound to the given parent
+// topic. If parent is "", the group may be bound to any parent topic.
 func (s *Service) group(name, parent string) (*group.Config, error) {
 	switch g := s.d.Groups.Get(name); {
 	case g == nil:
-		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "Group [%.255s] not exist: create it with the attribute lite.bind.topic.", name)
+		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist,
+			"Group [%.255s] not exist: create it with the attribute lite.bind.topic.", name)
 	case g.LiteParent() == "":
-		return nil, protocol.Errorf(protocol.InvalidParameter, "Group [%s] is not a LITE group: it needs the attribute lite.bind.topic.", name)
+		return nil, protocol.Errorf(protocol.InvalidParameter,
+			"Group [%s] is not a LITE group: it needs the attribute lite.bind.topic.", name)
 	case parent != "" && g.LiteParent() != parent:
-		return nil, protocol.Errorf(protocol.InvalidParameter, "Subscription [%s]-[%s] not match: the group has lite.bind.topic=%s.", name, parent, g.LiteParent())
+		return nil, protocol.Errorf(protocol.InvalidParameter,
+			"Subscription [%s]-[%s] not match: the group has lite.bind.topic=%s.", name, parent, g.LiteParent())
 	default:
 		return g, nil
 	}
 }
 
-// admit returns the settings of a group whose client may consume.
+// admit checks that a client may consume the lite topics of a parent topic, and returns the settings of the
+// client's group.
 func (s *Service) admit(who protocol.LiteSubscriber, parent string) (*group.Config, error) {
 	if who.ClientID == "" || len(who.ClientID) > maxClientID {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "the client id must have 1 to %d bytes", maxClientID)
@@ -130,7 +146,7 @@ func (s *Service) admit(who protocol.LiteSubscriber, parent string) (*group.Conf
 	return g, nil
 }
 
-// Attributes of groups.
+// These are the names of the consumer group attributes that configure lite subscriptions.
 const (
 	attrWildcard           = "lite.sub.wildcard"
 	attrModel              = "lite.sub.model"
@@ -140,7 +156,8 @@ const (
 
 func isSet(g *group.Config, attribute string) bool { return g.Attributes[attribute] == "true" }
 
-// expiration returns after how many minutes without a message a lite topic is deleted, or -1.
+// expiration returns the number of minutes without a new message after which a lite topic of this parent is
+// deleted. It returns -1 if the lite topics do not expire.
 func expiration(parent *topic.Config) int32 {
 	if minutes, err := strconv.ParseInt(parent.Attributes["lite.topic.expiration"], 10, 32); err == nil {
 		return int32(minutes)
@@ -148,16 +165,20 @@ func expiration(parent *topic.Config) int32 {
 	return -1
 }
 
-// backlog returns the offsets of the first message in a queue that a group has not acknowledged, and of the end of the queue.
+// backlog returns the offset of the first message in a queue that the group has not acknowledged, and the offset of
+// the end of the queue.
 func (s *Service) backlog(group, queue string) (next, end int64) {
 	first, end := s.d.Store.QueueRange(queue, 0)
 	next, _ = s.d.Offsets.Query(queue, group, 0)
 	return min(max(next, first), end), end
 }
 
-// CheckBinding logs a warning if a group is bound to a topic of another type. The binding is accepted, as in RocketMQ.
+// CheckBinding logs a warning if a group is bound to a topic whose message type is not LITE. Such a binding is
+// still accepted, as in RocketMQ.
 func (s *Service) CheckBinding(g *group.Config) {
 	if t := s.d.Topics.Get(g.LiteParent()); t != nil && t.MessageType != topic.Lite {
-		s.d.Logger.Warn("lite.bind.topic names a topic without the attribute message.type=LITE: the group receives no lite topics", "group", g.GroupName, "topic", t.TopicName)
+		s.d.Logger.Warn(
+			"lite.bind.topic names a topic without the attribute message.type=LITE: the group receives no lite topics",
+			"group", g.GroupName, "topic", t.TopicName)
 	}
 }

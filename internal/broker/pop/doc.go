@@ -1,26 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package pop hands out messages to consumers that own no queue (POP consumption). See docs/develop/pop.md.
+// Package pop delivers messages to consumers that own no queue (POP consumption). See docs/develop/pop.md.
 //
-// A pop takes the messages at the cursor of a group in a queue, and gives each a lease. The message is in flight, and invisible
-// to the group, until a consumer acknowledges it or the lease ends. Then a copy goes to the retry topic, or after the last
-// attempt to the dead-letter topic. In an ordered queue the leases lock the queue, and the same messages are delivered again.
-// In a group that orders by key, they lock only their keys: see keys.go.
+// Each consumer group has a cursor in each queue, which is the offset of the first message that the group has never
+// received. A pop request takes the messages at the cursor and gives each of them a lease. A message with a lease
+// is "in flight": it is invisible to the group until a consumer acknowledges it or the lease ends. When a lease
+// ends, the message is copied to the retry topic, or after its last attempt to the dead-letter topic.
+//
+// In an ordered queue, the leases lock the whole queue, and a message whose lease has ended is delivered again from
+// the same queue. In a group that orders messages by key, a lease locks only the key of its message. See keys.go.
 //
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
-// The table is a pure state machine, without clock, lock or store: table.go, queue.go, leases.go and change.go. Each change sets
-// or removes a value whatever it was before. So a snapshot that was taken while the table changed, followed by all changes from any
-// earlier moment on, gives the present state.
+// The table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
+// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So the current
+// state can be rebuilt from any snapshot, even one that was taken while the table changed, by applying all changes
+// from some moment before the snapshot.
 //
-// The cost follows the traffic: a pop skips drained queues (ready.go), and an idle lite topic has no state here (idle.go).
+// The cost of the package depends on the traffic, not on the number of queues. A pop skips queues that have no new
+// messages (ready.go), and an idle lite topic has no state here (idle.go).
 //
-// Lock order: queue.reading, Service.mu, the locks of the offset table and of the log. polls.mu is never held with another lock, and
-// readySets.mu is the last one.
+// Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. polls.mu is never
+// held together with another lock. No lock is acquired while readySets.mu is held.
 //
 // RocketMQ: PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor, PopLongPollingService,
-// ConsumerOrderInfoManager. There is no counterpart of PopReviveService; revive.go only reads what a Java broker has left.
+// ConsumerOrderInfoManager. There is no counterpart of PopReviveService. The file revive.go only imports the
+// unacknowledged messages that a Java broker has left in the store.
 package pop

@@ -22,19 +22,26 @@ import (
 )
 
 const (
-	expiryBatch = 1024                  // leases in one round
-	expiryBytes = 4 << 20               // of copies, after which a round waits until they are stored
-	expiryPause = 10 * time.Millisecond // between two rounds that are not full
-	retryPause  = time.Second           // after a failure
-	checkPause  = time.Second           // at most between two looks at the clock, which people can set
+	// expiryBatch is the maximum number of ended leases that one round of the expiry task handles.
+	expiryBatch = 1024
+	// expiryBytes is the total size of copies after which a round waits until they are stored.
+	expiryBytes = 4 << 20
+	// expiryPause is the pause after a round that has handled fewer than expiryBatch leases.
+	expiryPause = 10 * time.Millisecond
+	// retryPause is the pause after a failure.
+	retryPause = time.Second
+	// checkPause is the longest time for which a task waits for a deadline without reading the clock, because an
+	// operator may set the clock.
+	checkPause = time.Second
 )
 
-// Run ends leases, and imports the checkpoints of a Java broker, until ctx ends. It is a task of the master.
+// Run runs the background tasks of the service until ctx ends. The tasks handle ended leases, import the
+// checkpoints of a Java broker, cancel abandoned requests, and release idle lite topics. Only the master calls Run.
 func (s *Service) Run(ctx context.Context) error {
 	return background.RunAll(ctx, (&expirer{Service: s}).run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
-// dropOrphans ends the waits of requests whose senders have left.
+// dropOrphans periodically cancels the waiting requests whose senders are gone, until ctx ends.
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -46,10 +53,12 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 	return nil
 }
 
-// expirer copies the messages whose leases have ended. A lease is removed only when its copy is in the log, so no crash loses the message.
+// expirer is the expiry task. It copies the messages whose leases have ended to the retry or dead-letter topic. It
+// removes a lease only after the copy is in the log, so a crash cannot lose the message.
 type expirer struct {
 	*Service
-	// found holds, for a queue of a retry or dead-letter topic, the last copies of an earlier master: see copiedBefore.
+	// found caches the last copies that an earlier master has stored in each queue of a retry or dead-letter topic.
+	// The inner map goes from a copy's PreparedOffset to its store time. See copiedBefore.
 	found map[store.QueueName]map[int64]int64
 }
 
@@ -58,8 +67,10 @@ func (e *expirer) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		unmoved := errors.Join(e.moveRetries(), e.forwardRetries())
 		copied, full, err := e.round()
-		if err = errors.Join(unmoved, err); err != nil {
-			fault.FailedBecause(e.d.Logger, slog.LevelError, "cannot deliver unacknowledged POP messages again, retrying", err)
+		err = errors.Join(unmoved, err)
+		if err != nil {
+			fault.FailedBecause(e.d.Logger, slog.LevelError,
+				"cannot deliver unacknowledged POP messages again, retrying", err)
 		} else if copied > 0 {
 			fault.Resolved(e.d.Logger, "unacknowledged POP messages are delivered again")
 		}
@@ -75,12 +86,13 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// sleep blocks until a lease may have ended.
+// sleep blocks until a lease may have ended, other work of the expiry task is due, or ctx ends.
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
 		at := min(e.table.checkAt, e.moveAt.Load(), e.popping.checkAt.Load())
-		if now := e.d.Now(); e.table.hasFutureLeases(now) || pauseOver(e.moveAt.Load(), now) || pauseOver(e.popping.checkAt.Load(), now) {
+		now := e.d.Now()
+		if e.table.hasFutureLeases(now) || pauseOver(e.moveAt.Load(), now) || pauseOver(e.popping.checkAt.Load(), now) {
 			at = min(at, now)
 		}
 		e.sleepsUntil = at
@@ -96,7 +108,7 @@ func (e *expirer) sleep(ctx context.Context) {
 	}
 }
 
-// retries returns how often a group gets a message again.
+// retries returns the maximum number of times that a message is delivered to the group again.
 func (s *Service) retries(group string) int32 {
 	if g := s.d.Groups.Get(group); g != nil {
 		return g.RetryMaxTimes
@@ -104,7 +116,8 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round handles some leases that have ended. It returns how many it has removed, whether there may be more, and the last error.
+// round handles up to expiryBatch leases that have ended. It returns the number of leases that it has removed,
+// whether the batch was full so that more leases may have ended, and the last error.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()
 	used := len(e.table.subscriptions) > 0
@@ -119,11 +132,15 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		_ = e.commit() // copiedBefore needs the end of a lease in the log before the copy; otherwise a crash causes a second copy
+		// Commit first, because copiedBefore works only if the end time of a lease is in the log before the copy.
+		// An error is ignored: at worst, a crash then causes a second copy.
+		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		if removed > 0 { // so that a crash finds the copies of one round at most without the removal of their leases
+		// Commit the removals now. After a crash, only the copies of a single round can then be in the log without
+		// the removal of their leases.
+		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
 	}
@@ -133,18 +150,20 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	return removed, len(list) == expiryBatch, err
 }
 
-// copying is the copy of one message (store.Waiter).
+// copying holds the state of copying one message to the retry or dead-letter topic. It implements store.Waiter.
 type copying struct {
 	store.Patient
 	expiry
 	s       *Service
 	message store.Message
 	pending *sync.WaitGroup
-	err     error // nil: the lease is not needed any more
+	err     error // why the copy failed, or nil if the lease can be removed
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	if !a.InLog() { // the record that removes the lease follows, so it is not committed before the copy
+	// It is enough that the copy is in the log, even if it is not committed yet. The record that removes the lease
+	// comes later in the log, so it cannot be committed before the copy.
+	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
 	}
@@ -155,7 +174,7 @@ func (c *copying) Appended(a *store.Appended) {
 
 func (c *copying) Flush() { c.pending.Done() }
 
-// copyAll appends the copies, and waits for the outcomes.
+// copyAll appends a copy of the message of each ended lease to the log, and waits for the results.
 func (e *expirer) copyAll(list []expiry) []copying {
 	copies := make([]copying, len(list))
 	var pending sync.WaitGroup
@@ -164,16 +183,19 @@ func (e *expirer) copyAll(list []expiry) []copying {
 	for i := range list {
 		c := &copies[i]
 		*c = copying{expiry: list[i], s: e.Service, pending: &pending}
-		if record, c.err = e.readOne(record[:0], c.queue.key, c.offset); len(record) == 0 {
+		record, c.err = e.readOne(record[:0], c.queue.key, c.offset)
+		if len(record) == 0 {
 			continue
 		}
 		needed, err := e.prepare(c, record)
-		if c.err = err; !needed {
+		c.err = err
+		if !needed {
 			continue
 		}
 		pending.Add(1)
 		e.d.Store.Append(&c.message, c)
-		if size += len(record); size >= expiryBytes {
+		size += len(record)
+		if size >= expiryBytes {
 			e.d.Store.Commit()
 			pending.Wait()
 			size = 0
@@ -184,7 +206,8 @@ func (e *expirer) copyAll(list []expiry) []copying {
 	return copies
 }
 
-// prepare sets c.message to the copy of a record. It reports whether the copy has to be appended.
+// prepare sets c.message to a copy of the stored message in record. It reports whether the copy still has to be
+// appended.
 func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	var r message.Record
 	if _, err := message.DecodeRecord(record, &r, false); err != nil {
@@ -196,11 +219,13 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {
 		return false, err
 	}
-	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil // copyOf may have waited for the deletion of the topic
+	// Check isDue again, because the topic may have been deleted while copyOf was waiting.
+	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether a lease that has ended is still in the table. It drops the state of a topic or a group that was deleted: the
-// offset of the group, if that is kept, stays before the message.
+// isDue reports whether an ended lease is still in the table, so that its message has to be copied. If the topic or
+// the group has been deleted, isDue drops the state of the queue and returns false. If the group's offset survives
+// that deletion, the offset stays before the message.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
@@ -212,16 +237,25 @@ func (s *Service) isDue(x *expiry) bool {
 	return q.has(x.lease)
 }
 
-// copyOf returns the copy of a message, and creates its topic if necessary.
+// copyOf returns the copy of the record r for the retry or dead-letter topic. It creates that topic if necessary.
 func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
-	b, group := s.d.Broker(), x.queue.group
+	b := s.d.Broker()
+	group := x.queue.group
 	topic, _ := protocol.SplitPopRetryTopic(group, x.queue.topic)
 	m := store.Message{
-		Flag: r.Flag, SysFlag: message.WithTransaction(r.SysFlag, 0), BornTimestamp: r.BornTimestamp, BornHost: r.BornHost, StoreHost: b.Host,
-		ReconsumeTimes: r.ReconsumeTimes, PreparedOffset: r.PhysicalOffset + 1, Body: r.Body, Copy: true,
-		Properties: message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup),
+		Flag:           r.Flag,
+		SysFlag:        message.WithTransaction(r.SysFlag, 0),
+		BornTimestamp:  r.BornTimestamp,
+		BornHost:       r.BornHost,
+		StoreHost:      b.Host,
+		ReconsumeTimes: r.ReconsumeTimes,
+		PreparedOffset: r.PhysicalOffset + 1,
+		Body:           r.Body,
+		Copy:           true,
+		Properties:     message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup),
 	}
-	if _, claimed := message.FindProperty(m.Properties, message.PropRetryTopic); claimed && !redelivery.HoldsCopies(topic) {
+	_, claimed := message.FindProperty(m.Properties, message.PropRetryTopic)
+	if claimed && !redelivery.HoldsCopies(topic) {
 		m.Properties = message.NormalizeProperties(nil, m.Properties, message.PropRetryTopic)
 	}
 	setDefault := func(name, value string) {
@@ -236,9 +270,11 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
 	if len(m.Properties) > b.PropertyLimit {
-		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic) // or it passes for a retry of a pull consumer
+		// The added properties do not fit, so leave them out. Also remove RETRY_TOPIC, because otherwise the copy
+		// would look like a retry of a pull consumer.
+		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
-	if x.last || !x.uncounted && r.ReconsumeTimes >= s.retries(group) {
+	if x.last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
 		dead, err := s.d.Topics.EnsureDLQ(group)
 		if err != nil {
 			return m, err
@@ -253,10 +289,12 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	return m, redelivery.Fit(&m, b.PropertyLimit)
 }
 
-// toRetryTopic sets the topic and the queue of a copy. It creates the topic if necessary, and gives the group an offset there: otherwise
-// nothing would show that the copy waits for the group.
+// toRetryTopic addresses the copy m to a queue of the group's retry topic, and creates that topic if necessary. It
+// also gives the group an offset in the queue. Without an offset, nothing would show that the copy is waiting for
+// the group.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
-	cfg, queues := s.d.Config(), int32(1)
+	cfg := s.d.Config()
+	queues := int32(1)
 	if origin := s.d.Topics.Get(n.topic); origin != nil && cfg.RetryQueues {
 		queues = max(origin.Queues(), 1)
 	}
@@ -264,7 +302,8 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	if err != nil {
 		return err
 	}
-	if m.Topic = t.TopicName; cfg.RetryQueues {
+	m.Topic = t.TopicName
+	if cfg.RetryQueues {
 		m.QueueID = max(min(queueID, t.ReadQueueNums-1, t.WriteQueueNums-1), 0)
 	}
 	first, _ := s.d.Store.QueueRange(m.Topic, m.QueueID)
@@ -274,9 +313,12 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	return nil
 }
 
-// copiedBefore reports whether an earlier master has stored the copy, and has stopped before it removed the lease. Such a copy is one of
-// the last in its queue, was stored after the end of the lease, and has the physical offset of the original plus 1 where
-// other messages have 0.
+// copiedBefore reports whether an earlier master has already stored the copy, but stopped before it removed the
+// lease. Such a copy is recognized by three signs:
+//   - It is among the last expiryBatch messages of its queue.
+//   - It was stored after the end of the lease.
+//   - Its PreparedOffset is the physical offset of the original message plus 1. Ordinary messages have 0 in that
+//     field.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false
@@ -291,11 +333,13 @@ func (e *expirer) copiedBefore(c *copying) bool {
 		var buffer []byte
 		for offset := max(first, end-expiryBatch); offset < end; offset++ {
 			var r message.Record
-			buffer, _ = e.readOne(buffer[:0], key{name{topic: to.Topic}, to.QueueID}, offset) // at worst the message is copied twice
+			// A read error is ignored. At worst, the message is then copied twice.
+			buffer, _ = e.readOne(buffer[:0], key{name{topic: to.Topic}, to.QueueID}, offset)
 			if _, err := message.DecodeRecord(buffer, &r, false); err != nil {
 				continue
 			}
-			if group, _ := message.FindProperty(r.Properties, message.PropOriginGroup); string(group) == c.queue.group && r.StoreTimestamp <= e.leadsSince {
+			group, _ := message.FindProperty(r.Properties, message.PropOriginGroup)
+			if string(group) == c.queue.group && r.StoreTimestamp <= e.leadsSince {
 				e.found[to][r.PreparedOffset] = r.StoreTimestamp
 			}
 		}
@@ -304,7 +348,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	return ok && stored >= c.visibleAt
 }
 
-// finish removes the leases that are not needed any more, and postpones the others.
+// finish removes the leases whose messages have been copied or need no copy. It postpones the leases whose copy has
+// failed.
 func (e *expirer) finish(copies []copying) (removed int, err error) {
 	limited := map[name]bool{}
 	e.mu.Lock()

@@ -13,46 +13,54 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Waiter receives the outcome of a change, once. Its methods must not block. Of the waiters of one state record, all get Committed
-// before the first gets Flush, so that many responses need one write.
+// Waiter is notified once of the result of committing a change. Its methods must not block. Committed is called for
+// all waiters of a state record before Flush is called for any of them, so that many responses can be sent with one
+// write.
 type Waiter interface {
 	Committed(err error)
 	Flush()
 }
 
-// waiterFunc is a Waiter with nothing to flush.
+// waiterFunc adapts a function to the Waiter interface. Its Flush method does nothing.
 type waiterFunc func(error)
 
 func (f waiterFunc) Committed(err error) { f(err) }
 func (waiterFunc) Flush()                {}
 
-// journal writes the changes in table.out to the log. It is guarded by Service.mu.
+// journal is the state of the goroutine that writes the changes in table.out to the message log, as state records.
+// It is guarded by Service.mu.
 //
-// One record is on its way at a time, and the changes that are made meanwhile form the next one. Changes stay in table.out until they are
-// committed, so the next record repeats those of a record that has failed. Otherwise the log could have a cursor without the leases
-// before it.
+// Only one record is being committed at a time. The changes that are made in the meantime form the next record.
+// Changes stay in table.out until they are committed, so if a record fails, the next record repeats its changes.
+// Otherwise the log could contain a new cursor without the leases of the messages before that cursor.
 type journal struct {
-	waiters []Waiter // for the changes so far
-	writing bool     // a goroutine runs Service.write
+	waiters []Waiter // the waiters for the changes that were made so far
+	writing bool     // whether a goroutine is running Service.write
 	writer  sync.WaitGroup
-	failed  error // outcome of the last record
+	failed  error // the error of the last record, or nil
 	closed  bool
-	// unconfirmed asks for a record even without changes. It is set by an ack that ends no lease: another broker may have become the master,
-	// and have given that lease. Only a committed record shows that this broker is still the master.
+	// unconfirmed requests a record even if there are no changes. It is set by an acknowledgement that matches no
+	// lease. In that case, another broker may have become the master and granted the lease. Only a committed record
+	// proves that this broker is still the master. The field is also set after a record has failed.
 	unconfirmed bool
 }
 
 const (
-	maxUncommitted = 1 << 20 // bytes of changes from which on requests are refused
+	// maxUncommitted is the size of the uncommitted changes, in bytes, at which further requests are refused.
+	maxUncommitted = 1 << 20
 	failurePause   = 100 * time.Millisecond
 )
 
 var (
-	errBacklog = &protocol.Error{Code: protocol.SystemBusy, Remark: "too many acknowledgements wait for the disk or for the slaves: try again"}
-	errClosed  = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
+	errBacklog = &protocol.Error{
+		Code:   protocol.SystemBusy,
+		Remark: "too many acknowledgements wait for the disk or for the slaves: try again",
+	}
+	errClosed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
 )
 
-// changeableLocked returns an error if no further change may be made.
+// changeableLocked returns an error if the table must not be changed now: the service is closed, the broker is not
+// the master, or too many changes are uncommitted.
 func (s *Service) changeableLocked() error {
 	switch {
 	case s.journal.closed:
@@ -65,7 +73,8 @@ func (s *Service) changeableLocked() error {
 	return nil
 }
 
-// unlock unlocks s.mu after changes, and has them written.
+// unlock unlocks s.mu after the table may have changed. It starts the goroutine that writes the changes to the log,
+// and wakes the background tasks that have new work.
 func (s *Service) unlock() {
 	j := &s.journal
 	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {
@@ -101,14 +110,16 @@ func (s *Service) commit() error {
 	return <-done
 }
 
-// write writes records until there are no more changes.
+// write writes state records, one after another, until no changes and no waiters are left. It runs on its own
+// goroutine.
 func (s *Service) write() {
 	j := &s.journal
 	var waiters []Waiter
 	s.mu.Lock()
-	for len(j.waiters) > 0 || (len(s.table.out.buffer) > 0 || j.unconfirmed) && !j.closed {
+	for len(j.waiters) > 0 || ((len(s.table.out.buffer) > 0 || j.unconfirmed) && !j.closed) {
 		waiters, j.waiters = j.waiters, waiters[:0]
-		size, wait := len(s.table.out.buffer), s.recordLocked()
+		size := len(s.table.out.buffer)
+		wait := s.recordLocked()
 		j.unconfirmed = false
 		s.mu.Unlock()
 		err := wait()
@@ -116,7 +127,8 @@ func (s *Service) write() {
 		if err == nil {
 			s.table.committed(size)
 		} else {
-			j.unconfirmed = true // pops are refused until a record succeeds
+			// Pops are refused until a record succeeds, so write another record even without changes.
+			j.unconfirmed = true
 		}
 		j.failed = err
 		s.mu.Unlock()
@@ -131,10 +143,10 @@ func (s *Service) write() {
 	s.mu.Unlock()
 }
 
-// recordLocked appends all changes that are not committed to the log.
+// recordLocked appends all uncommitted changes to the log. The returned function blocks until they are committed.
 func (s *Service) recordLocked() (wait func() error) {
 	out := &s.table.out
-	if len(out.buffer) == 0 && !s.journal.unconfirmed || !s.started.Load() {
+	if (len(out.buffer) == 0 && !s.journal.unconfirmed) || !s.started.Load() {
 		return func() error { return nil }
 	}
 	out.restart()
@@ -144,7 +156,8 @@ func (s *Service) recordLocked() (wait func() error) {
 	var waits []func() error
 	from := 0
 	for _, to := range append(slices.Clip(s.table.cuts), len(out.buffer)) {
-		waits, from = append(waits, s.d.Log.Record(out.buffer[from:to])), to
+		waits = append(waits, s.d.Log.Record(out.buffer[from:to]))
+		from = to
 	}
 	return func() (err error) {
 		for _, wait := range waits {
@@ -163,7 +176,8 @@ func answer(waiters []Waiter, err error) {
 	}
 }
 
-// Close refuses further changes. wait blocks until no record is written any more, which is so soon after the store is closed.
+// Close makes the service refuse further changes. The returned function blocks until the last state record is no
+// longer being written. That happens, at the latest, shortly after the store is closed.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

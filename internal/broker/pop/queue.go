@@ -13,33 +13,45 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// queue is the state of a group in a queue. Each message before the cursor has a lease, or is done with: acknowledged, copied to the
-// retry or dead-letter topic, passed over by the filter, or removed from the store.
+// queue is the POP state of one consumer group in one queue. Each message before the cursor either has a lease or
+// is finished. A message is finished if it was acknowledged, copied to the retry or dead-letter topic, skipped by
+// the filter, or removed from the store.
 type queue struct {
 	key
 	cursor  int64 // offset of the first message that was never popped
 	leases  leases
-	ordered bool             // the last pop was an ordered one
-	attempt string           // its attempt id
-	holders map[int64]string // client ids by offset, see holders.go; nil: none
+	ordered bool   // whether the last pop was an ordered pop
+	attempt string // the attempt id of the last ordered pop
+	// holders maps the offset of a leased message to the id of the client that holds it. It may be nil. See
+	// holders.go.
+	holders map[int64]string
 
 	of      *subscription
 	dropped bool
-	lite    bool      // the queue stores a lite topic
-	heapAt  int       // index in table.active, or -1
-	keys    *keyIndex // nil unless a pop has ordered the leases by key
-	checkAt int64     // ms; table.ended has nothing to do here before
+	lite    bool      // whether the queue stores a lite topic
+	heapAt  int       // the index of the queue in table.active, or -1
+	keys    *keyIndex // the leases grouped by key, or nil if no pop has ordered by key
+	// checkAt is the earliest time, in Unix milliseconds, at which table.ended needs to look at this queue.
+	checkAt int64
 
-	// Used by Service only.
-	reading   vsync.Mutex               // held by the pop that reads from the store
-	contended atomic.Pointer[time.Time] // since when other pops wait for it to read archived messages; nil: none does
+	// The remaining fields are not part of the state machine. Only Service uses them.
+
+	// reading is held by the pop that is reading messages of this queue from the store.
+	reading vsync.Mutex
+	// contended is the time since when other pops have been waiting for a pop that reads archived messages of this
+	// queue. It is nil if no pop waits.
+	contended atomic.Pointer[time.Time]
 	seen      observed
-	users     atomic.Int32 // pops between taking.open and their end
-	usedAt    int64        // ms; time of the last pop
-	published int64        // the offset that the offset table has received from this queue
+	// users is the number of pops that have opened the queue with taking.open and have not ended yet.
+	users atomic.Int32
+	// usedAt is the time of the last pop, in Unix milliseconds.
+	usedAt int64
+	// published is the group's offset in this queue that was last written to the offset table.
+	published int64
 }
 
-// floor returns the lowest offset that is not done with.
+// floor returns the lowest offset whose message is not finished: the offset of the first lease, or the cursor if
+// there is no lease.
 func (q *queue) floor() int64 {
 	if q.leases.count == 0 {
 		return q.cursor
@@ -47,19 +59,21 @@ func (q *queue) floor() int64 {
 	return min(q.cursor, q.leases.blocks[0].list[0].offset)
 }
 
-// demand is what a pop asks for.
+// demand holds the parameters of a pop that the state machine needs.
 type demand struct {
 	ordered   bool
 	attempt   string
-	retries   int32 // deliveries of a message after the first one, at most
-	popTime   int64 // ms
-	visibleAt int64 // ms
+	retries   int32 // the maximum number of deliveries of a message after the first one
+	popTime   int64 // the time of the pop, in Unix milliseconds
+	visibleAt int64 // the time at which the new leases end, in Unix milliseconds
 }
 
-// exhausted reports whether an ordered message has had its last attempt when its lease ends.
+// exhausted reports whether the lease is the last attempt of an ordered message, given the group's maximum number
+// of retries.
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
-// nextRedeliveries returns lease.redeliveries after a delivery at the time now.
+// nextRedeliveries returns the value that l.redeliveries would have if the message were delivered again at the time
+// now.
 func (l *lease) nextRedeliveries(now int64) int32 {
 	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
 		return l.redeliveries + 1
@@ -67,18 +81,24 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 	return l.redeliveries
 }
 
-// locked reports whether an ordered pop has to wait: for a consumer, or until a message is moved to the dead-letter topic.
+// locked reports whether an ordered pop has to wait. That is the case while a consumer holds a lease in the queue,
+// and while a message that has used its last attempt waits to be moved to the dead-letter topic. A pop that repeats
+// the previous attempt id does not wait for the leases of that attempt.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
-		if l.visibleAt > now && !repeated || l.visibleAt <= now && l.exhausted(d.retries) {
+		held := l.visibleAt > now && !repeated
+		dead := l.visibleAt <= now && l.exhausted(d.retries)
+		if held || dead {
 			return true
 		}
 	}
 	return false
 }
 
-// plan returns what a pop may take from a queue: up to limit messages that are delivered again, or new ones at the cursor, or nothing.
+// plan decides what a pop may take from a queue. Either again holds up to limit leases whose messages must be
+// delivered again, or fresh is true and the pop may take new messages at the cursor. If neither is the case, the
+// queue is locked.
 func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, fresh bool) {
 	switch {
 	case !d.ordered && q.ordered:
@@ -88,7 +108,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			if l.visibleAt <= now && l.exhausted(d.retries) { // perhaps only since the group allows fewer attempts
+			// If the first message has no attempts left, make the expiry task look at the queue now. The task may
+			// not expect this message, because the group's retry limit may just have been lowered.
+			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
 			break
@@ -97,16 +119,19 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			break // a consumer leaves the messages behind a failed one, so this one keeps its last attempt until it is the first
+			// This would be the last attempt of the message. A consumer does not process the messages that follow a
+			// failed message, so the attempt could be wasted. Keep it until the message is the first in the queue.
+			break
 		}
-		if again = append(again, l); len(again) == limit {
+		again = append(again, l)
+		if len(again) == limit {
 			break
 		}
 	}
 	return again, false
 }
 
-// take leases the messages at offsets, and moves the cursor to next.
+// take gives a lease to each of the messages at the given offsets, and moves the cursor to next.
 func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
@@ -119,7 +144,8 @@ func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	}
 }
 
-// retake renews the leases that plan has returned, also in the slice. It returns false, and does nothing, if one has changed since.
+// retake gives new leases to the messages that plan has returned in again, and updates that slice to match. If any
+// of the old leases has changed since plan was called, retake does nothing and returns false.
 func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -128,7 +154,9 @@ func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	for i := range again {
 		l := &again[i]
 		l.redeliveries = l.nextRedeliveries(now)
-		l.popTime, l.visibleAt, l.uncounted = d.popTime, d.visibleAt, false
+		l.popTime = d.popTime
+		l.visibleAt = d.visibleAt
+		l.uncounted = false
 		t.do(q, change{op: opLease, lease: *l})
 	}
 	return true
@@ -140,23 +168,25 @@ func (t *table) setOrder(q *queue, d *demand) {
 	}
 }
 
-// has reports whether a lease is still in the queue, unchanged.
+// has reports whether the lease l is still in the queue and has not changed.
 func (q *queue) has(l lease) bool {
 	current, ok := q.leases.get(l.offset)
 	return ok && current == l
 }
 
-// handleState is what a receipt handle stands for.
+// handleState describes whether a receipt handle is still valid. A consumer receives such a handle with each
+// message, and uses it to acknowledge the message.
 type handleState uint8
 
 const (
-	current  handleState = iota // the lease of the message
-	replaced                    // the message has another lease
-	finished                    // the message is done with
-	unknown                     // the message was not popped
+	current  handleState = iota // the handle belongs to the current lease of the message
+	replaced                    // the message has a different lease now
+	finished                    // the message is finished and has no lease
+	unknown                     // no consumer has received the message
 )
 
-// find returns the lease of a receipt handle. q may be nil.
+// find returns the lease of the message at offset, and the state of the receipt handle that consists of offset and
+// popTime. q may be nil.
 func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	if q == nil || offset < 0 || offset >= q.cursor {
 		return lease{}, unknown
@@ -173,7 +203,8 @@ func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	}
 }
 
-// ack ends the lease of a receipt handle. A late ack counts until the message is copied or delivered again.
+// ack removes the lease to which a receipt handle belongs. An acknowledgement that arrives after the end of the
+// lease is still accepted, until the message has been copied to another topic or delivered again.
 func (t *table) ack(q *queue, offset, popTime int64) handleState {
 	_, state := q.find(offset, popTime)
 	if state == current {
@@ -182,16 +213,18 @@ func (t *table) ack(q *queue, offset, popTime int64) handleState {
 	return state
 }
 
-// renewal is a change of the invisible time.
+// renewal holds the parameters of a request that changes the invisible time of a message.
 type renewal struct {
-	invisible  int64  // ms from now
-	uncounted  bool   // see lease
-	keepHandle bool   // as always in an ordered queue; otherwise the lease gets another handle
-	holder     string // may be empty
+	invisible int64 // the new invisible time in milliseconds, counted from now
+	uncounted bool  // whether the next delivery does not count as another attempt
+	// keepHandle keeps the receipt handle valid. Otherwise the lease gets a new handle. In an ordered queue, the
+	// handle is always kept.
+	keepHandle bool
+	holder     string // the id of the client that holds the message, or ""
 }
 
-// renew changes when the lease of a receipt handle ends. A lease that has ended is not renewed, because its message may be on its way
-// to another topic.
+// renew changes the time at which the lease of a receipt handle ends. It does not renew a lease that has already
+// ended, because the message may be in the process of being copied to another topic.
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
@@ -203,7 +236,8 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 	if !q.ordered && !r.keepHandle {
 		l.popTime = max(now, l.popTime+1)
 	}
-	l.visibleAt, l.uncounted = max(now, l.popTime)+r.invisible, r.uncounted
+	l.visibleAt = max(now, l.popTime) + r.invisible
+	l.uncounted = r.uncounted
 	t.do(q, change{op: opLease, lease: l})
 	if r.holder != "" {
 		t.do(q, heldBy(offset, r.holder))
@@ -211,15 +245,17 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 	return l, current
 }
 
-// expiry is a lease that has ended, and whose message has to be copied to another topic.
+// expiry is a lease that has ended, and whose message has to be copied to the retry or dead-letter topic.
 type expiry struct {
 	queue *queue
 	lease
-	last bool // of an ordered message: it goes to the dead-letter topic
+	// last is true for an ordered message that has used its last attempt. It goes to the dead-letter topic.
+	last bool
 }
 
-// ended returns up to limit expiries, and the ordered queues in which a lease has ended. The caller passes each expiry to finish, or to
-// postpone. retries returns demand.retries of a group.
+// ended returns up to limit leases that have ended and whose messages have to be copied. It also returns the
+// ordered queues in which a lease has ended. The caller must pass each expiry to either finish or postpone. The
+// function retries returns the maximum number of retries of a group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
@@ -235,28 +271,32 @@ func (t *table) ended(now int64, limit int, retries func(group string) int32) (l
 			ordered = append(ordered, q)
 		}
 	}
-	if t.checkAt = never; len(t.active) > 0 {
+	t.checkAt = never
+	if len(t.active) > 0 {
 		t.checkAt = t.active[0].checkAt
 	}
 	return list, ordered
 }
 
-// finish removes a lease whose message was copied, or is not in the store any more.
+// finish removes a lease whose message has been copied to another topic, or is no longer in the store.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))
 	}
 }
 
-// postpone extends a lease whose message could not be copied, so that the leases behind it get their turn.
+// postpone extends a lease whose message could not be copied, so that the leases after it can be processed in the
+// meantime.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until
-		t.apply(q, change{op: opLease, lease: l}) // not recorded: the log may be what fails
+		// This change is not written to the log, because a failing log may be the reason why the copy failed.
+		t.apply(q, change{op: opLease, lease: l})
 	}
 }
 
-// confine removes the leases outside the offsets from low to end, and moves the cursor into that range.
+// confine limits the state of a queue to the offsets from low up to, but not including, end. It removes the leases
+// outside that range, and moves the cursor to a position between low and end.
 func (t *table) confine(q *queue, low, end int64) {
 	var outside []int64
 	for l := range q.leases.from(0) {

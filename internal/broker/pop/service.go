@@ -20,10 +20,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Kind is the kind of the state records of this package.
+// Kind is the kind of the state records that this package writes to the message log. See package statelog.
 const Kind = "pop"
 
-// Deps holds the dependencies of a Service. Functions are called at each use.
+// Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
+// values may change.
 type Deps struct {
 	Logger  *slog.Logger
 	FS      vfs.FS
@@ -38,50 +39,55 @@ type Deps struct {
 	Log     Log
 	Config  func() *Config
 	Broker  func() Broker
-	Now     func() int64 // ms
-	// Refusal returns why the broker cannot change the state at present, or nil.
+	Now     func() int64 // returns the current time in Unix milliseconds
+	// Refusal returns the reason why the broker cannot change the POP state now, or nil if it can.
 	Refusal func() *protocol.Error
-	// StoresHolders reports whether the data format allows the holders of leases. It may block.
+	// StoresHolders reports whether the cluster's data format allows storing which client holds a lease. It may
+	// block.
 	StoresHolders func() bool
 	// Filter returns the filter of a subscription, or nil if all messages match.
 	Filter func(group, topic, kind, expression string) (store.Filter, error)
-	// Delivered and Copied count messages that were popped, and that were stored in a retry or dead-letter topic. They must not block.
+	// Delivered counts the messages that a group has popped. It must not block.
 	Delivered func(group, topic string, messages, bytes int)
-	Copied    func(group, topic string, m *store.Message)
-	// Trace gets the events of topics with the attribute trace=true. It must not block.
+	// Copied counts a message that was copied to a retry or dead-letter topic. It must not block.
+	Copied func(group, topic string, m *store.Message)
+	// Trace receives the trace events of topics that have the attribute trace=true. It must not block.
 	Trace func(Event)
 }
 
-// Broker describes the broker of a Service.
+// Broker describes the broker in which a Service runs.
 type Broker struct {
 	Cluster, Name, IP string
-	Host              netip.AddrPort // in stored messages
+	Host              netip.AddrPort // the address that is written into stored messages
 	Readable          bool
-	PropertyLimit     int // bytes
+	PropertyLimit     int // the maximum size of a message's properties, in bytes
 }
 
-// Log is the message log of a master, for state records.
+// Log is the part of a master's message log that the Service needs to write state records.
 type Log interface {
-	// Start is called before the first record. It may block, and is called again after an error.
+	// Start is called before the first record is written. It may block. If it returns an error, it is called again
+	// later.
 	Start() error
-	// Record appends a record without blocking. wait blocks until the record is committed, or returns why it may not be.
+	// Record appends a state record without blocking. The returned function blocks until the record is committed.
+	// If the record may not have been committed, that function returns the reason.
 	Record(changes []byte) (wait func() error)
 	// SaveOffsets blocks until the offset table is saved.
 	SaveOffsets() error
-	// WhenOffsetsCommitted calls use when the offsets so far are in committed records, or with the reason why they may not be.
+	// WhenOffsetsCommitted calls use with nil when all changes of consumer offsets so far are in committed records.
+	// If they may not have been committed, it calls use with the reason.
 	WhenOffsetsCommitted(use func(error))
-	// AllowJournal is that of statefile.TableOptions.
+	// AllowJournal returns nil if the state file may have a journal. See statefile.TableOptions.
 	AllowJournal() error
 }
 
 // Peer is the sender of a request.
 type Peer interface {
-	String() string // its address, for error messages
-	// Gone reports whether the peer would not read a response. It does not block.
+	String() string // returns the address of the peer, for error messages
+	// Gone reports whether the peer has stopped waiting for a response. It does not block.
 	Gone() bool
 }
 
-// localPeer is a caller in this process, which is gone when the channel is closed.
+// localPeer is a Peer for a caller in this process. The caller is gone when the channel is closed.
 type localPeer <-chan struct{}
 
 func (localPeer) String() string { return "local" }
@@ -95,41 +101,62 @@ func (p localPeer) Gone() bool {
 	}
 }
 
-// Service serves POP consumers. All methods may be called concurrently. Errors for clients are of type *protocol.Error.
+// Service serves POP consumers. All methods may be called concurrently. Errors that are meant for clients have the
+// type *protocol.Error.
 type Service struct {
 	d         Deps
 	polls     polls
 	available atomic.Pointer[func(group, topic string)]
-	started   atomic.Bool   // Log.Start has succeeded
-	moved     atomic.Bool   // see saveMoved
-	moveAt    atomic.Int64  // ms; when the expiry task looks for shared retry topics
-	rescan    chan struct{} // has an element if a lease ends before sleepsUntil
-	revived   chan struct{} // has an element after a message has arrived in the revive topic
-	crowded   chan struct{} // has an element if the table has more than maxIdle idle lite topics
-	ready     readySets
-	snapshot  snapshot
-	popping   popping
 
-	mu           vsync.Mutex
-	table        *table
-	journal      journal
-	leading      bool          // the broker is the master
-	leadsSince   int64         // ms
-	pulledBefore map[name]bool // see findPulledLocked
-	sleepsUntil  int64         // ms; when the expiry task looks at the table again
+	// started is true once Log.Start has succeeded.
+	started atomic.Bool
+	// moved is true if a queue has restarted at an offset from the offset table, which saveMoved must then save.
+	moved atomic.Bool
+	// moveAt is the time, in Unix milliseconds, at which the expiry task next looks for retry topics that several
+	// owners share.
+	moveAt atomic.Int64
+	// rescan wakes the expiry task when a lease ends before sleepsUntil.
+	rescan chan struct{}
+	// revived signals that a message has arrived in the revive topic, which holds a Java broker's POP checkpoints.
+	revived chan struct{}
+	// crowded signals that the table has more than maxIdle idle lite topics.
+	crowded chan struct{}
+
+	ready    readySets
+	snapshot snapshot
+	popping  popping
+
+	mu         vsync.Mutex
+	table      *table
+	journal    journal
+	leading    bool  // whether the broker is the master
+	leadsSince int64 // when the broker became the master, in Unix milliseconds
+	// pulledBefore holds the subscriptions whose offsets were set by pull consumers rather than by pops. See
+	// findPulledLocked.
+	pulledBefore map[name]bool
+	// sleepsUntil is the time, in Unix milliseconds, at which the expiry task next looks at the table.
+	sleepsUntil int64
 }
 
-// Open returns a Service with the state of its last snapshot. The caller passes the state records that follow to Apply.
+// Open returns a Service with the state from its last snapshot. The caller must then pass the state records that
+// follow the snapshot to Apply.
 func Open(d Deps) (*Service, error) {
-	s := &Service{d: d, rescan: make(chan struct{}, 1), revived: make(chan struct{}, 1), crowded: make(chan struct{}, 1), table: newTable()}
+	s := &Service{
+		d:       d,
+		rescan:  make(chan struct{}, 1),
+		revived: make(chan struct{}, 1),
+		crowded: make(chan struct{}, 1),
+		table:   newTable(),
+	}
 	s.polls.init(s.try)
 	return s, s.load()
 }
 
-// Started reports whether requests that change the state get by without blocking. Only the first ones after the start may block.
+// Started reports whether Log.Start has succeeded. From then on, requests that change the state do not block. Only
+// the first requests after the start of the broker may block.
 func (s *Service) Started() bool { return s.started.Load() }
 
-// admit returns an error if the state cannot be changed at present. It blocks unless Started reports true.
+// admit returns an error if the POP state cannot be changed now. It may block if Started reports false.
 func (s *Service) admit() error {
 	if err := s.d.Refusal(); err != nil {
 		return err
@@ -146,10 +173,12 @@ func (s *Service) admit() error {
 	return nil
 }
 
-// OnAvailable sets a function that is called when an ordered queue may have become unlocked. The function must not block.
+// OnAvailable sets a function that is called when an ordered queue may have become unlocked. The function must not
+// block.
 func (s *Service) OnAvailable(f func(group, topic string)) { s.available.Store(&f) }
 
-// unlocked wakes those who wait for a queue.
+// unlocked wakes the requests that wait for messages of the group and topic n, after a queue may have become
+// available.
 func (s *Service) unlocked(n name) {
 	s.polls.wake(n.topic, n.group)
 	if f := s.available.Load(); f != nil {
@@ -157,7 +186,8 @@ func (s *Service) unlocked(n name) {
 	}
 }
 
-// Arrived is called for each message that became readable. It does not block.
+// Arrived wakes the requests that wait for the topic. The broker calls it for each message that has become
+// readable. It does not block.
 func (s *Service) Arrived(topic string, queueID int32) {
 	s.ready.arrived(topic, queueID)
 	s.polls.wake(topic, "")
@@ -166,8 +196,10 @@ func (s *Service) Arrived(topic string, queueID int32) {
 	}
 }
 
-// Wake makes the requests that wait for a topic look again, after its settings or the offsets of a group have changed.
+// Wake makes the requests that wait for a topic check for messages again. The broker calls it after the settings of
+// the topic or the offsets of a group have changed.
 func (s *Service) Wake(topic string) { s.polls.wake(topic, "") }
 
-// EndPolls answers the requests that wait, and lets no others wait. The broker calls it when it begins to stop.
+// EndPolls answers all requests that are waiting for messages, and keeps later requests from waiting. The broker
+// calls it when it begins to stop.
 func (s *Service) EndPolls() { s.polls.close() }

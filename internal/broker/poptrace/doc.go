@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package poptrace records the deliveries to POP and gRPC consumers in the trace topic, because those clients record no traces. It does
-// so for topics with the attribute trace=true.
+// Package poptrace writes trace events for the messages that POP and gRPC consumers receive, because those clients
+// record no traces themselves. It does so for topics that have the attribute trace=true.
 //
-// A delivery is the event SubBefore of package trace, and its end is SubAfter. The request id that joins them is made of the place of the
-// message, so another master can record the end. Like the traces of clients, events wait in memory and never delay a consumer: they are
-// lost in an overload, and when the master stops.
+// The start of a delivery is recorded as the event SubBefore of package trace, and its end as SubAfter. Both events
+// have the same request id. The id is computed from the position of the message, so that another master can record
+// the end after a failover.
+//
+// Like the trace events of clients, these events are buffered in memory and never delay a consumer. They are lost
+// if the broker is overloaded, or if the master stops.
 package poptrace

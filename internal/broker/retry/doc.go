@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package retry records who owns each retry topic, because the names are ambiguous: see protocol.RetryOwner.
+// Package retry records which consumers own each retry topic. The name of a retry topic alone is ambiguous, see
+// protocol.RetryOwner.
 //
-// The record is an attribute of the topic, so it is replicated, backed up and deleted with the topic, and Java brokers keep it. A consumer
-// group always owns %RETRY%GROUP, because its pull consumers compute that name. POP consumers get %RETRY%GROUP_TOPIC if nobody else owns
-// it, and otherwise %RETRY%GROUP+TOPIC.
+// The owner is stored as an attribute of the topic. So it is replicated, backed up and deleted together with the
+// topic, and Java brokers preserve it. A consumer group always owns %RETRY%GROUP, because its pull consumers
+// compute that name themselves. POP consumers get the topic %RETRY%GROUP_TOPIC if it has no other owner, and
+// otherwise %RETRY%GROUP+TOPIC.
 //
-// A topic is shared if a group is created that needs a name of POP consumers, or if a Java broker or an older version has mixed the retries
-// of several owners. Package pop then moves its retries out. Until then the topic is not deleted with either owner, and Filter separates
-// the messages.
+// A retry topic can become shared between owners in two ways. A new group may need a name that POP consumers
+// already use. Or a Java broker or an older release may have mixed the retries of several owners in one topic.
+// Package pop then moves the retries of POP consumers to another topic. Until that is done, deleting one of the
+// owners does not delete the shared topic, and Filter separates the messages of the owners.
 package retry

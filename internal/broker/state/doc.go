@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package state has the one list of the stateful parts of a broker, and keeps them the same at all brokers of a replica group.
+// Package state holds the list of all stateful parts of a broker, and keeps these parts the same at all brokers of
+// a replica group.
 //
-//	table   a part in the list, see Table: topics, groups, deletions, queue ends, offsets, delays, transactions, timers, tier catalog, POP, ...
-//	copy    a slave fetches all tables from its master, in pages, when it connects
-//	record  a change of a table in the message log, see package statelog. Slaves apply the records that follow their copy
-//	lead    to change the tables as the master, instead of applying records
+// The package uses these terms:
+//   - A table is one part in the list, see Table. Examples are topics, groups, deletions, queue ends, offsets,
+//     delayed messages, transactions, timers, the catalog of tiered storage, and POP leases.
+//   - A copy is the transfer of all tables, page by page, from the master to a slave that has just connected.
+//   - A record is a change of a table that the master writes to the message log, see package statelog. A slave
+//     applies the records that follow its copy.
+//   - A broker leads while it is the master. It then changes the tables itself, instead of applying records.
 //
 // # The contract
 //
-// Each table answers the same questions. The operations walk the list, so a part that is added with State.Add takes part in all of them.
+// Every table answers the same questions through the fields of its Table value. Each operation goes through the
+// whole list, so a part that is added with State.Add takes part in all operations.
 //
 //	question                          fields of Table                          operation
 //	how is it copied?                 Kind, Page, Restore, Apply, CaughtUp     replica copy: State.Follow
@@ -23,17 +28,19 @@
 //	can it do without an old file?    Waiting, Move                            retention: ForStore.Free
 //	what does it have to deliver?     Pending                                  drain and removal: State.Pending
 //	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
-//	and one that is learned late?     RemoveBefore                             State.RemoveBefore
+//	what if a deletion arrives late?  RemoveBefore                             State.RemoveBefore
 //
-// Tables are copied, led and closed in the order of the list, so a table may rely on those before it. Each table needs a case in test/contract.
+// Tables are copied, start to lead, and are closed in the order of the list. So a table may rely on the tables
+// before it. Each table needs a test case in test/contract.
 //
 // Two rules hold for all tables:
+//   - A missing file must not be treated as an empty table. A replica with a lost or outdated file copies the
+//     tables before it can lead. A broker that has no other broker to copy from rebuilds the table, or reports the
+//     file and the remedy. See lost_files.go.
+//   - A deletion is recorded before it is carried out, so that it resumes after a crash or at the next master. See
+//     deletion.go.
 //
-//   - Missing is not empty. A replica with a lost or stale file copies the tables before it leads. A broker that has nobody to ask rebuilds
-//     the table, or names the file and the remedy. See lost_files.go.
-//   - A deletion is recorded first, and resumes after a crash or at the next master. See deletion.go.
-//
-// Package role decides when a broker leads and whom it follows.
+// Package role decides when a broker leads, and which master it follows otherwise.
 //
 // RocketMQ: SlaveSynchronize, which copies the tables at intervals.
 package state

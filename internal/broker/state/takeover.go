@@ -3,8 +3,10 @@
 
 package state
 
-// The one test for "can this copy take over?" has two parts: what the broker knows by itself, and what only its master can tell. A planned
-// move needs both to be empty. After the death of a master, the test excludes nobody, and the new master logs what it lacks.
+// This file checks whether a copy (a slave or a mirror) can take over from its master without losing data. The
+// check has two parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master. A
+// planned move of the master is allowed only if both find nothing. After a master has failed, the check excludes no
+// candidate, and the new master only logs what it lacks.
 
 import (
 	"cmp"
@@ -14,7 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Lacks returns what keeps a slave or a mirror from replacing its master without a loss, as far as that is known without a request. It does not block.
+// Lacks returns the reasons why this slave or mirror cannot replace its master without losing data. It returns only
+// the reasons that are known without asking the master, and it does not block.
 func (s *State) Lacks() []protocol.Lack {
 	lacks := addLack(nil, protocol.LackTables, s.Unapplied())
 	lacks = addLack(lacks, protocol.LackDisk, s.store.Writable())
@@ -24,10 +27,12 @@ func (s *State) Lacks() []protocol.Lack {
 	return lacks
 }
 
-// Compare returns what a comparison with the master adds to Lacks. It blocks.
+// Compare compares the tables with those of the master, and returns the reasons against a takeover that Lacks
+// cannot find. It blocks while it sends requests to the master.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
-		return addLack(nil, protocol.LackTables, errors.New("the messages and topics of the master are not being copied, or are far behind"))
+		err := errors.New("the messages and topics of the master are not being copied, or are far behind")
+		return addLack(nil, protocol.LackTables, err)
 	}
 	for _, t := range s.tables() {
 		if t.Compare != nil {

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package httpconsumer consumes for programs that receive and acknowledge over HTTP. See docs/develop/http.md.
+// Package httpconsumer consumes messages on behalf of programs that receive and acknowledge them over HTTP. See
+// docs/develop/http.md.
 //
-// A receive is a pop, and a receipt holds the receipt handle. So the brokers have all state, and any server can take any request (pop.go,
-// receipt.go).
+// Normally, an HTTP receive request becomes a POP request to a broker, and the receipt that the program gets
+// contains the broker's receipt handle. The brokers then hold all state, so any server can serve any HTTP request
+// (pop.go, receipt.go).
 //
-// A pop ignores how pull consumers have divided the queues. So while a group has such members, this server joins them as a further one
-// (pull.go). It also does so where nothing can be popped: at Java brokers and earlier releases, and from topics with batch queues. The
-// receipts of that member are valid only at this server.
+// POP ignores how the pull consumers of a group have divided the queues among themselves. So while a group has pull
+// consumers, this server instead joins the group as one more pull consumer (pull.go). It also does so where POP is
+// not available: at Java brokers, at brokers of earlier releases, and for topics with batch queues. The receipts
+// for pulled messages are valid only at this server.
 //
-// Lock order: Service.mu and member.mu are never held together; puller.mu is the last one.
+// Lock order: Service.mu and member.mu are never held together. No lock is acquired while puller.mu is held.
 //
 // RocketMQ has no counterpart.
 package httpconsumer

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package events keeps the few things in the life of a server that explain an incident afterwards.
+// Package events records the few important events of a server, such as elections, that help to explain an incident
+// afterwards.
 //
-// An event is a log record with the attribute of a Kind, so a package needs nothing but its logger to report one:
+// An event is an ordinary log record that has the attribute of a Kind. So a package needs only its logger to report
+// an event:
 //
 //	log.Info("master elected", "group", name, events.Election.Attr())
 //
-// Log.Handler copies such records to a Log, whatever the level of the server's log is. Everybody who may describe the cluster can read
-// events, so they must contain no secrets. Package node/diagnostics saves and serves the Log.
+// Log.Handler copies such records to a Log, regardless of the server's log level. Every user who may describe the
+// cluster can read the events, so events must not contain secrets. Package node/diagnostics saves the Log and
+// serves it to tools.
 package events

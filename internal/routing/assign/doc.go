@@ -4,8 +4,7 @@
 // Package assign distributes the queues of a topic among the members of a
 // consumer group (RocketMQ: AllocateMessageQueueStrategy).
 //
-// A member is identified by its client id. Each member computes its own queues, so
-// all clients of a group, and a broker that computes assignments for them, must
-// get the same result. The strategies are therefore pure functions of queues and
-// members.
+// A member is identified by its client id. Each member computes its own queues independently. So all clients of a
+// group must arrive at the same assignment, and so must a broker that computes the assignment for them. For this
+// reason, each strategy is a pure function of the queues and the members.
 package assign

@@ -23,28 +23,30 @@ import (
 type Config struct {
 	Refresh time.Duration // interval at which all cached routes are requested again
 	Logger  *slog.Logger
-	// Changed is called for each route that is new or has changed, by the goroutine that requested
-	// it. It must not block. Optional.
+	// Changed, if set, is called for each route that is new or has changed. It runs on the goroutine that has
+	// requested the route, and must not block.
 	Changed func(*Route)
 	// MaxTopics limits the number of cached routes. 0 means no limit.
 	MaxTopics int
 }
 
-// DefaultConfig returns a refresh interval of 30 s and a logger that discards everything.
+// DefaultConfig returns a Config with a refresh interval of 30 seconds and a logger that discards everything.
 func DefaultConfig() Config {
 	return Config{Refresh: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// Cache stores the routes of the topics in use. Its methods may be called concurrently.
+// Cache stores the routes of the topics that a client uses. Its methods may be called concurrently.
 type Cache struct {
 	cfg     Config
 	servers *NameServers
 
 	// mu guards the fields below.
-	mu       sync.Mutex
-	routes   map[string]cached
-	requests map[string]chan struct{} // running requests by topic; closed when done
-	brokers  map[string]cachedBroker  // of all routes, by name
+	mu     sync.Mutex
+	routes map[string]cached
+	// requests holds a channel for each topic whose route is being requested. It is closed when the request ends.
+	requests map[string]chan struct{}
+	// brokers holds the broker groups of all cached routes, by name.
+	brokers map[string]cachedBroker
 }
 
 type cached struct {
@@ -60,21 +62,24 @@ type cachedBroker struct {
 // NewCache returns an empty cache.
 func NewCache(cfg Config, servers *NameServers) *Cache {
 	return &Cache{
-		cfg: cfg, servers: servers,
-		routes: map[string]cached{}, requests: map[string]chan struct{}{}, brokers: map[string]cachedBroker{},
+		cfg:      cfg,
+		servers:  servers,
+		routes:   map[string]cached{},
+		requests: map[string]chan struct{}{},
+		brokers:  map[string]cachedBroker{},
 	}
 }
 
-// Get returns the route of a topic. If it is not cached, Get requests it and blocks; concurrent
-// calls for the same topic share one request. If the topic does not exist, the error is a
-// *protocol.Error with code TopicNotExist.
+// Get returns the route of a topic. If the route is not cached, Get requests it from a name server and blocks.
+// Concurrent calls for the same topic share one request. If the topic does not exist, the error is a
+// *protocol.Error with the code TopicNotExist.
 func (c *Cache) Get(ctx context.Context, topic string) (*Route, error) {
 	return c.get(ctx, topic, 0, func() (*Route, error) { return c.fetch(ctx, topic) })
 }
 
-// GetRecent returns a route that is not older than maxAge, and requests it if necessary. If no name
-// server responds it returns the cached route, whatever its age. If the topic no longer exists it
-// removes the route from the cache.
+// GetRecent returns a route of the topic that is not older than maxAge, and requests a new route if necessary. If
+// no name server responds, GetRecent returns the cached route, regardless of its age. If the topic no longer
+// exists, GetRecent removes the route from the cache and returns an error.
 func (c *Cache) GetRecent(ctx context.Context, topic string, maxAge time.Duration) (*Route, error) {
 	r, err := c.get(ctx, topic, maxAge, func() (*Route, error) { return c.fetch(ctx, topic) })
 	if err == nil {
@@ -98,13 +103,16 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 	return New(topic, data), nil
 }
 
-// GetOrTemplate returns the route of a topic for sending. If the topic does not exist, it returns
-// the route of the template topic with at most queues queues per broker, so that the first message
-// creates the topic there. It blocks like Get.
+// GetOrTemplate returns the route to use for sending to a topic. If the topic does not exist, it returns the route
+// of the template topic, limited to the given number of queues per broker. The first message then auto-creates the
+// topic on those brokers. GetOrTemplate blocks like Get.
 //
-// A cached route older than maxAge is requested again; 0 accepts any age. After an error, also if the
-// topic no longer exists, the cached route stays in use: its only broker may be restarting.
-func (c *Cache) GetOrTemplate(ctx context.Context, topic, template string, queues int32, maxAge time.Duration) (*Route, error) {
+// A cached route that is older than maxAge is requested again. A maxAge of 0 accepts any age. If that request
+// fails, the cached route stays in use. This also applies if the name server no longer knows the topic, because the
+// topic's only broker may be restarting.
+func (c *Cache) GetOrTemplate(
+	ctx context.Context, topic, template string, queues int32, maxAge time.Duration,
+) (*Route, error) {
 	return c.get(ctx, topic, maxAge, func() (*Route, error) {
 		r, err := c.fetchOrTemplate(ctx, topic, template, queues)
 		if old, ok := c.Cached(topic); ok && err != nil {
@@ -121,21 +129,25 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	}
 	data, templateErr := Fetch(ctx, c.servers, template)
 	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
-		return nil, err // brokers do not create topics automatically
+		// Without the template topic, the brokers do not auto-create topics.
+		return nil, err
 	}
 	if templateErr != nil {
 		return nil, templateErr
 	}
-	// A broker that registered between the two requests may have the topic, with another number of queues.
+	// Ask for the topic again. A broker that has registered since the first request may already have the topic,
+	// with a different number of queues than the template.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}
 	return asTemplate(topic, data, queues), nil
 }
 
-// get returns the cached route unless it is older than maxAge (0: any age). Otherwise one caller
-// requests it and the others wait.
-func (c *Cache) get(ctx context.Context, topic string, maxAge time.Duration, request func() (*Route, error)) (*Route, error) {
+// get returns the cached route if it is not older than maxAge. A maxAge of 0 accepts any age. Otherwise get calls
+// request. If several callers need the same topic, one of them calls request and the others wait.
+func (c *Cache) get(
+	ctx context.Context, topic string, maxAge time.Duration, request func() (*Route, error),
+) (*Route, error) {
 	for {
 		c.mu.Lock()
 		if r := c.routes[topic]; r.Route != nil && (maxAge == 0 || time.Since(r.received) < maxAge) {
@@ -151,7 +163,8 @@ func (c *Cache) get(ctx context.Context, topic string, maxAge time.Duration, req
 		}
 		c.mu.Unlock()
 		select {
-		case <-other: // check the cache again; if the other request failed, send one
+		case <-other:
+			// Check the cache again. If the other request has failed, this caller sends its own request.
 		case <-ctx.Done():
 			return nil, fmt.Errorf("wait for route of topic %s: %w", topic, ctx.Err())
 		}
@@ -172,7 +185,8 @@ func (c *Cache) request(topic string, done chan struct{}, request func() (*Route
 	return c.store(r), nil
 }
 
-// store adds a route to the cache and calls Changed, unless the cached route is equal.
+// store adds r to the cache, calls Config.Changed, and returns r. If the cache already has an equal route, store
+// only resets the age of that route and returns it.
 func (c *Cache) store(r *Route) *Route {
 	c.mu.Lock()
 	if old := c.routes[r.Topic]; old.Equal(r) {
@@ -191,7 +205,8 @@ func (c *Cache) store(r *Route) *Route {
 	}
 	c.mu.Unlock()
 	if r.Omitted > 0 {
-		c.cfg.Logger.Warn("topic has too many queues, some are not used: reduce the number of queues", "topic", r.Topic, "omitted", r.Omitted, "limit", protocol.MaxQueues)
+		c.cfg.Logger.Warn("topic has too many queues, some are not used: reduce the number of queues",
+			"topic", r.Topic, "omitted", r.Omitted, "limit", protocol.MaxQueues)
 	}
 	if c.cfg.Changed != nil {
 		c.cfg.Changed(r)
@@ -214,8 +229,8 @@ func (c *Cache) Forget(topic string) {
 	c.setLocked(topic, nil)
 }
 
-// Refresh requests the route of a topic and caches it. After an error, also if the topic no longer
-// exists, the cached route stays in use.
+// Refresh requests the route of a topic and stores it in the cache. If the request fails, the cached route stays in
+// use, even if the topic no longer exists.
 func (c *Cache) Refresh(ctx context.Context, topic string) (*Route, error) {
 	r, err := c.fetch(ctx, topic)
 	if err != nil {
@@ -224,7 +239,7 @@ func (c *Cache) Refresh(ctx context.Context, topic string) (*Route, error) {
 	return c.store(r), nil
 }
 
-// Topics returns the topics in the cache, sorted.
+// Topics returns the topics whose routes are in the cache, in sorted order.
 func (c *Cache) Topics() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -278,8 +293,9 @@ func (c *Cache) Brokers() []Broker {
 	return all
 }
 
-// setLocked replaces the route of a topic; nil removes it. If routes have different addresses of
-// the same broker, those of the latest route are used. Brokers that no route contains are removed.
+// setLocked replaces the route of a topic, or removes it if r is nil. It also updates c.brokers. If two routes have
+// different addresses for the same broker, the addresses in the newer route are used. A broker that is no longer in
+// any route is removed.
 func (c *Cache) setLocked(topic string, r *Route) {
 	old := c.routes[topic].Route
 	delete(c.routes, topic)
@@ -294,7 +310,8 @@ func (c *Cache) setLocked(topic string, r *Route) {
 	}
 	for _, b := range old.Brokers {
 		k := c.brokers[b.Name]
-		if k.routes--; k.routes == 0 {
+		k.routes--
+		if k.routes == 0 {
 			delete(c.brokers, b.Name)
 		} else {
 			c.brokers[b.Name] = k
@@ -302,8 +319,8 @@ func (c *Cache) setLocked(topic string, r *Route) {
 	}
 }
 
-// Fetch requests the route of a topic from the name servers and returns it as received. It does not
-// use a cache.
+// Fetch requests the route of a topic from the name servers, and returns it in the form in which it was received.
+// It does not use a cache.
 func Fetch(ctx context.Context, servers *NameServers, topic string) (*protocol.TopicRouteData, error) {
 	resp, err := servers.Call(ctx, &remoting.Command{
 		Code:   protocol.GetRouteInfoByTopic,

@@ -7,6 +7,6 @@
 // The route of a topic lists its brokers with their addresses, and the number of readable and
 // writable queues at each broker (RocketMQ: TopicRouteData).
 //
-// Every name server has all routes, so requests go to one name server until it fails. Cached routes
-// do not expire: they stay in use while no name server responds.
+// Every name server has all routes, so a client keeps using one name server until that server fails. Cached routes
+// do not expire, so they stay in use while no name server responds.
 package route

@@ -29,25 +29,29 @@ type Caller interface {
 	Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error)
 }
 
-// ErrNoNameServer is wrapped by the error of a request that no name server responded to.
+// ErrNoNameServer is wrapped by the error of a request to which no name server responded.
 var ErrNoNameServer = errors.New("no name server answers")
 
 const (
-	listInterval = 2 * time.Minute // interval at which ListURLs are read
+	// listInterval is the interval at which the lists of name servers are fetched from Addresses.ListURLs.
+	listInterval = 2 * time.Minute
 	listTimeout  = 3 * time.Second
 	listMaxBytes = 64 << 10
 
-	othersTimeout  = 500 * time.Millisecond // of a call to another name server after an outdated response
-	othersInterval = 5 * time.Second        // between such attempts, if none had newer routes
+	// othersTimeout is the timeout for asking another name server, after one has responded with outdated routes.
+	othersTimeout = 500 * time.Millisecond
+	// othersInterval is the time for which no other name server is asked after none of them had newer routes.
+	othersInterval = 5 * time.Second
 )
 
-// NameServers sends requests to one of several name servers and changes to the next one when it
+// NameServers sends requests to one of several name servers, and switches to the next name server when that one
 // fails. Its methods may be called concurrently.
 type NameServers struct {
 	caller  Caller
-	timeout time.Duration // per name server
+	timeout time.Duration // the timeout for each single name server
 
-	// listMu guards the fields below and is held while ListURLs are read. Lock order: listMu, mu.
+	// listMu guards the three fields below, and is held while the lists at listURLs are fetched. Acquire listMu
+	// before mu.
 	listMu      sync.Mutex
 	listURLs    []string
 	fixed       []string
@@ -56,22 +60,28 @@ type NameServers struct {
 	// mu guards the fields below.
 	mu        sync.Mutex
 	addrs     []string
-	current   int       // index of the name server in use
-	noOtherAt time.Time // when askOthers last found none
+	current   int       // the index in addrs of the name server that is in use
+	noOtherAt time.Time // when askOthers last found no name server with newer routes
 }
 
-// NewNameServers returns the name servers with the given addresses. It starts with a random one, to
-// distribute clients. Each name server has to respond within timeout.
+// NewNameServers returns a NameServers for the given addresses. It starts with a random name server, so that
+// clients are spread over all of them. Each name server has to respond within timeout.
 func NewNameServers(a Addresses, caller Caller, timeout time.Duration) *NameServers {
-	n := &NameServers{caller: caller, timeout: timeout, listURLs: a.ListURLs, fixed: a.Fixed, addrs: slices.Clone(a.Fixed)}
+	n := &NameServers{
+		caller:   caller,
+		timeout:  timeout,
+		listURLs: a.ListURLs,
+		fixed:    a.Fixed,
+		addrs:    slices.Clone(a.Fixed),
+	}
 	if len(n.addrs) > 0 {
 		n.current = rand.IntN(len(n.addrs))
 	}
 	return n
 }
 
-// All returns all known addresses, the name server in use first. It blocks if ListURLs have to be
-// read.
+// All returns the addresses of all known name servers, starting with the one that is in use. It blocks if the lists
+// at Addresses.ListURLs have to be fetched.
 func (n *NameServers) All(ctx context.Context) ([]string, error) {
 	if err := n.readLists(ctx); err != nil {
 		return nil, err
@@ -84,10 +94,14 @@ func (n *NameServers) All(ctx context.Context) ([]string, error) {
 	return append(slices.Clone(n.addrs[n.current:]), n.addrs[:n.current]...), nil
 }
 
-// Call sends a request to the name server in use, and to the next ones until one responds.
-// SYSTEM_ERROR (not ready yet), GO_AWAY (shutting down) and REQUEST_CODE_NOT_SUPPORTED (a broker)
-// count as a response only if no other name server responds, as do outdated routes. If none does, the error wraps
-// ErrNoNameServer and lists all attempts.
+// Call sends a request to the name server that is in use. If that server fails, Call tries the next ones until one
+// responds. If none responds, the error wraps ErrNoNameServer and lists all attempts.
+//
+// Call returns the following responses only if no other name server gives a better one:
+//   - SYSTEM_ERROR, from a name server that is not ready yet,
+//   - GO_AWAY, from a name server that is shutting down,
+//   - REQUEST_CODE_NOT_SUPPORTED, from a server that is a broker,
+//   - a response that is marked as outdated, see IsOutdated.
 func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
 	addrs, err := n.All(ctx)
 	if err != nil {
@@ -125,14 +139,19 @@ func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remotin
 	return nil, fmt.Errorf("%w: %w", ErrNoNameServer, errors.Join(failures...))
 }
 
-// IsOutdated reports whether a name server has responded that another one may have newer routes.
+// IsOutdated reports whether a name server has marked its response as possibly outdated, which means that another
+// name server may have newer routes.
 func IsOutdated(resp *remoting.Command) bool {
 	_, ok := resp.Fields.Get(protocol.OutdatedField)
 	return ok
 }
 
-// askOthers returns the response of the first name server whose routes are not outdated, and continues with that one. It returns nil if there is
-// none. The others may have failed, so it does not wait for long, and does nothing for a while after that.
+// askOthers sends the request to the name servers in addrs, and returns the first response that is not outdated.
+// The name server that sent this response becomes the one in use. askOthers returns nil if there is no such
+// response.
+//
+// The other name servers may be down. So askOthers uses a short timeout, and after it has found nothing, it returns
+// nil immediately for the next othersInterval.
 func (n *NameServers) askOthers(ctx context.Context, addrs []string, req *remoting.Command) *remoting.Command {
 	n.mu.Lock()
 	early := time.Since(n.noOtherAt) < othersInterval
@@ -141,7 +160,9 @@ func (n *NameServers) askOthers(ctx context.Context, addrs []string, req *remoti
 		return nil
 	}
 	for i, addr := range addrs {
-		short, cancel := context.WithTimeout(ctx, min(othersTimeout, n.share(ctx, len(addrs)-i+1))) // the caller needs some time, too
+		// Count one more call than necessary, to leave part of the remaining time to the caller.
+		timeout := min(othersTimeout, n.share(ctx, len(addrs)-i+1))
+		short, cancel := context.WithTimeout(ctx, timeout)
 		resp, err := n.caller.Call(short, addr, req)
 		cancel()
 		if err == nil && (resp.Code == protocol.Success || resp.Code == protocol.TopicNotExist) && !IsOutdated(resp) {
@@ -155,15 +176,18 @@ func (n *NameServers) askOthers(ctx context.Context, addrs []string, req *remoti
 	return nil
 }
 
-// callOne sends a request to one name server. It leaves an equal share of the remaining time for
-// the left-1 name servers that may have to be called after it.
-func (n *NameServers) callOne(ctx context.Context, addr string, left int, req *remoting.Command) (*remoting.Command, error) {
+// callOne sends a request to one name server. left is the number of name servers that have not been tried yet,
+// including this one. Each of them gets an equal share of the remaining time.
+func (n *NameServers) callOne(
+	ctx context.Context, addr string, left int, req *remoting.Command,
+) (*remoting.Command, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.share(ctx, left))
 	defer cancel()
 	return n.caller.Call(ctx, addr, req)
 }
 
-// share returns the timeout for the first of so many calls.
+// share returns the timeout for one call, if the given number of calls must fit in before the deadline of ctx. The
+// result is at most n.timeout.
 func (n *NameServers) share(ctx context.Context, calls int) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return min(n.timeout, time.Until(deadline)/time.Duration(calls))
@@ -171,7 +195,7 @@ func (n *NameServers) share(ctx context.Context, calls int) time.Duration {
 	return n.timeout
 }
 
-// setCurrent sets the name server in use.
+// setCurrent makes addr the name server that is in use.
 func (n *NameServers) setCurrent(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -180,7 +204,7 @@ func (n *NameServers) setCurrent(addr string) {
 	}
 }
 
-// skip changes to the next name server if addr is in use.
+// skip switches to the next name server if addr is the one that is in use.
 func (n *NameServers) skip(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -189,8 +213,8 @@ func (n *NameServers) skip(addr string) {
 	}
 }
 
-// readLists reads ListURLs if listInterval has passed. Concurrent callers wait for the one that
-// reads. The known addresses stay in use while no URL responds.
+// readLists fetches the lists of name servers from listURLs, if listInterval has passed since the last time.
+// Concurrent callers wait for the caller that is fetching. If no URL responds, the known addresses stay in use.
 func (n *NameServers) readLists(ctx context.Context) error {
 	n.listMu.Lock()
 	defer n.listMu.Unlock()
@@ -210,13 +234,14 @@ func (n *NameServers) readLists(ctx context.Context) error {
 	if len(failures) < len(n.listURLs) {
 		n.set(addrs)
 	} else if !n.hasAddresses() {
-		return fmt.Errorf("%w: %w", ErrNoNameServer, errors.Join(failures...)) // the next call tries again
+		// listsReadAt stays unchanged, so the next call tries again.
+		return fmt.Errorf("%w: %w", ErrNoNameServer, errors.Join(failures...))
 	}
 	n.listsReadAt = time.Now()
 	return nil
 }
 
-// Has reports whether a name server has this address.
+// Has reports whether addr is the address of one of the known name servers.
 func (n *NameServers) Has(addr string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -229,18 +254,23 @@ func (n *NameServers) hasAddresses() bool {
 	return len(n.addrs) > 0
 }
 
-// Replace replaces the configured addresses, including ListURLs. The name server in use stays in use if it is among them.
+// Replace replaces the configured addresses, including the ListURLs. The current name server stays in use if it is
+// among the new addresses.
 func (n *NameServers) Replace(a Addresses) {
 	n.listMu.Lock()
 	defer n.listMu.Unlock()
-	n.fixed, n.listURLs, n.listsReadAt = a.Fixed, a.ListURLs, time.Time{}
+	n.fixed = a.Fixed
+	n.listURLs = a.ListURLs
+	n.listsReadAt = time.Time{}
 	n.set(slices.Clone(a.Fixed))
 }
 
-// SetAddresses replaces the addresses. The name server in use stays in use if it is among them.
+// SetAddresses replaces the addresses of the name servers. The current name server stays in use if it is among the
+// new addresses.
 func (n *NameServers) SetAddresses(addrs []string) { n.set(slices.Clone(addrs)) }
 
-// set replaces the addresses and keeps a reference to addrs.
+// set replaces the addresses of the name servers. It sorts and keeps the slice addrs, so the caller must not use
+// the slice afterwards.
 func (n *NameServers) set(addrs []string) {
 	slices.Sort(addrs)
 	addrs = slices.Compact(addrs)
@@ -253,10 +283,12 @@ func (n *NameServers) set(addrs []string) {
 	if at < 0 && len(addrs) > 0 {
 		at = rand.IntN(len(addrs))
 	}
-	n.addrs, n.current = addrs, max(at, 0)
+	n.addrs = addrs
+	n.current = max(at, 0)
 }
 
-// listClient does not reuse connections: it is used every few minutes.
+// listClient is the HTTP client that fetches lists of name servers. It does not keep connections open, because it
+// is used only every few minutes.
 var listClient = &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
 
 func readList(ctx context.Context, list string) ([]string, error) {
@@ -271,7 +303,9 @@ func readList(ctx context.Context, list string) ([]string, error) {
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})))
 	if addr := addressIn(list); addr != "" && err != nil && connected.Load() && ctx.Err() == nil {
-		return []string{addr}, nil // a name server closes connections that speak HTTP
+		// The server accepted the connection, but did not answer in HTTP. A name server behaves like that, so treat
+		// the host and port of the URL as the address of a name server.
+		return []string{addr}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("name server list: %w", err)

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package virtual has machines, a network and an object store in memory, for tests in the virtual time of testing/synctest.
+// Package virtual simulates machines, a network and an object store in memory, for tests that run in the virtual
+// time of testing/synctest.
 //
 //	site := virtual.NewSite()
 //	machine := site.NewMachine("127.77.0.1")
-//	config.Env = machine.Start()               // of a node or a role
-//	dial := site.Process("127.77.1.1").Dial    // of a client
+//	config.Env = machine.Start()               // the environment of a node or a role
+//	dial := site.Process("127.77.1.1").Dial    // the dialer of a client
 //
-// Faults:
+// A test can inject faults into these parts:
+//   - A process, with Machine.Kill, Machine.LosePower and Machine.ExhaustDescriptors.
+//   - A disk, with the methods Delay, Fill, FailReads and FailWrites of Machine.Disk.
+//   - A clock, with the method Set of Machine.Wall.
+//   - The network, with the methods Cut, Slow, SetName and SetLookupTime of the Site.
+//   - An archive, with ObjectStore.SetFailing.
 //
-//   - process: Machine.Kill, LosePower and ExhaustDescriptors
-//   - disk: Delay, Fill, FailReads and FailWrites of Machine.Disk
-//   - clock: Set of Machine.Wall
-//   - network: Cut, Slow, SetName and SetLookupTime of the Site
-//   - archive: ObjectStore.SetFailing
-//
-// The package imports no role, so the tests of each package above environ can use it.
+// This package imports no role. So the tests of every package above environ can use it without an import cycle.
 package virtual

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package textfile reads text as editors and shells save it, and returns it as UTF-8 without a byte order mark.
+// Package textfile reads text in the encodings that editors and shells produce, and returns it as UTF-8 without a
+// byte order mark.
 //
-// It decodes UTF-8, UTF-16 and UTF-32 with a mark, and UTF-16 without one if the input can hardly be anything else. All other
-// input is returned unchanged, also if it is not UTF-8: only the caller knows whether its format is Latin-1, as Java's properties are.
+// It decodes UTF-8, UTF-16 and UTF-32 that start with a byte order mark. It also decodes UTF-16 without a byte
+// order mark, if the input is very unlikely to be anything else. All other input is returned unchanged, even if it
+// is not valid UTF-8. Only the caller knows whether its file format uses Latin-1, as Java's properties files do.
 package textfile

@@ -10,17 +10,22 @@ import (
 	"strings"
 )
 
-// Limits of an expression. RocketMQ has none.
+// These are the limits of an SQL92 expression. RocketMQ has no such limits.
 const (
-	MaxLength = 64 << 10 // bytes
-	MaxDepth  = 200      // nested parentheses, signs and operators; a list of ANDs or ORs counts once
-	MaxCost   = 4096     // see Expr.Cost
+	// MaxLength is the maximum length of an expression in bytes.
+	MaxLength = 64 << 10
+	// MaxDepth is the maximum nesting of parentheses, signs and operators. A list of operands that are joined by
+	// AND, or by OR, counts as one level.
+	MaxDepth = 200
+	// MaxCost is the maximum cost of evaluating an expression. See Expr.Cost.
+	MaxCost = 4096
 )
 
-// searchCost is the cost of CONTAINS, which may have to search 32 KiB of text.
+// searchCost is the cost of the operator CONTAINS. It is higher than the cost of other operators, because CONTAINS
+// may have to search 32 KiB of text.
 const searchCost = 16
 
-// Values of SyntaxError.Want.
+// These are values of SyntaxError.Want, which describes what the parser has expected.
 const (
 	wantOperand   = `a property, a value, NOT or "("`
 	wantCondition = "a condition or a property"
@@ -28,7 +33,7 @@ const (
 	wantMore      = "AND, OR, a comparison or the end"
 )
 
-// parser builds the tree of an expression by recursive descent, one token ahead:
+// parser builds the syntax tree of an expression by recursive descent, with one token of lookahead. The grammar is:
 //
 //	or         := and { OR and }
 //	and        := equality { AND equality }
@@ -43,22 +48,22 @@ const (
 // The types of operands are checked when a node is created, as in RocketMQ.
 type parser struct {
 	lexer
-	tok   token // next token
-	last  token // previous token
-	depth int   // depth of the recursion
-	cost  int   // total cost of the nodes
-	check bool  // apply the additional rules of Check
+	tok   token // the next token, which is not consumed yet
+	last  token // the token that was consumed last
+	depth int   // the current depth of the recursion
+	cost  int   // the total cost of the nodes that were created so far
+	check bool  // whether to apply the stricter rules of the function Check
 	names []string
 	slots map[string]uint16
 }
 
-// operand is a node with its position in the source.
+// operand is a node of the syntax tree, together with its start and end in the source text.
 type operand struct {
 	*node
 	start, end int
 }
 
-// parse returns the tree and the end of the expression in the source.
+// parse returns the syntax tree, and the position in the source text at which the expression ends.
 func (p *parser) parse() (*node, int, error) {
 	if err := p.advance(); err != nil {
 		return nil, 0, err
@@ -89,7 +94,7 @@ func (p *parser) advance() error {
 	return nil
 }
 
-// accept consumes the next token if it has the given kind.
+// accept consumes the next token if it has the given kind, and reports whether it did.
 func (p *parser) accept(kind tokenKind) (bool, error) {
 	if p.tok.kind != kind {
 		return false, nil
@@ -97,7 +102,8 @@ func (p *parser) accept(kind tokenKind) (bool, error) {
 	return true, p.advance()
 }
 
-// expect consumes the next token, which must have the given kind.
+// expect consumes the next token, and returns an error if the token does not have the given kind. want describes
+// the expected token in that error.
 func (p *parser) expect(kind tokenKind, want string) error {
 	if p.tok.kind != kind {
 		return p.unexpected(want)
@@ -125,9 +131,10 @@ func (p *parser) refuseOperand(x operand, want, hint string) error {
 	return p.fault(x.start, x.end, want, hint)
 }
 
-// enter increments the depth of the recursion.
+// enter increments the depth of the recursion, and returns an error if the depth exceeds MaxDepth.
 func (p *parser) enter() error {
-	if p.depth++; p.depth > MaxDepth {
+	p.depth++
+	if p.depth > MaxDepth {
 		return p.tooDeep()
 	}
 	return nil
@@ -137,7 +144,8 @@ func (p *parser) tooDeep() error {
 	return p.fault(p.tok.start, p.tok.end, fmt.Sprintf("at most %d levels", MaxDepth), "")
 }
 
-// put returns the operand for a new node whose children are set. It extends from start to the last token.
+// put completes the new node n, whose children are already set, and checks the limits of depth and cost. The
+// returned operand covers the source text from start to the end of the last consumed token.
 func (p *parser) put(start int, n node) (operand, error) {
 	deepest := uint16(0)
 	if n.left != nil {
@@ -149,7 +157,8 @@ func (p *parser) put(start int, n node) (operand, error) {
 	for _, o := range n.operands {
 		deepest = max(deepest, o.depth)
 	}
-	if n.depth = deepest + 1; n.depth > MaxDepth {
+	n.depth = deepest + 1
+	if n.depth > MaxDepth {
 		return operand{}, p.tooDeep()
 	}
 	if err := p.addCost(n.op); err != nil {
@@ -159,7 +168,7 @@ func (p *parser) put(start int, n node) (operand, error) {
 	return operand{&n, start, p.last.end}, nil
 }
 
-// addCost adds the cost of a node.
+// addCost adds the cost of the operator o to the total cost, and returns an error if the total exceeds MaxCost.
 func (p *parser) addCost(o op) error {
 	switch o {
 	case opConstant, opProperty, opAnd, opOr:
@@ -178,7 +187,8 @@ func (p *parser) addCost(o op) error {
 func (p *parser) or() (operand, error)  { return p.list(tokOr, opOr, p.and) }
 func (p *parser) and() (operand, error) { return p.list(tokAnd, opAnd, p.equality) }
 
-// list parses operands that are separated by AND or OR.
+// list parses a sequence of operands that are joined by separator, which is AND or OR. The function part parses one
+// operand.
 func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (operand, error) {
 	left, err := part()
 	if err != nil {
@@ -215,7 +225,7 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 	return p.put(left.start, node{op: o, operands: operands})
 }
 
-// part converts an operand of AND or OR to a condition.
+// part converts x, which is an operand of AND or OR, to a condition.
 func (p *parser) part(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {
@@ -224,7 +234,8 @@ func (p *parser) part(x operand, o op) (*node, error) {
 	return n, err
 }
 
-// condition converts an operand to a node that is true, false or null.
+// condition converts an operand to a node that evaluates to true, false or null. It returns an error if the operand
+// cannot be used as a condition.
 func (p *parser) condition(x operand) (*node, error) {
 	switch {
 	case x.boolean():
@@ -296,7 +307,8 @@ func (p *parser) isNull(left operand) (operand, error) {
 }
 
 func (p *parser) unary() (operand, error) {
-	kind, start := p.tok.kind, p.tok.start
+	kind := p.tok.kind
+	start := p.tok.start
 	if kind != tokPlus && kind != tokMinus && kind != tokNot {
 		return p.primary()
 	}
@@ -352,7 +364,8 @@ func (p *parser) primary() (operand, error) {
 	case tokFloat:
 		f, err := strconv.ParseFloat(image, 64)
 		if err != nil || f == 0 {
-			return operand{}, p.fault(tok.start, tok.end, "a number from 4.9e-324 to 1.7976931348623157e308", "write zero as 0")
+			return operand{}, p.fault(tok.start, tok.end,
+				"a number from 4.9e-324 to 1.7976931348623157e308", "write zero as 0")
 		}
 		n.constant = floatValue(f)
 	default:
@@ -384,7 +397,7 @@ func (p *parser) inParentheses() (operand, error) {
 	return x, nil
 }
 
-// slot returns the index of a property in p.names.
+// slot returns the index of the property name in p.names. It adds the name if it is not in the list yet.
 func (p *parser) slot(name string) uint16 {
 	n, known := p.slots[name]
 	if !known {

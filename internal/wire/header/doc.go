@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package header converts between the extFields of a command, which are keys and values as text, and structs with tags.
+// Package header converts between the header fields of a command and Go structs with field tags. The header fields,
+// which RocketMQ calls extFields, are pairs of a key and a value, both as text.
 //
-// It is used by package remoting, which sends and receives extFields, and by package protocol, which defines their structs
+// Package remoting uses this package to send and receive the fields, and package protocol defines the structs
 // (RocketMQ: extFields of RemotingCommand, CommandCustomHeader).
 package header

@@ -5,16 +5,17 @@
 // RocketMQ uses. Keys are in alphabetical order, nulls are omitted, and map keys can
 // be unquoted numbers or objects. The decoder also accepts what other clients send.
 //
-// There are two dialects. Bare writes {0:"a"} and {{"topic":"t"}:1}, as fastjson does
-// by default. Standard writes only legal JSON.
+// The encoder has two dialects. The dialect Bare writes map keys without quotes, as in {0:"a"} and
+// {{"topic":"t"}:1}, which is what fastjson does by default. The dialect Standard writes only valid JSON.
 //
-// Struct tags work like in encoding/json: `json:"name"` sets the name, "-" omits a
-// field, and embedded structs are flattened. Nil pointers, maps, slices and
-// interfaces are omitted. Options follow after a comma: "omitempty" omits every zero
-// value, such as a Java null that is "" in Go. "quoted" writes the keys of a map, and
-// of maps within it, as strings even in Bare, where fastjson 2 requires it.
+// Struct tags work as in encoding/json: `json:"name"` sets the name, "-" omits a field, and embedded structs are
+// flattened. Nil pointers, maps, slices and interfaces are omitted. A tag can have these options after a comma:
+//   - "omitempty" omits the field if it has its zero value. Use it, for example, for a string that is null in Java
+//     and "" in Go.
+//   - "quoted" writes the keys of a map, and of the maps within it, as strings even in the dialect Bare. Use it
+//     where fastjson 2 requires quoted keys.
 //
-// Types can implement interfaces: [Appender] (on the value, not the pointer) and
-// [Parser] encode and decode themselves, [Enum] lists the names of a Java enum, and
-// [Defaulter] sets the values of missing fields. [Raw] holds JSON text unchanged.
+// A type can control its encoding through interfaces. With [Appender] and [Parser], it encodes and decodes itself.
+// Appender must be implemented on the value, not on the pointer. [Enum] lists the names of a Java enum, and
+// [Defaulter] sets the values of missing fields. The type [Raw] holds JSON text unchanged.
 package javajson

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package message encodes and decodes messages as they are stored and sent:
-// records, properties, ids, flags, compression and client batches.
+// Package message encodes and decodes messages in the formats in which they are stored and sent. It covers records,
+// properties, ids, flags, compression, and the batches that clients send.
 //
-// A record is a stored message (RocketMQ: MessageExt, as MessageDecoder and
-// MessageExtEncoder read and write it). Properties are the names and values of a
-// message, encoded as text. An offset id contains the position of a message in a
-// broker's log. A unique id is created by the producer.
+// The package uses these terms:
+//   - A record is a stored message (RocketMQ: MessageExt, as MessageDecoder and MessageExtEncoder read and write
+//     it).
+//   - The properties of a message are pairs of a name and a value, encoded as text.
+//   - An offset id is a message id that contains the position of the message in a broker's log.
+//   - A unique id is a message id that the producer has generated.
 package message

@@ -12,49 +12,52 @@ import (
 	"net/netip"
 )
 
-// Magic numbers: bytes 4 to 7 of a record.
+// These are the magic numbers that identify the layout of a record. They are stored in bytes 4 to 7.
 const (
-	MagicV1    uint32 = 0xDAA320A7 // the topic length has one byte
-	MagicV2    uint32 = 0xDAA320AB // the topic length has two bytes, for topics longer than 127 bytes
-	MagicBlank uint32 = 0xCBD43194 // blank record that fills the end of a file; it has only size and magic
+	// MagicV1 marks a record that stores the length of the topic in one byte.
+	MagicV1 uint32 = 0xDAA320A7
+	// MagicV2 marks a record that stores the length of the topic in two bytes, for topics longer than 127 bytes.
+	MagicV2 uint32 = 0xDAA320AB
+	// MagicBlank marks the blank record that fills the end of a log file. It has only a size and the magic number.
+	MagicBlank uint32 = 0xCBD43194
 )
 
-// Limits of the layout.
+// These are the sizes and limits of the record layout, in bytes.
 const (
-	MaxTopicV1    = math.MaxInt8  // topic of a V1 record, bytes
-	MaxProperties = math.MaxInt16 // properties, bytes
-	BlankSize     = 8             // smallest blank record, bytes
+	MaxTopicV1    = math.MaxInt8  // the maximum length of the topic in a V1 record
+	MaxProperties = math.MaxInt16 // the maximum length of the encoded properties
+	BlankSize     = 8             // the size of the smallest blank record
 
-	recordOverheadV1 = 91 // size of a record with IPv4 hosts, without topic, body and properties
-	hostV6Extra      = 12 // additional bytes of a host with an IPv6 address
+	recordOverheadV1 = 91 // the size of a V1 record with IPv4 hosts, without topic, body and properties
+	hostV6Extra      = 12 // the additional size of a host that has an IPv6 address
 )
 
-// Record is a stored message. The slices of a decoded record alias the input.
+// Record is a stored message. The slices of a decoded record point into the input, and are not copies.
 type Record struct {
-	Size           int32  // of the whole record, bytes; ignored by AppendRecord
-	Magic          uint32 // MagicV1 or MagicV2; 0: selected by AppendRecord
-	BodyCRC        uint32 // BodyCRC(Body); 0: computed by AppendRecord
+	Size           int32  // the size of the whole record in bytes; AppendRecord ignores it
+	Magic          uint32 // MagicV1 or MagicV2; if it is 0, AppendRecord selects the layout
+	BodyCRC        uint32 // the checksum of Body; if it is 0, AppendRecord computes it
 	QueueID        int32
-	Flag           int32 // defined by the application
-	QueueOffset    int64 // position of the message in its queue
-	PhysicalOffset int64 // position of the record in the commit log, bytes
+	Flag           int32 // a number that the application defines
+	QueueOffset    int64 // the position of the message in its queue
+	PhysicalOffset int64 // the position of the record in the commit log, in bytes
 	SysFlag        int32
-	BornTimestamp  int64 // ms, clock of the producer
+	BornTimestamp  int64 // the send time in Unix milliseconds, by the producer's clock
 	BornHost       netip.AddrPort
-	StoreTimestamp int64 // ms
+	StoreTimestamp int64 // the store time in Unix milliseconds, by the broker's clock
 	StoreHost      netip.AddrPort
 	ReconsumeTimes int32
-	PreparedOffset int64 // committed messages: physical offset of the half message
+	PreparedOffset int64 // in a committed transaction, the physical offset of the half message
 	Body           []byte
 	Topic          []byte
-	Properties     []byte // raw text, see EachProperty
+	Properties     []byte // the encoded properties; EachProperty decodes them
 }
 
-// PosQueueID is the position of the queue ID in a record.
+// PosQueueID is the byte position of the queue ID in an encoded record.
 const PosQueueID = 12
 
-// Positions of fields that the commit log sets after encoding. The position of the store timestamp depends on the born
-// host: see StoreTimestampPos.
+// These are the byte positions of fields that the commit log sets after the record has been encoded. The position
+// of the store timestamp depends on the size of the born host, see StoreTimestampPos.
 const (
 	PosQueueOffset    = 20
 	PosPhysicalOffset = 28
@@ -72,7 +75,8 @@ func StoreTimestampPos(sysFlag int32) int {
 	return posStoreTimestamp
 }
 
-// BodyPos returns the position of the body in a record with the given sysFlag. The four bytes before it are its length.
+// BodyPos returns the byte position of the body in a record with the given sysFlag. The four bytes before that
+// position hold the length of the body.
 func BodyPos(sysFlag int32) int {
 	pos := posBody
 	if sysFlag&FlagBornHostV6 != 0 {
@@ -84,10 +88,11 @@ func BodyPos(sysFlag int32) int {
 	return pos
 }
 
-// BodyCRC returns the checksum of a body as stored: CRC-32 (IEEE) without its highest bit.
+// BodyCRC returns the checksum that a record stores for its body: the CRC-32 (IEEE) with the highest bit cleared.
 func BodyCRC(body []byte) uint32 { return crc32.ChecksumIEEE(body) & 0x7FFFFFFF }
 
-// RecordSize returns the number of bytes that AppendRecord appends.
+// RecordSize returns the size of the encoded record in bytes, which is the number of bytes that AppendRecord
+// appends.
 func RecordSize(r *Record) int {
 	n := recordOverheadV1 + len(r.Body) + len(r.Topic) + len(r.Properties)
 	if r.wide() {
@@ -102,11 +107,11 @@ func RecordSize(r *Record) int {
 	return n
 }
 
-// wide reports whether the record has the V2 layout.
+// wide reports whether the record is encoded in the V2 layout, which has two bytes for the length of the topic.
 func (r *Record) wide() bool { return r.Magic == MagicV2 || len(r.Topic) > MaxTopicV1 }
 
-// isV6 reports whether the address is encoded in 16 bytes. IPv4-mapped addresses are encoded as IPv4, as in Java: many
-// clients support only IPv4.
+// isV6 reports whether the address of host is encoded as an IPv6 address, in 16 bytes. An IPv4-mapped address is
+// encoded as IPv4, as in Java, because many clients support only IPv4.
 func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().Is4In6() }
 
 // AppendRecord appends the encoded record to dst:
@@ -124,14 +129,18 @@ func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().I
 //	| prepared offset | length | body            | length| topic  | length | properties |
 //	+-----------------+--------+-----------------+-------+--------+--------+------------+
 //
-// Numbers are big-endian. A host with an IPv6 address has 20 bytes instead of 8, and the following fields move by 12.
-// AppendRecord sets the bits in sysFlag for this. It panics if the topic is longer than 32767 bytes or the properties are
-// longer than MaxProperties: the caller must check them.
+// Numbers are big-endian. A host with an IPv6 address takes 20 bytes instead of 8, which moves the following fields
+// by 12 bytes. AppendRecord sets the bits in sysFlag that mark such hosts.
+//
+// AppendRecord panics if the topic is longer than 32767 bytes, or if the properties are longer than MaxProperties.
+// The caller must check both.
 func AppendRecord(dst []byte, r *Record) []byte {
 	if len(r.Properties) > MaxProperties || len(r.Topic) > math.MaxInt16 || len(r.Body) > math.MaxInt32-(1<<17) {
-		panic(fmt.Sprintf("message: record with topic of %d, properties of %d, body of %d bytes", len(r.Topic), len(r.Properties), len(r.Body)))
+		panic(fmt.Sprintf("message: record with topic of %d, properties of %d, body of %d bytes",
+			len(r.Topic), len(r.Properties), len(r.Body)))
 	}
-	magic, crc := MagicV1, r.BodyCRC
+	magic := MagicV1
+	crc := r.BodyCRC
 	if r.wide() {
 		magic = MagicV2
 	}
@@ -173,7 +182,7 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	return append(dst, r.Properties...)
 }
 
-// appendHost appends address and port. An invalid address is written as 0.0.0.0.
+// appendHost appends the IP address and the port of host to dst. An invalid address is written as 0.0.0.0.
 func appendHost(dst []byte, host netip.AddrPort) []byte {
 	switch addr := host.Addr().Unmap(); {
 	case addr.Is6():
@@ -188,26 +197,29 @@ func appendHost(dst []byte, host netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint32(dst, uint32(host.Port()))
 }
 
-// ErrBlank is the error of DecodeRecord for the blank record that fills the end of a log file.
+// ErrBlank is the error that DecodeRecord returns for the blank record that fills the end of a log file.
 var ErrBlank = errors.New("blank at end of file")
 
 // RecordError is the error for bytes that are not a valid record.
 type RecordError struct {
-	Pos    int // of the fault in the input, bytes
+	Pos    int // the byte position of the fault in the input
 	Reason string
 }
 
 func (e *RecordError) Error() string { return fmt.Sprintf("record: %s at byte %d", e.Reason, e.Pos) }
 
-// DecodeRecord decodes the record at the start of b into r and returns its size. The slices of r alias b. With checkCRC it
-// verifies the checksum of the body, and that the end is not missing. For a blank record it returns its size and ErrBlank. Other errors are of type
-// *RecordError.
+// DecodeRecord decodes the record at the start of b into r, and returns the size of the record. The slices of r
+// point into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and checks that the end
+// of the record was not replaced by zeros.
+//
+// For a blank record, DecodeRecord returns the size and ErrBlank. All other errors have the type *RecordError.
 func DecodeRecord(b []byte, r *Record, checkCRC bool) (n int, err error) {
 	if len(b) < BlankSize {
 		return 0, &RecordError{len(b), "cut off in the size and magic"}
 	}
 	be := binary.BigEndian
-	size, magic := int(int32(be.Uint32(b))), be.Uint32(b[4:])
+	size := int(int32(be.Uint32(b)))
+	magic := be.Uint32(b[4:])
 	if magic == MagicBlank {
 		if size < BlankSize {
 			return 0, &RecordError{0, fmt.Sprintf("blank of %d bytes", size)}
@@ -226,7 +238,7 @@ func DecodeRecord(b []byte, r *Record, checkCRC bool) (n int, err error) {
 	return size, r.decode(b[:size:size], magic, checkCRC)
 }
 
-// decode decodes a record that has the length of b, which is at least recordOverheadV1.
+// decode decodes a record that fills all of b. The length of b must be at least recordOverheadV1.
 func (r *Record) decode(b []byte, magic uint32, checkCRC bool) error {
 	be := binary.BigEndian
 	r.Size = int32(len(b))
@@ -239,7 +251,8 @@ func (r *Record) decode(b []byte, magic uint32, checkCRC bool) error {
 	r.SysFlag = int32(be.Uint32(b[36:]))
 	r.BornTimestamp = int64(be.Uint64(b[40:]))
 
-	bornV6, storeV6 := r.SysFlag&FlagBornHostV6 != 0, r.SysFlag&FlagStoreHostV6 != 0
+	bornV6 := r.SysFlag&FlagBornHostV6 != 0
+	storeV6 := r.SysFlag&FlagStoreHostV6 != 0
 	need := recordOverheadV1
 	if bornV6 {
 		need += hostV6Extra
@@ -260,7 +273,8 @@ func (r *Record) decode(b []byte, magic uint32, checkCRC bool) error {
 	return r.decodeTail(b, pos+12, checkCRC)
 }
 
-// decodeTail decodes body, topic and properties, which must extend to the end of b.
+// decodeTail decodes the body, the topic and the properties, which start at pos and must extend exactly to the end
+// of b.
 func (r *Record) decodeTail(b []byte, pos int, checkCRC bool) error {
 	be := binary.BigEndian
 	length := int(int32(be.Uint32(b[pos:])))
@@ -274,9 +288,10 @@ func (r *Record) decodeTail(b []byte, pos int, checkCRC bool) error {
 	}
 	pos += length
 
-	if rest := len(b) - pos; rest < 1 || r.Magic == MagicV2 && rest < 2 {
+	if rest := len(b) - pos; rest < 1 || (r.Magic == MagicV2 && rest < 2) {
 		return &RecordError{pos, "no topic"}
-	} else if r.Magic == MagicV2 {
+	}
+	if r.Magic == MagicV2 {
 		length = int(int16(be.Uint16(b[pos:])))
 		pos += 2
 	} else {
@@ -304,7 +319,8 @@ func (r *Record) decodeTail(b []byte, pos int, checkCRC bool) error {
 	return nil
 }
 
-// EndMissing reports whether zeros are in the place of the record's end. No complete record has a topic or properties that end with a zero byte.
+// EndMissing reports whether the end of the record was replaced by zeros, for example by an incomplete write. A
+// complete record never has a topic or properties that end with a zero byte.
 func (r *Record) EndMissing() bool {
 	last := r.Topic
 	if len(r.Properties) > 0 {
@@ -325,8 +341,8 @@ func decodeHost(b []byte, pos int, v6 bool) (host netip.AddrPort, next int) {
 	return netip.AddrPortFrom(addr, uint16(binary.BigEndian.Uint32(b[pos:]))), pos + 4
 }
 
-// DecodeAll decodes concatenated records, such as the body of a pull response. If it fails, it returns the records before
-// the fault.
+// DecodeAll decodes a sequence of records, such as the body of a pull response. If a record is invalid, DecodeAll
+// returns the records before it together with the error.
 func DecodeAll(b []byte) ([]Record, error) {
 	var all []Record
 	for pos := 0; pos < len(b); {

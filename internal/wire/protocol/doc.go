@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package protocol defines the RocketMQ protocol above the frames: request and
-// response codes, the header fields and JSON bodies of each request, and the rules
-// for topic and group names. It opens no sockets. Each family of requests has a
-// file: send.go, pull.go, topic.go and so on.
+// Package protocol defines the contents of RocketMQ's requests and responses: their codes, their header fields and
+// JSON bodies, and the rules for topic and group names. It does not frame or send them, and opens no sockets. Each
+// family of requests has its own file, such as send.go, pull.go and topic.go.
 //
 // RocketMQ: RequestCode, ResponseCode, the classes below protocol/header and
 // protocol/body.

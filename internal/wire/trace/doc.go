@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package trace encodes and decodes the trace events of clients: which client sent or consumed a message, how long it took,
-// and whether it succeeded.
+// Package trace encodes and decodes the trace events of clients. An event records which client sent or consumed a
+// message, how long that took, and whether it succeeded.
 //
-// Clients collect events and send them in the bodies of ordinary messages to the trace topic, RMQ_SYS_TRACE_TOPIC or one
-// that the application chooses. The keys of a trace message are the ids and keys of the traced messages (RocketMQ:
-// TraceContext, TraceBean, TraceDataEncoder).
+// Clients collect events and send them to a trace topic, in the bodies of ordinary messages. The trace topic is
+// RMQ_SYS_TRACE_TOPIC, unless the application chooses another topic. The keys of a trace message are the ids and
+// keys of the messages that it describes (RocketMQ: TraceContext, TraceBean, TraceDataEncoder).
 package trace

@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inventory finds the state files of a store that were lost or replaced while the broker did not run. Without it, a missing file
-// looks like an empty table, and an old copy like the present one.
+// Package inventory detects state files of a store that were lost or replaced while the broker was not running.
+// Without this check, a missing file would look like an empty table, and an old copy would look like the current
+// file.
 //
-// The file inventory in the directory of the store has a line of 128 bytes for each state file:
+// The file named "inventory" in the store's directory has one line of 128 bytes for each state file:
 //
 //	path, relative to the store | size and CRC-32 of the content, "none" or "changing" | CRC-32 of both | spaces
 //
-// An Inventory is the file system through which the broker replaces these files, so the tables need not know about it:
+// An Inventory is a file system wrapper through which the broker replaces its state files, so the tables do not
+// need to know about the inventory. Replacing a file takes three steps:
 //
 //	step                                    after a crash
 //	write "changing" to the line, sync      any content is accepted
-//	rename the new file, sync its directory the same
+//	rename the new file, sync its directory any content is accepted
 //	write the checksum to the line, sync    only this content is accepted
 //
-// A line that is torn or missing accepts any content, too. So a crash never makes a file look lost. Earlier releases replace files without
-// updating the inventory. They are recognized by retention.json, which they write in each run: then all lines are ignored.
+// A line that is missing or only partly written also accepts any content. So a crash never makes a file look lost.
 //
-// Journals have lines, too: see journal.go.
+// Earlier releases replace state files without updating the inventory. They write the file retention.json in each
+// run, which shows that such a release has used the store. In that case, all lines are ignored.
 //
-// RocketMQ has no counterpart, and ignores the file.
+// The journals of state files also have lines in the inventory. See journal.go.
+//
+// RocketMQ has no counterpart, and ignores the inventory file.
 package inventory

@@ -1,44 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package statelog keeps the tables of a replica group the same: topics, consumer groups, offsets, queue locks, and the progress of
-// delayed and timed messages.
+// Package statelog keeps the tables of all brokers in a replica group the same. The tables hold topics, consumer
+// groups, offsets, queue locks, and the progress of delayed and timed messages.
 //
-// The master writes each change to its message log, as a state record. Slaves apply the records that are committed, in the order of the
-// log. So a change survives exactly the failures that messages before and after it survive.
+// The master writes each change of a table to its message log, as a state record. Slaves apply the committed
+// records in the order of the log. So a change survives exactly the same failures as the messages before and after
+// it.
 //
 //	master   table ──change──> Recorder ──> log ──committed──> response
 //	                                         │
 //	slave    table <──change── Applier <─────┘
 //
-// A state record contains its kind, a line end, and the change, usually as JSON. Each change contains the complete new state of
-// something, and can be applied again.
+// A state record consists of its kind, a newline, and the change, which is usually JSON. Each change contains the
+// complete new state of one item, such as a topic. So it is safe to apply a change twice.
 //
-// A master writes records from the moment a slave asks for the tables. So a broker without slaves writes none.
+// A master starts to write records when a slave first asks for the tables. So a broker without slaves writes none.
 //
 // # Decisions
 //
-//   - A master writes them from the first request of a slave for its tables on; a slave that connects copies complete tables first
-//     (broker/state/copy.go). Reason: a broker without slaves writes nothing, and a slave need not know what it has missed.
-//   - A record contains the complete new state of something, and is applied again if in doubt (Applier). Reason: positions in the log
-//     suffice; no versions have to agree between brokers.
-//   - The deletion of a topic removes queues only when it is committed (State.removeQueues). Reason: a deletion can be taken back by an
-//     election, removed queues cannot.
+// The reasons for this design are:
+//   - A slave that connects first copies the complete tables (broker/state/copy.go), and the master writes records
+//     only from the first such request on. Reason: a broker without slaves writes nothing, and a slave does not
+//     need to know which changes it has missed.
+//   - A record contains the complete new state of an item, and the Applier applies it again if in doubt. Reason:
+//     positions in the log are then sufficient, and brokers do not have to agree on version numbers.
+//   - The deletion of a topic removes the topic's queues only after the deletion is committed (State.removeQueues).
+//     Reason: an election can undo an uncommitted deletion, but it cannot bring back removed queues.
 package statelog
 
 import "bytes"
 
 // Kinds of state records.
 const (
-	Topic   = "topic"   // settings of a topic, or its deletion
-	Group   = "group"   // settings of a consumer group, its deletion, or the topics that it may not read
-	Mode    = "mode"    // request mode of a group in a topic
-	Offsets = "offsets" // of consumer groups
-	Lock    = "lock"    // queue locks of a client
-	Delay   = "delay"   // progress of delayed messages
-	Timer   = "timer"   // progress of timed messages
-	Mark    = "mark"    // no change, see Recorder.Barrier, or the record of a table that may be ignored
-	Reload  = "reload"  // a record before it is missing: slaves have to fetch the tables
+	Topic   = "topic"   // the settings of a topic, or its deletion
+	Group   = "group"   // the settings of a consumer group, its deletion, or its forbidden topics
+	Mode    = "mode"    // whether a group consumes a topic by pull or by POP
+	Offsets = "offsets" // the offsets of consumer groups
+	Lock    = "lock"    // the queue locks of a client
+	Delay   = "delay"   // the delivery progress of delayed messages
+	Timer   = "timer"   // the delivery progress of timed messages
+	// Mark is a record that slaves may ignore. It is either empty (see Recorder.Barrier), or it wraps the record of
+	// another kind.
+	Mark = "mark"
+	// Reload tells slaves to copy the tables again, because an earlier record could not be written.
+	Reload = "reload"
 )
 
 // Encode returns the content of a state record.
@@ -49,7 +55,7 @@ func Encode(kind string, change []byte) []byte {
 	return append(b, change...)
 }
 
-// Decode returns the parts of a state record.
+// Decode splits the content of a state record into its kind and its change.
 func Decode(content []byte) (kind string, change []byte) {
 	first, rest, _ := bytes.Cut(content, []byte{'\n'})
 	return string(first), rest

@@ -13,31 +13,33 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Log is the message log of a master, a *store.Store.
+// Log is the message log of a master. *store.Store implements it.
 type Log interface {
 	AppendState(content []byte, host netip.AddrPort, w store.Waiter)
 	Commit()
 }
 
-// Recorder writes the changes of a master to the log.
+// Recorder writes the changes of a master's tables to the message log, as state records.
 type Recorder struct {
 	id      string
 	log     Log
 	host    netip.AddrPort
 	on      atomic.Bool
 	started chan struct{}
-	lost    atomic.Bool // a record could not be written
+	lost    atomic.Bool // whether a record could not be written since the last Reload record
 
-	mu   vsync.Mutex // held while a record is appended, so that last is the last one
+	// mu is held while a record is appended, so that last always belongs to the newest record in the log.
+	mu   vsync.Mutex
 	last *outcome
 }
 
-// NewRecorder returns a Recorder that writes nothing before Start. host is the address of the broker.
+// NewRecorder returns a Recorder that writes nothing until Start is called. host is the address of the broker.
 func NewRecorder(log Log, host netip.AddrPort) *Recorder {
 	return &Recorder{id: rand.Text(), log: log, host: host, started: make(chan struct{})}
 }
 
-// Start begins to write changes, until the process ends. A table that is read afterwards contains all changes that were not written.
+// Start turns the recorder on, for the rest of the life of the process. Changes from before Start have no records,
+// but a copy of a table that is made after Start contains all of them.
 func (r *Recorder) Start() {
 	if !r.on.Swap(true) {
 		close(r.started)
@@ -47,21 +49,23 @@ func (r *Recorder) Start() {
 // Started returns a channel that is closed by the first call of Start.
 func (r *Recorder) Started() <-chan struct{} { return r.started }
 
-// ID identifies the recorder. A slave that has copied the tables needs no others while it gets the records of the same recorder.
+// ID returns the random id of the recorder. A slave that has copied the tables does not need to copy them again as
+// long as it receives the records of the same recorder.
 func (r *Recorder) ID() string { return r.id }
 
-// On reports whether changes are written.
+// On reports whether the recorder writes changes to the log. r may be nil.
 func (r *Recorder) On() bool { return r != nil && r.on.Load() }
 
-// Append writes a change, if the recorder is on. It is called with the lock of the table held, so that the records have the order of the
-// changes, and does not block.
+// Append writes a change to the log if the recorder is on. It does not block. The caller must hold the lock of the
+// changed table, so that the records have the same order as the changes.
 func (r *Recorder) Append(kind string, change []byte) {
 	if r.On() {
 		r.append(kind, change)
 	}
 }
 
-// AppendAndWait is like Append for a recorder that is on. wait blocks until the record is committed, or returns why it may not be.
+// AppendAndWait is like Append, but may be called only if the recorder is on. The returned function blocks until
+// the record is committed. If the record may not have been committed, that function returns the reason.
 func (r *Recorder) AppendAndWait(kind string, change []byte) (wait func() error) {
 	record := r.append(kind, change)
 	return func() error {
@@ -87,8 +91,9 @@ func (r *Recorder) appendLocked(kind string, change []byte) {
 	r.log.AppendState(Encode(kind, change), r.host, r.last)
 }
 
-// Committed calls use when all changes that were appended before are committed, or with the reason why they may not be. It may do so
-// before it returns, or on a goroutine of the log: use must not block.
+// Committed calls use with nil when all changes that were appended so far are committed. If they may not have been
+// committed, it calls use with the reason. use may be called before Committed returns, or later on a goroutine of
+// the log, so use must not block.
 func (r *Recorder) Committed(use func(error)) {
 	if !r.On() {
 		use(nil)
@@ -105,13 +110,14 @@ func (r *Recorder) Committed(use func(error)) {
 	r.log.Commit()
 }
 
-// Barrier calls use when everything that is in the log now is committed, like Committed.
+// Barrier is like Committed, but waits for everything that is in the log now, including messages.
 func (r *Recorder) Barrier(use func(error)) {
 	r.Append(Mark, nil)
 	r.Committed(use)
 }
 
-// Wait blocks until all changes that were appended before are committed. The error is the reason why they may not be.
+// Wait blocks until all changes that were appended so far are committed. If they may not have been committed, it
+// returns the reason.
 func (r *Recorder) Wait() error {
 	if !r.On() {
 		return nil
@@ -121,7 +127,8 @@ func (r *Recorder) Wait() error {
 	return <-result
 }
 
-// outcome is the outcome of a record, and of all before it, because they are committed in the order of the log (store.Waiter).
+// outcome holds the result of committing a record. Records are committed in the order of the log, so the result
+// also applies to all earlier records. outcome implements store.Waiter.
 type outcome struct {
 	recorder *Recorder
 
@@ -131,7 +138,7 @@ type outcome struct {
 	waiting []func(error)
 }
 
-// then calls use with the outcome, now or later.
+// then calls use with the result of the record: immediately if the result is known, and otherwise as soon as it is.
 func (o *outcome) then(use func(error)) {
 	o.mu.Lock()
 	if !o.done {
@@ -143,23 +150,28 @@ func (o *outcome) then(use func(error)) {
 	use(o.err)
 }
 
-// Appended implements store.Waiter. A master without slaves accepts changes like messages.
+// Appended implements store.Waiter. It converts the status of the append to an error. The status SlaveNotAvailable
+// is not an error, because a master without slaves accepts changes, just as it accepts messages.
 func (o *outcome) Appended(a *store.Appended) {
 	switch {
 	case !a.Status.Stored() && a.Unconfirmed():
 		o.err = protocol.Errorf(protocol.ServiceNotAvailable,
-			"the change is not confirmed by the other brokers, and may be lost when one of them becomes master: see 'goddard cluster describe'")
+			"the change is not confirmed by the other brokers, and may be lost when one of them becomes master: "+
+				"see 'goddard cluster describe'")
 	case !a.Status.Stored():
 		if !a.InLog() {
 			o.recorder.lost.Store(true)
 		}
-		o.err = protocol.Errorf(protocol.ServiceNotAvailable, "the change cannot be written to the log, and may be lost when another broker becomes master: %v", a.Err)
+		o.err = protocol.Errorf(protocol.ServiceNotAvailable,
+			"the change cannot be written to the log, and may be lost when another broker becomes master: %v", a.Err)
 	case a.Status != store.OK && a.Status != store.SlaveNotAvailable:
-		o.err = protocol.Errorf(protocol.FlushSlaveTimeout, "the change is not confirmed by the slaves, and may be lost when another broker becomes master: %s", a.Status)
+		o.err = protocol.Errorf(protocol.FlushSlaveTimeout,
+			"the change is not confirmed by the slaves, and may be lost when another broker becomes master: %s",
+			a.Status)
 	}
 }
 
-// Flush implements store.Waiter.
+// Flush implements store.Waiter. It passes the result to the functions that wait for it.
 func (o *outcome) Flush() {
 	o.mu.Lock()
 	o.done = true
