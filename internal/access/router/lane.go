@@ -12,45 +12,52 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// LaneConfig is the configuration of a Lane. If Workers or Capacity is 0, it is 1.
+// LaneConfig is the configuration of a Lane. A value of 0 for Workers or Capacity means 1.
 type LaneConfig struct {
-	Name     string        // in responses and metrics: send, pull, admin, ...
-	Workers  int           // maximum number of requests that run at once
-	Capacity int           // maximum number of waiting requests; others are refused with [OVERLOAD]
-	MaxBytes int           // maximum size of all waiting requests; 0: 64 MiB
-	MaxWait  time.Duration // waiting requests are refused after this time with [TIMEOUT_CLEAN_QUEUE]; 0: no limit
-	// ForClient is set if nobody but the client needs the effect of the requests. They are dropped if it closes the connection while they wait.
+	// Name identifies the lane in responses and metrics, for example "send", "pull" or "admin".
+	Name string
+	// Workers is the maximum number of requests that run at the same time.
+	Workers int
+	// Capacity is the maximum number of waiting requests. Further requests are refused with the remark [OVERLOAD].
+	Capacity int
+	// MaxBytes is the maximum total size of the waiting requests. The value 0 means 64 MiB.
+	MaxBytes int
+	// MaxWait is the time after which a waiting request is refused with the remark [TIMEOUT_CLEAN_QUEUE]. The value
+	// 0 means no limit.
+	MaxWait time.Duration
+	// ForClient is true if only the client needs the result of the requests. The lane then drops a waiting request
+	// if the client has closed its connection.
 	ForClient bool
 }
 
 const defaultLaneBytes = 64 << 20
 
-// Lane runs requests of one kind and limits how many run and wait. Its goroutines exist only while there is work. Routes of
-// several routers may share a lane.
+// Lane runs the requests of one kind, and limits how many of them run and how many wait. Its goroutines exist only
+// while there is work. The routes of several routers may share a lane.
 type Lane struct {
 	cfg LaneConfig
 
 	mu      sync.Mutex
 	queue   jobQueue
 	running int
-	timer   *time.Timer     // expires when the first waiting request has to be refused
-	idle    []chan struct{} // see whenIdle
+	timer   *time.Timer     // fires when the oldest waiting request has waited for MaxWait
+	idle    []chan struct{} // the channels that whenIdle has returned and that are still open
 }
 
-// job is a waiting request.
+// job is a request that waits or runs on a lane.
 type job struct {
 	router *Router
 	route  *route
 	x      *remoting.Exchange
-	conn   uint64 // id of the connection
+	conn   uint64 // the id of the request's connection
 	since  time.Time
 	bytes  int
-	memory budget.Reservation // for the copy of the request
+	memory budget.Reservation // the memory that is reserved for the copy of the request
 
-	older, newer *job // in jobQueue
+	older, newer *job // the neighbours of the job in the jobQueue, in order of arrival
 }
 
-// release returns the memory of a job that was handled, refused or dropped.
+// release frees the memory reservation of a job that was handled, refused or dropped.
 func (j *job) release() { j.memory.Release() }
 
 // NewLane returns a lane. It does not have to be closed.
@@ -73,7 +80,7 @@ func (l *Lane) Size() int {
 // Capacity returns the maximum number of waiting requests.
 func (l *Lane) Capacity() int { return l.cfg.Capacity }
 
-// HeadWait returns how long the first request in the queue has waited, or 0 if the queue is empty.
+// HeadWait returns how long the oldest waiting request has waited, or 0 if no request is waiting.
 func (l *Lane) HeadWait() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,8 +98,9 @@ func (l *Lane) Name() string {
 	return l.cfg.Name
 }
 
-// submit runs the route's handler with a copy of x, now or later. If the lane is full, the newest request of the connection
-// that has the most waiting is refused. submit returns an error if that is x.
+// submit runs the route's handler with a copy of x, either now or when a worker is free. If the lane is full,
+// submit refuses the newest request of the connection that has the most waiting requests. If that request is x
+// itself, submit returns an error.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -101,7 +109,8 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	size := x.Request.Size()
 	var refused []*job
 	l.mu.Lock()
-	waiting, full := l.queue.n, false
+	waiting := l.queue.n
+	full := false
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)
@@ -110,7 +119,15 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 		}
 	}
 	if !full {
-		l.startLocked(&job{router: r, route: route, x: x.Clone(), conn: x.Conn.ID(), since: time.Now(), bytes: size, memory: memory})
+		l.startLocked(&job{
+			router: r,
+			route:  route,
+			x:      x.Clone(),
+			conn:   x.Conn.ID(),
+			since:  time.Now(),
+			bytes:  size,
+			memory: memory,
+		})
 	}
 	l.mu.Unlock()
 	if refused == nil && !full {
@@ -129,7 +146,7 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	return nil
 }
 
-// startLocked runs j on a new worker, or queues it if there are enough.
+// startLocked runs j on a new worker. If the lane already has its maximum number of workers, it queues j instead.
 func (l *Lane) startLocked(j *job) {
 	if l.running < l.cfg.Workers {
 		l.running++
@@ -142,7 +159,7 @@ func (l *Lane) startLocked(j *job) {
 	}
 }
 
-// work handles j, then waiting requests until there are none.
+// work is the loop of a worker. It handles j, and then the waiting requests until none are left.
 func (l *Lane) work(j *job) {
 	growStack(0)
 	for ok := true; ok; j, ok = l.next() {
@@ -155,8 +172,9 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack makes the stack of a new goroutine large enough for a handler, while there are no frames to move. Growing it in steps, deep in a
-// handler, took 7 % of the CPU time of pulls.
+// growStack grows the stack of a new goroutine in one step, to a size that is enough for a handler. That is cheap
+// at the start, when the stack has no frames to move. Letting the stack grow in several steps, deep inside a
+// handler, took 7% of the CPU time of pulls.
 //
 //go:noinline
 func growStack(i int) byte {
@@ -164,7 +182,8 @@ func growStack(i int) byte {
 	return frame[i]
 }
 
-// next returns the next job after refusing those that have waited too long. It returns false if the worker has to end.
+// next refuses the jobs that have waited too long, and returns the next job. It returns false if no job is left,
+// and the worker must then end.
 func (l *Lane) next() (*job, bool) {
 	l.refuseLate()
 	l.mu.Lock()
@@ -182,7 +201,8 @@ func (l *Lane) next() (*job, bool) {
 	return nil, false
 }
 
-// setTimerLocked sets the timer for the first waiting request, which is then refused in time even if all workers are blocked.
+// setTimerLocked sets the timer for the oldest waiting request. The timer ensures that the request is refused after
+// MaxWait even if all workers are blocked.
 func (l *Lane) setTimerLocked() {
 	if l.cfg.MaxWait == 0 || l.queue.n == 0 {
 		return
@@ -195,7 +215,7 @@ func (l *Lane) setTimerLocked() {
 	l.timer.Reset(wait)
 }
 
-// expire is called by the timer.
+// expire runs when the timer fires. It refuses the requests that have waited too long, and sets the timer again.
 func (l *Lane) expire() {
 	l.refuseLate()
 	l.mu.Lock()
@@ -224,7 +244,8 @@ func (l *Lane) refuseLate() {
 		l.mu.Unlock()
 		j.release()
 		err := protocol.Errorf(protocol.SystemBusy,
-			"[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, period in queue: %dms, size of queue: %d, lane %s",
+			"[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, "+
+				"period in queue: %dms, size of queue: %d, lane %s",
 			waited.Milliseconds(), size, l.cfg.Name)
 		j.x.ReplyTo().Send(answerOf(err))
 	}

@@ -3,15 +3,17 @@
 
 package clusteradmin
 
-// The planned cut-over to a mirror. It has the steps of a Takeover, for all groups of a site:
+// This file implements the planned cut-over, which moves the clients from a cluster (the source) to its mirror. A
+// cut-over takes the same steps as a Takeover, but for all broker groups of a site:
 //
-//	check     each copy can take over. This is repeated before the fence
-//	forward   the mirror accepts clients, and sends to the source what only a master serves
-//	redirect  the name servers of the clients name the mirror
-//	fence     when all clients know that, the source stops storing messages. Forwarded requests wait
-//	lead      the mirror copies the rest and elects a master, which serves those requests
+//  1. Check that each copy can take over. This check is repeated before the fence.
+//  2. Forward: the mirror accepts clients, and forwards to the source the requests that only a master serves.
+//  3. Redirect: the name servers that the clients use return routes to the mirror.
+//  4. Fence: when all clients have the new routes, the source stops storing messages. Forwarded requests wait.
+//  5. Lead: the mirror copies the rest of the log and elects a master, which serves the waiting requests.
 //
-// The servers store each step, and each can be repeated. So the command keeps no state.
+// The servers record each completed step, and every step can safely be repeated. So the command itself keeps no
+// state.
 
 import (
 	"context"
@@ -30,35 +32,46 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SmallLag is how many bytes a slave or a mirror may be behind when clients are redirected to it.
+// SmallLag is the maximum replication lag, in bytes, that a slave or a mirror may have when clients are redirected
+// to it.
 const SmallLag = 16 << 20
 
 // CutoverOptions configures a Cutover.
 type CutoverOptions struct {
 	Mirror *MirrorSite
-	Source *admin.Conn // to Mirror.Source
-	// ClientNameServers are the name servers that clients use. nil: those of the source, and those with which its masters register.
+	Source *admin.Conn // the connection to the source cluster, which Mirror.Source names
+	// ClientNameServers lists the name servers that clients use. If it is nil, these are the name servers of the
+	// source, and the name servers with which the source's masters register.
 	ClientNameServers []string
-	Settle            time.Duration // in which all clients request routes again
-	// Stopped has Java controllers and DLedger members that do not run, although they do not refuse connections: their machines are off.
-	Stopped  []string
-	Accepted []string                       // kinds of protocol.AcceptableLacks
-	Allow    func(migration.Findings) error // decides about what a Java source would lose
-	Report   func(text string)              // gets the steps, warnings, and what the operator has to do. It is not called concurrently
+	// Settle is the time within which all clients refresh their routes.
+	Settle time.Duration
+	// Stopped lists the Java controllers and DLedger members that the operator declares as stopped. This is needed
+	// if their machines are off, because they then do not refuse connections.
+	Stopped []string
+	// Accepted lists the kinds of missing data that the operator accepts in the mirror. See
+	// protocol.AcceptableLacks.
+	Accepted []string
+	// Allow receives the findings about what a move from a Java source would lose. It returns an error to stop the
+	// cut-over.
+	Allow func(migration.Findings) error
+	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
+	// concurrently.
+	Report func(text string)
 }
 
 // Cutover moves the clients of a cluster to its mirror, without losing a message.
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	undoID    string // see protocol.LeadMirrorHeader
+	undoID    string // the id of the latest undo that this command knows, see protocol.LeadMirrorHeader
 	token     int64  // the fencing token that Run sends
 
-	saving   vsync.Mutex // guards redirect while groups are promoted
+	saving   vsync.Mutex // guards redirect while the groups are promoted in parallel
 	redirect protocol.Redirect
 }
 
-// NewCutover checks that the name servers of the clients can name the mirror, and reads how far an earlier attempt has got. It changes nothing.
+// NewCutover checks that the clients' name servers are able to redirect clients to the mirror, and reads which
+// steps an earlier attempt has completed. It changes nothing.
 func NewCutover(ctx context.Context, o CutoverOptions) (*Cutover, error) {
 	c := &Cutover{CutoverOptions: o, undoID: o.Mirror.undo.ID, token: o.Mirror.undo.Token()}
 	if err := o.Mirror.Silent; err != nil {
@@ -73,20 +86,22 @@ func (c *Cutover) reportf(format string, args ...any) {
 	c.Report(fmt.Sprintf(format, args...))
 }
 
-// Begun reports whether clients are sent to the mirror.
+// Begun reports whether the name servers already redirect clients to the mirror.
 func (c *Cutover) Begun() bool { return !c.redirect.To.IsZero() }
 
-// Run does the steps that are left.
+// Run performs the steps of the cut-over that are not completed yet.
 func (c *Cutover) Run(ctx context.Context) error {
 	if len(c.Mirror.Unpromoted()) < len(c.Mirror.Groups) && !c.Begun() {
-		return errors.New("this mirror leads already, but the name servers of its old source do not name it: stop that site, unless it runs as the mirror")
+		return errors.New("this mirror leads already, but the name servers of its old source do not name it: " +
+			"stop that site, unless it runs as the mirror")
 	}
 	if err := c.Mirror.undo.Admits(c.undoID); err != nil {
 		return err
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Storing the present redirect again tests the rights. A missing right must show before the mirror accepts clients.
+		// Save the current redirect again, unchanged, to test that the command has the necessary rights. A missing
+		// right must be found before the mirror starts to accept clients.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -99,10 +114,12 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	groups := c.Mirror.Groups // also promoted ones, which may lack a master yet
+	// Include the groups that are already promoted, because they may not have a master yet.
+	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	for i, g := range groups { // all at once: the operator may stop Java servers in any order
+	// Promote all groups in parallel, because the operator may stop the Java servers in any order.
+	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
 				failures[i] = fmt.Errorf("group %s: %w", g.Name, err)
@@ -116,8 +133,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
 }
 
-// checkNotUndone keeps a cut-over that was undone from changing the source again. The controllers of the mirror refuse its promotions in any
-// case, so a server that does not respond is no reason to stop.
+// checkNotUndone returns an error if the cut-over has been undone in the meantime, so that this command does not
+// change the source again. If the mirror's server does not respond, checkNotUndone returns nil. That is safe,
+// because the mirror's controllers refuse the promotions of an undone cut-over in any case.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -127,7 +145,8 @@ func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	return nil
 }
 
-// checkSource returns an error if a Java broker has something that the mirror would lose.
+// checkSource returns an error if a Java broker of the source has data or features that the move to the mirror
+// would lose, unless the function Allow accepts the loss.
 func (c *Cutover) checkSource(ctx context.Context) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		master, settings, err := c.sourceMaster(ctx, g.Name)
@@ -151,7 +170,7 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// awaitCopy waits until all servers of the mirror have nearly all messages.
+// awaitCopy waits until every server of the mirror has copied the tables and is at most SmallLag bytes behind.
 func (c *Cutover) awaitCopy(ctx context.Context) error {
 	stalls := stalls{}
 	for round := 0; ; round++ {
@@ -165,8 +184,9 @@ func (c *Cutover) awaitCopy(ctx context.Context) error {
 				return fmt.Errorf("the mirror of %s: %w", g.Name, refuseLacks(g.Addr, g.Lacks, c.Accepted))
 			case g.State == protocol.MirrorConnecting:
 				behind = fmt.Sprintf("%s to reach the source of %s: %s", g.Addr, g.Name, g.Reason)
-			case !g.HasTables || g.LagBytes > SmallLag || g.State == protocol.MirrorCopying && lacksStorage(g):
-				behind = fmt.Sprintf("%s to copy the tables and %s of %s", g.Addr, textvalue.FormatBytes(g.LagBytes), g.Name)
+			case !g.HasTables || g.LagBytes > SmallLag || (g.State == protocol.MirrorCopying && lacksStorage(g)):
+				lag := textvalue.FormatBytes(g.LagBytes)
+				behind = fmt.Sprintf("%s to copy the tables and %s of %s", g.Addr, lag, g.Name)
 			}
 		}
 		if behind == "" {
@@ -184,7 +204,8 @@ func (c *Cutover) awaitCopy(ctx context.Context) error {
 	}
 }
 
-// moveClients returns when all clients use the mirror.
+// moveClients makes the mirror forward requests to the source, redirects the clients to the mirror, and waits until
+// all clients have refreshed their routes.
 func (c *Cutover) moveClients(ctx context.Context) error {
 	if err := c.setPhase(ctx, protocol.MirrorForwarding); err != nil {
 		return err
@@ -195,17 +216,20 @@ func (c *Cutover) moveClients(ctx context.Context) error {
 	if err := c.checkRoutes(ctx); err != nil {
 		return err
 	}
-	c.reportf("the name servers name the mirror, which forwards to the source: waiting %v for clients to notice", c.Settle)
+	c.reportf("the name servers name the mirror, which forwards to the source: waiting %v for clients to notice",
+		c.Settle)
 	if !sleep.For(ctx, c.Settle) {
 		return ctx.Err()
 	}
 	return c.save(ctx, func(r *protocol.Redirect) { r.Settled = true })
 }
 
-// setPhase returns when all servers of the mirror forward to the source, or only follow it.
+// setPhase sets the phase of the mirror, and waits until all its servers are in that phase. In the phase
+// MirrorForwarding they forward requests to the source. In the phase MirrorFollowing they only copy from it.
 func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	for _, g := range c.Mirror.Unpromoted() {
-		if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: g.Name, Phase: phase, Undo: c.undoID}); err != nil {
+		request := protocol.LeadMirrorHeader{Group: g.Name, Phase: phase, Undo: c.undoID}
+		if err := c.Mirror.change(ctx, request); err != nil {
 			return err
 		}
 	}
@@ -220,14 +244,18 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	})
 }
 
-// promote fences a group at the source, and makes its mirror lead.
+// promote fences a broker group at the source, so that the group stores no more messages there. It then makes the
+// mirror of the group elect a master.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
-	lasting := context.WithoutCancel(ctx) // between fence and election, no site stores messages
+	// Do not let a cancellation interrupt the next steps. Between the fence and the election, neither site stores
+	// messages.
+	lasting := context.WithoutCancel(ctx)
 	switch {
 	case err != nil, g.State == protocol.MirrorPromoted:
 	case !c.isJava(ctx, g):
-		err = fenceGoddard(lasting, c.Source, g.Name, protocol.Site{NameServers: c.Mirror.Site.NameServers, Token: c.token})
+		site := protocol.Site{NameServers: c.Mirror.Site.NameServers, Token: c.token}
+		err = fenceGoddard(lasting, c.Source, g.Name, site)
 	default:
 		var master admin.Node
 		if master, err = c.endElections(ctx, g.Name); err == nil {
@@ -237,7 +265,8 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Mirror.change(lasting, protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted, Undo: c.undoID}); err != nil {
+	request := protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted, Undo: c.undoID}
+	if err := c.Mirror.change(lasting, request); err != nil {
 		if admin.IsCode(err, protocol.IllegalOperation) {
 			return fmt.Errorf("%w. If sends fail, the source is still fenced: repeat the undo", err)
 		}
@@ -247,7 +276,8 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	return nil
 }
 
-// isJava reports whether the source of a group is a Java broker. A mirror that has just started does not know that.
+// isJava reports whether the source of a group is a Java broker. It asks the source first, because a mirror that
+// has just started does not know the kind of its source yet.
 func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
 	if _, settings, err := c.sourceMaster(ctx, g.Name); err == nil {
 		return !runsGoddard(settings)
@@ -255,14 +285,18 @@ func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
 	return g.SourceKind != protocol.MirrorOfGoddard
 }
 
-// Undo gives the clients back to the source. That is possible until the mirror leads a group.
+// Undo moves the clients back to the source. That is possible only until the mirror has been promoted for one of
+// the groups.
 func (c *Cutover) Undo(ctx context.Context) error {
 	if i := slices.IndexFunc(c.Mirror.Groups, isPromoted); i >= 0 {
-		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: finish the cut-over", c.Mirror.Groups[i].Name)
+		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
+			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Another command may have fenced the source, and be about to promote. The controllers of the mirror admit only one of the two.
+	// Another command may have fenced the source and be about to promote the mirror. The mirror's controllers
+	// accept either that promotion or this undo, but never both.
 	c.undoID = rand.Text()
-	if err := c.Mirror.change(ctx, protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}); err != nil {
+	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
+	if err := c.Mirror.change(ctx, request); err != nil {
 		return err
 	}
 	if c.Begun() || slices.ContainsFunc(c.Mirror.copies, func(g protocol.MirrorGroup) bool { return g.Forwarding }) {
@@ -274,19 +308,24 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if err := c.unfence(ctx); err != nil { // a fence or redirect of that command may have been on its way
+	// End the fences again, because a fence or a redirect of a concurrent cut-over command may have arrived in the
+	// meantime.
+	if err := c.unfence(ctx); err != nil {
 		return err
 	}
-	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil { // the producers are back
+	// The producers use the source again, so restore the source's limits for transaction checks.
+	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil {
 		return err
 	}
 	return c.setPhase(ctx, protocol.MirrorFollowing)
 }
 
-// unfence ends the fences and redirects of the source, unless a later undo has taken over: a new cut-over may have followed that.
+// unfence ends the fences and the redirects of the source. If a later undo has started, unfence changes nothing and
+// returns an error, because a new cut-over may have followed that undo.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	if err := persist(ctx, func() error { // the server that responds may not know of this undo yet
+	// Retry for a while, because the server that responds may not know about this undo yet.
+	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
 			return err
