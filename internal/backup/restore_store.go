@@ -155,7 +155,7 @@ func (r *storeRestore) buildQueues(ctx context.Context, settings []config.KV, co
 	}
 	for _, t := range contents.Topics {
 		for _, q := range t.Queues {
-			if err := s.Local().Continue(t.Name, q.ID, q.First); err != nil && !errors.Is(err, store.ErrNoTopic) { // created after the snapshot
+			if err := s.Copier().Continue(t.Name, q.ID, q.First); err != nil && !errors.Is(err, store.ErrNoTopic) { // created after the snapshot
 				return fmt.Errorf("create queue %d of topic %s: %w", q.ID, t.Name, err)
 			}
 		}

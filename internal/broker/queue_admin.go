@@ -118,7 +118,7 @@ func (h *queueHandler) cleanUnused(*remoting.Exchange) (*remoting.Command, error
 	keep := func(name string) bool {
 		return h.topics.Get(name) != nil || h.topics.IsSystem(name) || protocol.IsLMQ(name)
 	}
-	if err := h.store.CleanUnused(keep); err != nil {
+	if err := h.store.Deleter().CleanUnused(keep); err != nil {
 		return nil, fmt.Errorf("clean unused queues: %w", err)
 	}
 	return okAnswer, nil

@@ -187,7 +187,7 @@ func TestSlaveWithFailedSync(t *testing.T) {
 		return nil
 	})
 	master.send(topic, "not on the disk of the slave", nil)
-	slave.until("the log of the slave has failed", func() bool { return slave.store.Failed() != nil })
+	slave.until("the log of the slave has failed", func() bool { return slave.store.Disk().Failed() != nil })
 	if origin, err := slave.role.Probe().FindMaster(t.Context()); !errors.Is(err, faultfs.ErrPowerCut) {
 		t.Errorf("the slave copies %+v again: %v", origin, err)
 	}

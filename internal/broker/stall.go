@@ -36,7 +36,7 @@ type stallWatch struct {
 // run checks a broker with controllers until it has closed its connections. It never waits for the disk.
 func (w *stallWatch) run(b *Broker) {
 	for replaced := false; sleep.For(b.background.Context(), stallInterval); replaced = b.role.Replaced() {
-		if !replaced && (b.role.IsMaster() || b.store.Stuck() < followerStall) {
+		if !replaced && (b.role.IsMaster() || b.store.Disk().Stuck() < followerStall) {
 			w.refusal.Store(nil)
 			continue
 		}
@@ -79,4 +79,4 @@ func awaitReopening(ctx context.Context, reopened <-chan struct{}, ports ...net.
 }
 
 // DiskWait returns how long the broker has been waiting for one operation on its log, or 0.
-func (s *Server) DiskWait() time.Duration { return s.Broker().store.Stuck() }
+func (s *Server) DiskWait() time.Duration { return s.Broker().store.Disk().Stuck() }

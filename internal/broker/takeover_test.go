@@ -20,7 +20,7 @@ func (r *running) copyLog(master *running) {
 	r.Helper()
 	data, err := master.store.ReadLog(nil, r.store.LogEnd(), 1<<20)
 	r.noError(err)
-	_, err = r.store.AppendReplicated(r.store.LogEnd(), data)
+	_, err = r.store.Copier().AppendReplicated(r.store.LogEnd(), data)
 	r.noError(err)
 	r.until("the records are in their queues", func() bool { return r.store.Released() == r.store.LogEnd() })
 }

@@ -6,9 +6,10 @@ package store
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 	"unsafe"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -27,63 +28,78 @@ const (
 	deadPrefix    = "%DLQ%"
 )
 
+// appender checks new messages, encodes them as records and appends the records to the log.
+type appender struct {
+	cfg     *atomic.Pointer[Config]
+	log     *commitlog.Log
+	queues  *queueTable
+	units   *unitBuilder
+	state   State
+	refusal *refusal
+
+	now func() time.Time // returns the time by which messages age; see Store.Now
+
+	stateCounter commitlog.Counter // takes the place of a queue's counter for state records, which are in no queue
+	rejected     atomic.Int64      // counts the appends that were refused before their method returned
+}
+
 // Append encodes m and assigns its offsets. It does not wait for the disk: Commit, or another goroutine, writes the
 // message, and w is called when it is as durable as flushDiskType demands. If the message is refused, w is called
 // before Append returns.
-func (s *Store) Append(m *Message, w Waiter) {
-	status, err := s.append(m, w)
+func (a *appender) Append(m *Message, w Waiter) {
+	status, err := a.append(m, w)
 	if err == nil {
 		return
 	}
-	s.rejected.Add(1)
+	a.rejected.Add(1)
 	w.Appended(&Appended{Status: status, Err: err})
 	w.Flush()
 }
 
 // Commit writes the messages appended so far. Connections call it once per batch of requests.
-func (s *Store) Commit() { s.log.Commit() }
+func (a *appender) Commit() { a.log.Commit() }
 
 // Sync waits until the messages are on disk whose waiters were called before, also with ASYNC_FLUSH.
-func (s *Store) Sync() error { return s.log.SyncTo(s.log.Max()) }
+func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 
 // AppendTogether is Append for several messages, which may be in different topics. They are stored one after another in the same
 // file, so that a crash keeps all of them, or the first ones, or none. w is called once, with the offsets of the first message. If
 // one message is refused, all are. It waits for the disk unless the first message has NoWait.
-func (s *Store) AppendTogether(messages []Message, w Waiter) {
-	status, err := s.appendTogether(messages, w)
+func (a *appender) AppendTogether(messages []Message, w Waiter) {
+	status, err := a.appendTogether(messages, w)
 	if err == nil {
 		return
 	}
-	s.rejected.Add(1)
+	a.rejected.Add(1)
 	w.Appended(&Appended{Status: status, Err: err})
 	w.Flush()
 }
 
-func (s *Store) appendTogether(messages []Message, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.exempts(&messages[0]) {
+func (a *appender) appendTogether(messages []Message, w Waiter) (Status, error) {
+	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.exempts(&messages[0]) {
 		return ServiceNotAvailable, *reason
 	}
 	for i := range messages {
-		if err := s.checkMessage(&messages[i]); err != nil {
+		if err := a.checkMessage(&messages[i]); err != nil {
 			return MessageIllegal, err
 		}
 	}
 	for {
-		status, err := s.tryTogether(messages, w)
+		status, err := a.tryTogether(messages, w)
 		if !errors.Is(err, commitlog.ErrQueueRemoved) && !errors.Is(err, commitlog.ErrDigits) {
 			return status, err
 		}
 	}
 }
 
-func (s *Store) tryTogether(messages []Message, w Waiter) (Status, error) {
+func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 	b := drafts.Get().(*draftList)
 	defer b.release()
-	seal := s.config().Recovery.AppendSeal
+	seal := a.cfg.Load().Recovery.AppendSeal
 	var first *queue
 	for i := range messages {
 		m := &messages[i]
-		q, status, err := s.queueOf(m)
+		q, status, err := a.queueOf(m)
 		if err != nil {
 			return status, err
 		}
@@ -91,19 +107,19 @@ func (s *Store) tryTogether(messages []Message, w Waiter) (Status, error) {
 			first = q
 		}
 		from := len(b.list)
-		if status, err := s.draftAny(b, q, m, seal); err != nil {
+		if status, err := a.draftAny(b, q, m, seal); err != nil {
 			return status, err
 		}
 		for i := range b.list[from:] {
 			b.list[from+i].Counter = &q.counter
 		}
 	}
-	return s.log.Append(&first.counter, b.list, w, messages[0].NoWait)
+	return a.log.Append(&first.counter, b.list, w, messages[0].NoWait)
 }
 
 // queueOf returns the queue of a message that is appended now.
-func (s *Store) queueOf(m *Message) (*queue, Status, error) {
-	q, err := s.queueFor(m.Topic, m.QueueID)
+func (a *appender) queueOf(m *Message) (*queue, Status, error) {
+	q, err := a.queues.queueFor(m.Topic, m.QueueID)
 	switch {
 	case err != nil && !ValidTopic(m.Topic):
 		return nil, MessageIllegal, err
@@ -113,43 +129,43 @@ func (s *Store) queueOf(m *Message) (*queue, Status, error) {
 	return q, OK, nil
 }
 
-func (s *Store) append(m *Message, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.exempts(m) {
+func (a *appender) append(m *Message, w Waiter) (Status, error) {
+	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.exempts(m) {
 		return ServiceNotAvailable, *reason
 	}
-	if err := s.checkMessage(m); err != nil {
+	if err := a.checkMessage(m); err != nil {
 		return MessageIllegal, err
 	}
 	for {
-		q, status, err := s.queueOf(m)
+		q, status, err := a.queueOf(m)
 		if err != nil {
 			return status, err
 		}
-		status, err = s.appendTo(q, m, w)
+		status, err = a.appendTo(q, m, w)
 		if !errors.Is(err, commitlog.ErrQueueRemoved) && !errors.Is(err, commitlog.ErrDigits) {
 			return status, err
 		}
 	}
 }
 
-func (s *Store) appendTo(q *queue, m *Message, w Waiter) (Status, error) {
-	cfg := s.config()
+func (a *appender) appendTo(q *queue, m *Message, w Waiter) (Status, error) {
+	cfg := a.cfg.Load()
 	seal := cfg.Recovery.AppendSeal
 	if m.Batch || seal || cfg.LMQ.Enable {
 		b := drafts.Get().(*draftList)
 		defer b.release()
-		if status, err := s.draftAny(b, q, m, seal); err != nil {
+		if status, err := a.draftAny(b, q, m, seal); err != nil {
 			return status, err
 		}
-		return s.appendDrafts(q, m, b.list, w)
+		return a.appendDrafts(q, m, b.list, w)
 	}
 	var one [1]commitlog.Draft
-	s.draft(&one[0], q, m, m.Body, m.Properties, m.Flag)
-	return s.appendDrafts(q, m, one[:], w)
+	a.draft(&one[0], q, m, m.Body, m.Properties, m.Flag)
+	return a.appendDrafts(q, m, one[:], w)
 }
 
-func (s *Store) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, w Waiter) (Status, error) {
-	status, err := s.log.Append(&q.counter, drafts, w, m.NoWait)
+func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, w Waiter) (Status, error) {
+	status, err := a.log.Append(&q.counter, drafts, w, m.NoWait)
 	if err == nil && m.Offsets != nil {
 		for i := range drafts {
 			*m.Offsets = append(*m.Offsets, drafts[i].Record.PhysicalOffset)
@@ -159,16 +175,16 @@ func (s *Store) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, w W
 }
 
 // draftAny creates the drafts of any message.
-func (s *Store) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if m.InnerBatch {
-		return s.draftInner(b, q, m, seal)
+		return a.draftInner(b, q, m, seal)
 	}
-	if s.config().LMQ.Enable && !m.Batch && q.Layout() == consumequeue.Simple && queued(m.SysFlag) {
+	if a.cfg.Load().LMQ.Enable && !m.Batch && q.Layout() == consumequeue.Simple && queued(m.SysFlag) {
 		if names := lmqNames(q.topic(), m.Properties); names != nil {
-			return s.draftForLMQs(b, q, m, names, seal)
+			return a.draftForLMQs(b, q, m, names, seal)
 		}
 	}
-	return s.draftAll(b, q, m, seal)
+	return a.draftAll(b, q, m, seal)
 }
 
 // queued reports whether a record is added to its queue. Prepared and rolled back messages of transactions are not.
@@ -177,12 +193,12 @@ func queued(sysFlag int32) bool {
 	return t == 0 || t == message.TransactionCommit
 }
 
-func (s *Store) checkMessage(m *Message) error {
+func (a *appender) checkMessage(m *Message) error {
 	limit := maxTopic
 	if strings.HasPrefix(m.Topic, retryPrefix) || strings.HasPrefix(m.Topic, deadPrefix) {
 		limit = maxRetryTopic
 	}
-	switch maxBody := int(s.config().MaxMessageBytes); {
+	switch maxBody := int(a.cfg.Load().MaxMessageBytes); {
 	case len(m.Topic) == 0 || len(m.Topic) > limit:
 		return fmt.Errorf("topic name has %d bytes, it must have 1 to %d", len(m.Topic), limit)
 	case strings.ContainsAny(m.Topic, "/\x00") || m.Topic == "." || m.Topic == "..":
@@ -202,7 +218,7 @@ func (s *Store) checkMessage(m *Message) error {
 }
 
 // draft fills in the parts of a record that do not depend on its offsets.
-func (s *Store) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
+func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
 	if n := len(properties); n > 0 && properties[n-1] == 0 { // see message.Record.EndMissing
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -210,22 +226,7 @@ func (s *Store) draft(d *commitlog.Draft, q *queue, m *Message, body, properties
 		QueueID: m.QueueID, Flag: flag, SysFlag: m.SysFlag, BornTimestamp: m.BornTimestamp, BornHost: m.BornHost, StoreHost: m.StoreHost,
 		ReconsumeTimes: m.ReconsumeTimes, PreparedOffset: m.PreparedOffset, Body: body, Topic: q.topic(), Properties: properties,
 	}
-	d.TagsCode, d.Delay, d.Delayed = s.tagsCode(q.topic(), properties)
-}
-
-// tagsCode returns the tags code for the queue: the hash of the tags or, if delayed, the store time plus delay ms.
-func (s *Store) tagsCode(topic, properties []byte) (code, delay int64, delayed bool) {
-	if string(topic) == scheduleTopic {
-		if text, ok := message.FindProperty(properties, message.PropDelay); ok {
-			if level, err := strconv.Atoi(string(text)); err == nil && level > 0 {
-				return 0, s.deps.DelayOf(level).Milliseconds(), true
-			}
-		}
-	}
-	if tags, ok := message.FindProperty(properties, message.PropTags); ok {
-		return message.TagsCode(tags), 0, false
-	}
-	return 0, 0, false
+	d.TagsCode, d.Delay, d.Delayed = a.units.tagsCode(q.topic(), properties)
 }
 
 // draftList holds the drafts of one append, and memory for their properties.
@@ -242,7 +243,7 @@ const maxPooledProperties = 1 << 20
 
 // AwaitRoom waits, unless the log is stuck, until the log has room for a large message of a size, and keeps other large messages from taking the room
 // until done is called. For a small message it returns at once.
-func (s *Store) AwaitRoom(size int) (done func()) { return s.log.AwaitRoom(size) }
+func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {
 	clear(b.list) // so that no message is kept in memory
@@ -254,16 +255,16 @@ func (b *draftList) release() {
 }
 
 // draftAll creates the drafts of a batch, or of a message with a seal. If one message of a batch is refused, all are.
-func (s *Store) draftAll(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+func (a *appender) draftAll(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if !m.Batch {
-		return s.draftItem(b, q, m, m.Body, m.Properties, nil, m.Flag, seal)
+		return a.draftItem(b, q, m, m.Body, m.Properties, nil, m.Flag, seal)
 	}
 	if _, delayed := message.FindProperty(m.Properties, message.PropDelay); delayed {
 		return MessageIllegal, errors.New("batches cannot be delayed")
 	}
 	status := OK
 	err := message.EachBatchItem(m.Body, func(it message.BatchItem) (err error) {
-		status, err = s.draftItem(b, q, m, it.Body, it.Properties, m.Properties, it.Flag, seal)
+		status, err = a.draftItem(b, q, m, it.Body, it.Properties, m.Properties, it.Flag, seal)
 		return err
 	})
 	switch {
@@ -275,9 +276,9 @@ func (s *Store) draftAll(b *draftList, q *queue, m *Message, seal bool) (Status,
 	return status, err
 }
 
-func (s *Store) draftItem(b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, seal bool) (Status, error) {
+func (a *appender) draftItem(b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, seal bool) (Status, error) {
 	properties := own
-	if m.Batch && s.config().LMQ.Enable {
+	if m.Batch && a.cfg.Load().LMQ.Enable {
 		if _, given := message.FindProperty(own, message.PropMultiQueueOffset); given {
 			return MessageIllegal, errOwnOffsets
 		}
@@ -300,17 +301,8 @@ func (s *Store) draftItem(b *draftList, q *queue, m *Message, body, own, common 
 		properties = b.properties[from:len(b.properties):len(b.properties)]
 	}
 	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal})
-	s.draft(&b.list[len(b.list)-1], q, m, body, properties, flag)
+	a.draft(&b.list[len(b.list)-1], q, m, body, properties, flag)
 	return OK, nil
-}
-
-// tagsCodeOf returns the tags code of a stored record.
-func (s *Store) tagsCodeOf(r *message.Record) int64 {
-	code, delay, delayed := s.tagsCode(r.Topic, r.Properties)
-	if delayed {
-		return r.StoreTimestamp + delay
-	}
-	return code
 }
 
 // text converts bytes to a string without copying them, for lookups that do not keep the string.

@@ -21,7 +21,7 @@ const maxInner = math.MaxInt16
 const innerFlags = message.FlagInnerBatch | message.FlagNeedUnwrap
 
 // draftInner creates the draft of a batch that is stored as one record. It takes as many queue offsets as it has messages.
-func (s *Store) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if q.Layout() != consumequeue.Batch {
 		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute queue.type=BatchCQ)", m.Topic)
 	}
@@ -35,10 +35,10 @@ func (s *Store) draftInner(b *draftList, q *queue, m *Message, seal bool) (Statu
 	if count < 1 || count > maxInner {
 		return MessageIllegal, fmt.Errorf("batch has %d messages, it must have 1 to %d", count, maxInner)
 	}
-	properties, offset := b.innerProperties(m.Properties, count, commitlog.Digits(s.log.NextOffset(&q.counter)), seal)
+	properties, offset := b.innerProperties(m.Properties, count, commitlog.Digits(a.log.NextOffset(&q.counter)), seal)
 	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal})
 	d := &b.list[len(b.list)-1]
-	s.draft(d, q, m, m.Body, properties, m.Flag)
+	a.draft(d, q, m, m.Body, properties, m.Flag)
 	d.Record.SysFlag |= innerFlags
 	d.Messages, d.Offset = int32(count), offset
 	return OK, nil

@@ -114,7 +114,7 @@ func TestBatchQueueModel(t *testing.T) {
 					return
 				}
 				name := topic()
-				if err := s.DeleteTopic(name); err != nil {
+				if err := s.Deleter().DeleteTopic(name); err != nil {
 					rt.Fatal(err)
 				}
 				delete(want, name)
@@ -254,7 +254,7 @@ func TestBatchQueueEntriesAndRetention(t *testing.T) {
 		}
 	}
 	check(s)
-	if files := s.queues.get("B", 0).Files(); files > 5 {
+	if files := s.queueTable.get("B", 0).Files(); files > 5 {
 		t.Errorf("%d files", files)
 	}
 	if err := s.Close(); err != nil {
@@ -366,7 +366,7 @@ func TestDeleteBatchTopicThatWasNotSaved(t *testing.T) {
 		put(t, s, msg("T", int32(q), "x"))
 	}
 	put(t, s, inner("B", 0, "x"))
-	if err := s.DeleteTopic("B"); err != nil {
+	if err := s.Deleter().DeleteTopic("B"); err != nil {
 		t.Error(err)
 	}
 }

@@ -27,14 +27,15 @@ import (
 // a write. A checkpoint makes the log durable, saves and syncs all queues, and then records in the checkpoint file how
 // far log, queues and index are durable.
 type checkpointer struct {
-	config   func() *Config
-	logger   *slog.Logger
-	fs       vfs.FS
-	log      *commitlog.Log
-	sets     queueSets
-	progress *dispatched
-	index    *indexer    // nil: no index
-	refuse   func(error) // sets or clears the reason to refuse messages
+	config     func() *Config
+	replicated bool // is Deps.Replicated
+	logger     *slog.Logger
+	fs         vfs.FS
+	log        *commitlog.Log
+	sets       queueSets
+	progress   *dispatched
+	index      *indexer    // nil: no index
+	refuse     func(error) // sets or clears the reason to refuse messages
 
 	wakeup    wakeup
 	end       atomic.Int64 // the last checkpoint covers the records below
@@ -48,14 +49,6 @@ type checkpointer struct {
 	long       map[*queue]struct{} // queues that may have more than one file; only those have files that expire
 	lastAtOpen int64               // start of the last record when the store was opened; 0: there was none
 	saveFault  faultlog.Fault
-}
-
-// init sets the checkpointer up. The log, the index and the checkpoint file are open.
-func (c *checkpointer) init(s *Store) {
-	c.config, c.logger, c.fs, c.log, c.sets, c.index = s.config, s.logger, s.fs, s.log, s.sets, s.index
-	c.progress, c.refuse = &s.dispatched, s.refusal.setUnsavedQueues
-	c.wakeup, c.long = newWakeup(), make(map[*queue]struct{})
-	c.threshold.Store(s.config().Flushing.CheckpointBytes)
 }
 
 const (

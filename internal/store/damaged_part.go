@@ -31,24 +31,24 @@ type LastMessage struct {
 
 // DamagedPart returns the damaged part of the log that begins at a physical offset, up to limit at most. It has no data if there is a valid record, or nothing that
 // readers see: a message that is damaged before all followers have it must not be acknowledged.
-func (s *Store) DamagedPart(offset, limit int64) (p DamagedPart, err error) {
+func (rr *recordReader) DamagedPart(offset, limit int64) (p DamagedPart, err error) {
 	p.Offset = offset
-	if offset < s.log.Min() || offset >= s.Readable() {
+	if offset < rr.log.Min() || offset >= rr.log.Confirmed() {
 		return p, nil
 	}
-	end, err := s.log.DamageEnd(offset, s.Readable(), maxDamagedPart)
+	end, err := rr.log.DamageEnd(offset, rr.log.Confirmed(), maxDamagedPart)
 	if end = min(end, limit); err != nil || end <= offset {
 		return p, err
 	}
-	if p.Data, err = s.log.Read(nil, offset, int(end-offset)); err != nil {
+	if p.Data, err = rr.log.Read(nil, offset, int(end-offset)); err != nil {
 		return p, fmt.Errorf("read the damaged part at %d: %w", offset, err)
 	}
-	for _, q := range s.queues.all() {
+	for _, q := range rr.queues.all() {
 		if at := q.PhysicalEnd(); at <= offset || at > end {
 			continue
 		}
 		next := q.End()
-		for _, u := range s.entries(q.name().Topic, q.name().QueueID, next-1, 1, false) {
+		for _, u := range rr.entryReader.entries(q.name().Topic, q.name().QueueID, next-1, 1, false) {
 			if at := u.PhysicalOffset + int64(u.Size); at > offset && at <= end { // otherwise it is a newer message
 				p.Last = append(p.Last, LastMessage{q.name(), next - int64(u.Messages()), u})
 			}
@@ -58,12 +58,11 @@ func (s *Store) DamagedPart(offset, limit int64) (p DamagedPart, err error) {
 }
 
 // AppendDamaged is like AppendReplicated for a damaged part of the master's log.
-func (s *Store) AppendDamaged(p *DamagedPart) error {
-	c := &s.copier
+func (c *Copier) AppendDamaged(p *DamagedPart) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	size, fileSize := int64(len(p.Data)), s.config().LogFileBytes
-	if begin, end := s.LogRange(); p.Offset != end && (begin != end || p.Offset < end) || size == 0 || size > fileSize-p.Offset%fileSize {
+	size, fileSize := int64(len(p.Data)), c.cfg.Load().LogFileBytes
+	if begin, end := c.log.Min(), c.log.Max(); p.Offset != end && (begin != end || p.Offset < end) || size == 0 || size > fileSize-p.Offset%fileSize {
 		return fmt.Errorf("%w: %d damaged bytes of the master at %d, but the log ends at %d", ErrPosition, size, p.Offset, end)
 	}
 	var entries []commitlog.Entry
@@ -73,39 +72,39 @@ func (s *Store) AppendDamaged(p *DamagedPart) error {
 			return fmt.Errorf("the last message of queue %d of topic %s has %d bytes", m.QueueID, m.Topic, m.Entry.Size)
 		}
 		if m.Entry.Count > 0 {
-			s.queues.setBatched(m.Topic)
+			c.queues.setBatched(m.Topic)
 		}
-		q, err := s.copiedQueue(m.Topic, m.QueueID, m.Entry.PhysicalOffset)
+		q, err := c.copiedQueue(m.Topic, m.QueueID, m.Entry.PhysicalOffset)
 		if err != nil {
 			return err
 		}
-		if q == nil || m.QueueOffset < s.log.NextOffset(&q.counter) {
+		if q == nil || m.QueueOffset < c.log.NextOffset(&q.counter) {
 			continue
 		}
-		s.logLost(q, m.QueueOffset, int64(m.Entry.Messages()))
+		q.logLost(c.logger, m.QueueOffset, int64(m.Entry.Messages()))
 		entries = append(entries, commitlog.Entry{
 			Counter: &q.counter, Queued: true, Record: make([]byte, m.Entry.Size), PhysicalOffset: m.Entry.PhysicalOffset, QueueOffset: m.QueueOffset,
 			TagsCode: m.Entry.TagsCode, StoreTimestamp: m.Entry.StoreTimestamp, Messages: int32(m.Entry.Messages()),
 		})
 	}
-	if p.Offset != s.log.Max() {
-		if err := s.beginAt(p.Offset); err != nil {
+	if p.Offset != c.log.Max() {
+		if err := c.beginAt(p.Offset); err != nil {
 			return err
 		}
 	}
 	// Recovery cannot add the last messages to their queues again. So no checkpoint may cover the part without them: if there is a crash
 	// before this one, the log ends before the part.
-	s.checkpoints.mu.Lock()
-	defer s.checkpoints.mu.Unlock()
-	err := s.log.AppendDamaged(p.Offset, p.Data, entries)
+	c.checkpoints.mu.Lock()
+	defer c.checkpoints.mu.Unlock()
+	err := c.log.AppendDamaged(p.Offset, p.Data, entries)
 	if err == nil {
-		s.log.ReleaseTo(p.Offset + size) // the part is readable at the master
-		err = s.checkpoints.checkpointLocked(false)
+		c.log.ReleaseTo(p.Offset + size) // the part is readable at the master
+		err = c.checkpoints.checkpointLocked(false)
 	}
 	if err != nil {
 		return fmt.Errorf("append the damaged part of the master's log at %d: %w", p.Offset, err)
 	}
-	s.logger.Error("the commit log of the master is damaged and messages are lost; the damaged part is copied as it is, later messages are kept",
+	c.logger.Error("the commit log of the master is damaged and messages are lost; the damaged part is copied as it is, later messages are kept",
 		"offset", p.Offset, "bytes", size)
 	return nil
 }

@@ -30,7 +30,7 @@ func replicateDamage(t *testing.T, master, follower *Store) (parts int) {
 		if partErr != nil || len(part.Data) == 0 {
 			t.Fatalf("%v; damaged part of %d bytes, %v", err, len(part.Data), partErr)
 		}
-		if err := follower.AppendDamaged(&part); err != nil {
+		if err := follower.Copier().AppendDamaged(&part); err != nil {
 			t.Fatal(err)
 		}
 		parts++
@@ -139,11 +139,11 @@ func TestRepairDamagedLog(t *testing.T) {
 				}
 				var s *Store
 				copies := func(offset int64) error {
-					end, err := s.DamageEnd(offset)
+					end, err := s.Repairer().DamageEnd(offset)
 					if err != nil || end == offset {
 						return err
 					}
-					if has, err := s.Restore(offset, undamaged[offset:end]); !has {
+					if has, err := s.Repairer().Restore(offset, undamaged[offset:end]); !has {
 						return cmp.Or(err, ErrNoMessage)
 					}
 					return nil

@@ -5,9 +5,11 @@ package store
 
 import (
 	"errors"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 )
@@ -22,19 +24,38 @@ type DiskHealth struct {
 	UsedPercent, LimitPercent int
 }
 
-// ProbeDisk reads from the disk and returns its health. It blocks while the disk hangs, which Stuck reports. Calls must not overlap.
-func (s *Store) ProbeDisk() DiskHealth {
-	err := s.log.Probe()
-	stats, cfg := &s.log.Stats, &s.config().Retention
+// Disk reports the health and the free space of the disks of a store.
+type Disk struct {
+	cfg     *atomic.Pointer[Config]
+	log     *commitlog.Log
+	handles *segment.Handles
+	cleaner *retention.Cleaner
+}
+
+// Probe reads from the disk and returns its health. It blocks while the disk hangs, which Stuck reports. Calls must not overlap.
+func (d *Disk) Probe() DiskHealth {
+	err := d.log.Probe()
+	stats, cfg := &d.log.Stats, &d.cfg.Load().Retention
 	_, clean, limit := cfg.DiskLevels()
 	if cfg.CleanForcibly {
 		limit = min(limit, clean)
 	}
-	log, queues := s.cleaner.DiskUsage()
+	log, queues := d.cleaner.DiskUsage()
 	return DiskHealth{
 		Writes: stats.Writes.Load(), WriteTime: time.Duration(stats.WriteTime.Load()),
 		Syncs: stats.Syncs.Count(commitlog.SyncBounds), SyncTime: time.Duration(stats.Syncs.Sum()),
-		FailedReads: s.handles.FailedReads(), NoDescriptors: errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE),
+		FailedReads: d.handles.FailedReads(), NoDescriptors: errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE),
 		UsedPercent: max(retention.UsedPercent(log), retention.UsedPercent(queues)), LimitPercent: limit,
 	}
 }
+
+// Failed returns the I/O error after which the log accepts nothing until it is opened again, or nil. Its last records may not be on disk.
+func (d *Disk) Failed() error { return d.log.Err() }
+
+// Stuck returns how long the current write, sync or probe of the log has taken so far, or 0 if there is none.
+func (d *Disk) Stuck() time.Duration {
+	return max(d.log.WriteElapsed(), d.log.SyncElapsed(), d.log.ProbeElapsed())
+}
+
+// RoomFor returns an error if the disk lacks the space for a number of further bytes in the log, see retention.Cleaner.RoomFor.
+func (d *Disk) RoomFor(bytes int64) error { return d.cleaner.RoomFor(bytes) }

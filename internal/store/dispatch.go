@@ -4,6 +4,9 @@
 package store
 
 import (
+	"log/slog"
+	"sync/atomic"
+
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -35,15 +38,26 @@ const (
 // scanBack is how many bytes below a checkpoint recovery scans again, to detect damage in the last records.
 const scanBack = 16 << 20
 
+// dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
+type dispatcher struct {
+	cfg         *atomic.Pointer[Config]
+	logger      *slog.Logger
+	state       State
+	units       *unitBuilder
+	dispatched  *dispatched
+	checkpoints *checkpointer
+	index       *indexer // nil if the key index is disabled
+}
+
 // dispatch adds a group of records, which just became readable, to their queues and reports their arrival. The log calls it
 // for one group at a time, in order.
-func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
-	lmqs := s.dispatchesLMQs()
-	d := &s.dispatched
-	d.mu.Lock()
+func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
+	lmqs := d.cfg.Load().dispatchesLMQs()
+	p := d.dispatched
+	p.mu.Lock()
 	for i := range entries {
 		e := &entries[i]
-		d.sum += fieldChecksum(e.Record)
+		p.sum += fieldChecksum(e.Record)
 		if !e.Queued {
 			continue
 		}
@@ -53,69 +67,69 @@ func (s *Store) dispatch(entries []commitlog.Entry, end int64) {
 			tagsCode: e.TagsCode, storeTime: e.StoreTimestamp,
 		}
 		if q.HasExt() {
-			d.bits = s.addExt(q, &r, e.Properties(), d.bits)
+			p.bits = d.units.addExt(q, &r, e.Properties(), p.bits)
 		}
-		s.putLocked(q, &r)
+		d.putLocked(q, &r)
 		if e.LMQs != nil && lmqs {
-			s.dispatchLMQsLocked(e)
+			d.dispatchLMQsLocked(e)
 		}
 	}
-	begin := d.end
-	d.end = end
+	begin := p.end
+	p.end = end
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 { // otherwise it is the unused end of a file, or damaged, copied from a master
-		d.lastRecord, d.lastTime = entries[n-1].PhysicalOffset, entries[n-1].StoreTimestamp
+		p.lastRecord, p.lastTime = entries[n-1].PhysicalOffset, entries[n-1].StoreTimestamp
 	}
-	if n := len(d.scanStarts); n == 0 || end-d.scanStarts[n-1] >= scanBack/2 {
-		d.scanStarts = append(d.scanStarts, end)
+	if n := len(p.scanStarts); n == 0 || end-p.scanStarts[n-1] >= scanBack/2 {
+		p.scanStarts = append(p.scanStarts, end)
 	}
-	d.mu.Unlock()
+	p.mu.Unlock()
 
-	s.checkpoints.dispatched(end)
-	if s.index != nil {
-		s.index.dispatched(end, end-begin)
+	d.checkpoints.dispatched(end)
+	if d.index != nil {
+		d.index.dispatched(end, end-begin)
 	}
 	for i := range entries {
 		e := &entries[i]
 		if !e.Queued {
-			s.reportState(e)
+			d.reportState(e)
 			continue
 		}
 		q := e.Counter.Owner.(*queue)
-		s.deps.State.Arrived(Arrival{
+		d.state.Arrived(Arrival{
 			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp, Record: e.Record,
 		})
 		if e.LMQs != nil && lmqs {
-			s.reportLMQArrivals(e)
+			d.reportLMQArrivals(e)
 		}
 	}
 }
 
 // putLocked adds a new record to its queue. If messages before it are missing, they were damaged in the log of the master.
-func (s *Store) putLocked(q *queue, r *queueRecord) {
+func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
-		s.fillGap(q, r.queueOffset)
+		q.fillGap(d.logger, r.queueOffset)
 		result, pending = q.put(r)
 	}
 	switch result {
 	case consumequeue.Appended:
-		s.dispatched.addUnsavedLocked(q, pending)
+		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate: // the queue was removed meanwhile
 	default:
-		s.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify --rebuild' of the stopped store adds it",
+		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify --rebuild' of the stopped store adds it",
 			"topic", q.name().Topic, "queue", q.name().QueueID, "offset", r.queueOffset, "expected_offset", q.End())
 	}
 }
 
 // fillGap adds fillers for lost messages, up to the next offset that the log has.
-func (s *Store) fillGap(q *queue, next int64) {
-	s.logLost(q, q.End(), next-q.End())
+func (q *queue) fillGap(logger *slog.Logger, next int64) {
+	q.logLost(logger, q.End(), next-q.End())
 	q.Fill(next)
 }
 
-func (s *Store) logLost(q *queue, offset, count int64) {
-	s.logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", offset, "count", count)
+func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
+	logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
 // addUnsavedLocked notes that a queue has so many bytes of units to save.

@@ -50,7 +50,7 @@
 //     (checkpointer.removeExpired), otherwise the next start rebuilds all queues.
 //   - A read error is either permanent (vfs.DataLost: the message is skipped) or temporary (the read fails and is repeated). Confusing them
 //     loses messages, or stops a consumer forever.
-//   - Remove a topic from the settings before Store.DeleteTopic. Otherwise recovery creates its queues again from old records.
+//   - Remove a topic from the settings before Deleter.DeleteTopic. Otherwise recovery creates its queues again from old records.
 //     topic.Config.Since distinguishes them from records of a new topic with the same name.
 //   - A queue starts at the start of the log or at the start of its topic, whichever is later. Use Store.QueueRange, not Log.Min.
 //   - Store times in the log may decrease, and may be in the future. Code that computes ages uses retention.Cleaner.Now, not time.Now.
@@ -62,13 +62,13 @@
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
-//	copier.mu > checkpointer.mu                         (slaves)
+//	Copier.mu > checkpointer.mu                         (slaves)
 //	Log.writing > releaser.releasing > what follows Log.writing
 //	Log.writing, Log.syncing > group.notifying          (commitlog)
 //	indexer.syncing > indexer.adding > keyindex.Index.mu
 //	checkpointer.mu, Log.writing > dispatched.mu > queueTable.mu > consumequeue.Queue.mu > bufferPool.mu
 //	segment.Handles.mu > segment.Files.mu
-//	Store.restoring > segment.Handles.mu
+//	Repairer.restoring > segment.Handles.mu
 //
 // # Decisions
 //
@@ -88,8 +88,8 @@
 //     was sent.
 //   - The broker does not start if log files are missing, or if the log is empty but there are queues (recovery.checkFiles). Reason:
 //     probably a disk is not mounted.
-//   - Deleting a topic waits for its messages that are being written, and writes a checkpoint (Store.DeleteTopic). Reason: recovery must
+//   - Deleting a topic waits for its messages that are being written, and writes a checkpoint (Deleter.DeleteTopic). Reason: recovery must
 //     not assign old records to a new topic with the same name.
-//   - After a restart, records behind the last known confirm offset are appended again, with the same bytes (Store.appendAgain). Reason:
+//   - After a restart, records behind the last known confirm offset are appended again, with the same bytes (Copier.appendAgain). Reason:
 //     they wait like new ones, without a second mechanism.
 package store

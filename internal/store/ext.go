@@ -8,53 +8,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// addExt adds to r what ConsumeQueueExt stores of the record, if the queue uses it. The filter bits are in dst, which
-// it returns.
-func (s *Store) addExt(q *queue, r *queueRecord, properties, dst []byte) []byte {
-	if r.ext = q.HasExt(); !r.ext || s.deps.FilterBits == nil {
-		return dst
-	}
-	if bits := s.deps.FilterBits(dst[:0], q.name().Topic, properties); len(bits) > 0 {
-		r.filterBits = bits
-		return bits
-	}
-	return dst
-}
-
-// ExtUnit returns the entry in ConsumeQueueExt of the message at an offset. ok is false if there is none.
-func (s *Store) ExtUnit(topic string, queueID int32, offset int64) (x ExtUnit, ok bool) {
-	q := s.queues.get(topic, queueID)
-	if q == nil || q.Layout() != consumequeue.Simple {
-		return ExtUnit{}, false
-	}
-	u, err := q.Unit(offset)
-	if err != nil || !consumequeue.IsExtAddress(u.TagsCode) {
-		return ExtUnit{}, false
-	}
-	x, err = q.ReadExtUnit(u.TagsCode)
-	return x, err == nil
-}
-
-// resolveTags returns a unit with its tags code, if it has the address of an ExtUnit instead. If that is lost, the tags
-// code is computed from the record.
-func (s *Store) resolveTags(q *queue, u consumequeue.Unit) consumequeue.Unit {
-	if !consumequeue.IsExtAddress(u.TagsCode) || q.Layout() != consumequeue.Simple {
-		return u
-	}
-	if x, err := q.ReadExtUnit(u.TagsCode); err == nil {
-		u.TagsCode = x.TagsCode
-		return u
-	}
-	u.TagsCode = 0
-	if b, err := s.log.Read(nil, u.PhysicalOffset, int(u.Size)); err == nil && checkRecord(b, u, true) == nil {
-		var r message.Record
-		if _, err := message.DecodeRecord(b, &r, false); err == nil {
-			u.TagsCode = s.tagsCodeOf(&r)
-		}
-	}
-	return u
-}
-
 // extBlock is how many bytes of ConsumeQueueExt are read at a time. Units that follow each other have entries that do.
 const extBlock = 4 << 10
 
@@ -106,5 +59,5 @@ func (x *reading) matchesTags(b []byte) bool {
 	if _, err := message.DecodeRecord(b, &r, false); err != nil {
 		return false
 	}
-	return x.r.Filter.MatchTags(x.s.tagsCodeOf(&r))
+	return x.r.Filter.MatchTags(x.local.units.tagsCodeOf(&r))
 }

@@ -236,7 +236,7 @@ func TestExtModel(t *testing.T) {
 			"delete": func(rt *rapid.T) {
 				if rapid.IntRange(0, 4).Draw(rt, "rarely") == 0 {
 					topic := rapid.SampledFrom([]string{"T", "U"}).Draw(rt, "topic")
-					if err := s.DeleteTopic(topic); err != nil {
+					if err := s.Deleter().DeleteTopic(topic); err != nil {
 						rt.Fatal(err)
 					}
 					delete(want, topic)
@@ -490,7 +490,7 @@ func checkJavaExtras(t *testing.T, s *Store, m extrasManifest, bits bool) {
 	if _, ok := s.ExtUnit("FT", 0, 3); ok != bits {
 		t.Errorf("there are extras: %v", ok)
 	}
-	if u, err := s.queues.get("FT", 0).Unit(3); err != nil || !consumequeue.IsExtAddress(u.TagsCode) {
+	if u, err := s.queueTable.get("FT", 0).Unit(3); err != nil || !consumequeue.IsExtAddress(u.TagsCode) {
 		t.Errorf("unit 3 is %+v, %v", u, err)
 	}
 }

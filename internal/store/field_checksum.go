@@ -33,7 +33,7 @@ func (r *recovery) addChecksum(record []byte, physicalOffset int64) {
 		return
 	}
 	sum := fieldChecksum(record)
-	r.s.dispatched.sum += sum
+	r.dispatched.sum += sum
 	if physicalOffset < r.mark.SumEnd {
 		r.sum += sum
 	}
@@ -41,13 +41,13 @@ func (r *recovery) addChecksum(record []byte, physicalOffset int64) {
 
 // compareChecksum reports damage if the scan has found all records that the sum in the mark covers, but they have changed.
 func (r *recovery) compareChecksum(logEnd int64) error {
-	m, s := &r.mark, r.s
-	if m.SumEnd == 0 || r.sum == m.Sum || m.SumEnd > min(logEnd, r.visible) || max(r.lastBad, s.log.Min()) > m.Dispatched {
+	m := &r.mark
+	if m.SumEnd == 0 || r.sum == m.Sum || m.SumEnd > min(logEnd, r.visible) || max(r.lastBad, r.log.Min()) > m.Dispatched {
 		return nil
 	}
 	r.changed = true
-	s.dispatched.sum += m.Sum - r.sum // so that another start before the next checkpoint finds it, too
-	s.logger.Error("commit log is damaged in a header, topic or properties; a message may be lost unless another broker has it",
-		"file", s.log.Files().Path(m.Dispatched), "offset", m.Dispatched, "bytes", m.SumEnd-m.Dispatched)
-	return s.reportDamage(m.Dispatched)
+	r.dispatched.sum += m.Sum - r.sum // so that another start before the next checkpoint finds it, too
+	r.logger.Error("commit log is damaged in a header, topic or properties; a message may be lost unless another broker has it",
+		"file", r.log.Files().Path(m.Dispatched), "offset", m.Dispatched, "bytes", m.SumEnd-m.Dispatched)
+	return r.reportDamage(m.Dispatched)
 }

@@ -4,8 +4,8 @@
 package store
 
 // HideBefore hides the messages of a topic below a physical offset as if they had expired, until the store is closed. Queue offsets do not change.
-func (s *Store) HideBefore(topic string, physicalOffset int64) {
-	if start, _ := s.queues.topicStart(topic); start < physicalOffset {
-		s.queues.setTopicStart(topic, physicalOffset)
+func (t *queueTable) HideBefore(topic string, physicalOffset int64) {
+	if start, _ := t.topicStart(topic); start < physicalOffset {
+		t.setTopicStart(topic, physicalOffset)
 	}
 }

@@ -58,12 +58,12 @@ const (
 	maxQueryWait        = 64 << 20               // bytes of log that a query waits for
 )
 
-func openIndexer(s *Store, cfg keyindex.Config) (*indexer, error) {
+func openIndexer(config func() *Config, logger *slog.Logger, log *commitlog.Log, cfg keyindex.Config) (*indexer, error) {
 	x, err := keyindex.Open(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &indexer{config: s.config, logger: s.logger, log: s.log, x: x, wakeup: newWakeup(), syncWakeup: newWakeup()}, nil
+	return &indexer{config: config, logger: logger, log: log, x: x, wakeup: newWakeup(), syncWakeup: newWakeup()}, nil
 }
 
 // begin sets the position of the index: all records below pos are durable in it.

@@ -58,9 +58,9 @@ func (s *Store) Info() Info {
 	log := s.log
 	i := Info{
 		LogMin: log.Min(), LogMax: log.Max(), Confirm: log.Confirmed(), LockHeld: log.WriteElapsed(),
-		Appended: log.Stats.Appended.Load(), AppendedBytes: log.Stats.Bytes.Load(), Failed: log.Stats.Failed.Load() + s.rejected.Load(),
-		Writable: s.Writable(), PutMax: time.Duration(log.Stats.PutMax.Load()), GetMax: time.Duration(s.reads.longest.Load()),
-		Gets: s.reads.gets.Load(), GetsFound: s.reads.found.Load(), GetsMiss: s.reads.miss.Load(), Transferred: s.reads.transferred.Load(),
+		Appended: log.Stats.Appended.Load(), AppendedBytes: log.Stats.Bytes.Load(), Failed: log.Stats.Failed.Load() + s.appender.rejected.Load(),
+		Writable: s.Writable(), PutMax: time.Duration(log.Stats.PutMax.Load()), GetMax: time.Duration(s.tieredReader.stats.longest.Load()),
+		Gets: s.tieredReader.stats.gets.Load(), GetsFound: s.tieredReader.stats.found.Load(), GetsMiss: s.tieredReader.stats.miss.Load(), Transferred: s.tieredReader.stats.transferred.Load(),
 		EarliestTimestamp: -1, Damaged: s.damage.count.Load(),
 	}
 	i.Flushed, _ = log.Flushed()
@@ -87,3 +87,9 @@ func (s *Store) Info() Info {
 	i.PutTimes = s.putTimes.since(&log.Stats)
 	return i
 }
+
+// Now returns the time by which messages age: see retention.Cleaner.Now.
+func (s *Store) Now() time.Time { return s.cleaner.Now() }
+
+// TimeOfDay returns the store time that a message gets now. Unlike Now, it follows a jump of Deps.Clock at once.
+func (s *Store) TimeOfDay() time.Time { return s.deps.Clock.Now() }

@@ -99,10 +99,10 @@ func lmqNames(topic, properties []byte) []string {
 }
 
 // draftForLMQs creates the draft of a message that is added to its queue and to LMQs.
-func (s *Store) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
+func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // the log keeps this slice
 	for i, name := range names {
-		q, err := s.queueFor(name, 0)
+		q, err := a.queues.queueFor(name, 0)
 		if err != nil {
 			return ServiceNotAvailable, err
 		}
@@ -111,24 +111,24 @@ func (s *Store) draftForLMQs(b *draftList, q *queue, m *Message, names []string,
 		}
 		lmqs[i].Name, lmqs[i].Counter = q.name().Topic, &q.counter
 	}
-	properties := s.lmqProperties(b, m, lmqs, seal)
+	properties := a.lmqProperties(b, m, lmqs, seal)
 	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal, LMQs: &lmqs})
 	d := &b.list[len(b.list)-1]
-	s.draft(d, q, m, m.Body, properties, m.Flag)
+	a.draft(d, q, m, m.Body, properties, m.Flag)
 	return OK, nil
 }
 
 // lmqProperties returns the properties of a message for LMQs, in the order in which a Java broker writes them, with
 // space for the digits of its offsets there. It sets the Offset of each LMQ to that space. Like a Java broker it
 // removes the delay of messages that were delayed.
-func (s *Store) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
+func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
 	for i := range lmqs {
 		if i > 0 {
 			space = append(space, lmqSeparator...)
 		}
-		digits[i] = commitlog.Digits(s.log.NextOffset(lmqs[i].Counter))
+		digits[i] = commitlog.Digits(a.log.NextOffset(lmqs[i].Counter))
 		space = append(space, bytes.Repeat([]byte{'0'}, digits[i])...)
 	}
 	all := &b.ordered // reused, because garbage is expensive in a heap with a million queues
@@ -168,10 +168,10 @@ func (s *Store) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, sea
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a dispatched record to its LMQs.
-func (s *Store) dispatchLMQsLocked(e *commitlog.Entry) {
+func (d *dispatcher) dispatchLMQsLocked(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
-		s.putLocked(q, &queueRecord{
+		d.putLocked(q, &queueRecord{
 			physicalOffset: e.PhysicalOffset, queueOffset: lmq.QueueOffset, size: int32(len(e.Record)), messages: 1,
 			tagsCode: e.TagsCode, storeTime: e.StoreTimestamp,
 		})
@@ -179,10 +179,10 @@ func (s *Store) dispatchLMQsLocked(e *commitlog.Entry) {
 }
 
 // reportLMQArrivals reports the arrival of a record in its LMQs.
-func (s *Store) reportLMQArrivals(e *commitlog.Entry) {
+func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
-		s.deps.State.Arrived(Arrival{
+		d.state.Arrived(Arrival{
 			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
 			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
 		})
@@ -191,7 +191,7 @@ func (s *Store) reportLMQArrivals(e *commitlog.Entry) {
 
 // addToLMQs adds a record to its LMQs, according to its properties.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
-	if !r.s.dispatchesLMQs() {
+	if !r.cfg.dispatchesLMQs() {
 		return nil
 	}
 	names, offsets := storedLMQs(rec)
@@ -246,12 +246,9 @@ func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill
 		return nil
 	}
 	return r.put(q, &queueRecord{
-		physicalOffset: rec.PhysicalOffset, queueOffset: offset, size: rec.Size, messages: 1, tagsCode: r.s.tagsCodeOf(rec), storeTime: rec.StoreTimestamp,
+		physicalOffset: rec.PhysicalOffset, queueOffset: offset, size: rec.Size, messages: 1, tagsCode: r.units.tagsCodeOf(rec), storeTime: rec.StoreTimestamp,
 	}, fill)
 }
 
 // dispatchesLMQs reports whether messages are added to LMQs.
-func (s *Store) dispatchesLMQs() bool {
-	cfg := &s.config().LMQ
-	return cfg.Enable && cfg.Dispatch
-}
+func (c *Config) dispatchesLMQs() bool { return c.LMQ.Enable && c.LMQ.Dispatch }

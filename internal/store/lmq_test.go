@@ -308,7 +308,7 @@ func TestDeletedLMQ(t *testing.T) {
 	cfg := lit(crashConfig(SyncFlush))
 	s := open(t, cfg, on(disk))
 	put(t, s, light("1", "%LMQ%a,%LMQ%b"), light("2", "%LMQ%a"))
-	if err := s.DeleteTopic("%LMQ%a"); err != nil {
+	if err := s.Deleter().DeleteTopic("%LMQ%a"); err != nil {
 		t.Fatal(err)
 	}
 	put(t, s, light("3", "%LMQ%a"))
@@ -391,7 +391,7 @@ func TestLMQModel(t *testing.T) {
 					return
 				}
 				name := rapid.SampledFrom(names).Draw(rt, "name")
-				if err := s.DeleteTopic(name); err != nil {
+				if err := s.Deleter().DeleteTopic(name); err != nil {
 					rt.Fatal(err)
 				}
 				delete(want, name)

@@ -9,11 +9,11 @@ package store
 import "errors"
 
 // allowLogBegin records that the log may begin at a physical offset. It is called before the start of the log moves there.
-func (s *Store) allowLogBegin(offset int64) error {
-	s.checkpoints.mu.Lock()
-	defer s.checkpoints.mu.Unlock()
-	f := s.checkpoints.file
-	if s.deps.Replicated {
+func (c *checkpointer) allowLogBegin(offset int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.file
+	if c.replicated {
 		f.beginsBelow = offset + 1
 	} else if f.mark.BeginsBelow == 0 {
 		return nil
@@ -22,17 +22,17 @@ func (s *Store) allowLogBegin(offset int64) error {
 }
 
 // checkLogBegin reports damage if the log of a replica begins later than its checkpoint allows. Later starts report the damage again.
-func (s *Store) checkLogBegin(first int64) error {
-	if !s.deps.Replicated {
+func (r *recovery) checkLogBegin(first int64) error {
+	if !r.deps.Replicated {
 		return nil
 	}
-	f := s.checkpoints.file
+	f := r.checkpoints.file
 	if f.mark.BeginsBelow == 0 || first < f.mark.BeginsBelow {
 		f.beginsBelow = first + 1
 		return nil
 	}
 	f.beginsBelow = f.mark.BeginsBelow
-	s.logger.Error("the first files of the commit log are missing; the log is copied again if another broker is the master",
+	r.logger.Error("the first files of the commit log are missing; the log is copied again if another broker is the master",
 		"log_begin", first, "expected_begin", f.beginsBelow-1)
-	return s.reportDamage(f.beginsBelow - 1)
+	return r.reportDamage(f.beginsBelow - 1)
 }

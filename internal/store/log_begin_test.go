@@ -36,7 +36,7 @@ func TestReplicaTellsLostFirstFilesFromRemovedOnes(t *testing.T) {
 	restart("the creation", nil, false)
 	data, err := master.ReadLog(nil, master.log.Min(), 20_000)
 	if err == nil {
-		_, err = s.AppendReplicated(master.log.Min(), data)
+		_, err = s.Copier().AppendReplicated(master.log.Min(), data)
 	}
 	restart("a copy that begins late", errors.Join(err, s.Sync()), false)
 	replicate(t, master, s, 1<<20)
@@ -45,7 +45,7 @@ func TestReplicaTellsLostFirstFilesFromRemovedOnes(t *testing.T) {
 	for s.Readable() < s.LogEnd() {
 		time.Sleep(time.Millisecond)
 	}
-	restart("retention", retentionLog{s.log, s}.RemoveFirst(), false)
+	restart("retention", retentionLog{s.log, s.deps.Logger, s.checkpoints}.RemoveFirst(), false)
 	restart("a loss", disk.Remove(s.log.Files().Path(s.log.Min())), true)
 	restart("a further checkpoint", s.checkpoints.checkpoint(false), true)
 }

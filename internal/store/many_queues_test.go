@@ -99,7 +99,7 @@ func TestPackedQueuesNeedNoDiskOperationEach(t *testing.T) {
 	}
 	disk.FailReads(nil)
 	disk.Trace(count)
-	if err := errors.Join(s.RemoveOldQueues(ends), s.DeleteTopic(names...)); err != nil || len(s.Queues()) != 1 || ops.Load() > 16 {
+	if err := errors.Join(s.Copier().RemoveOldQueues(ends), s.Deleter().DeleteTopic(names...)); err != nil || len(s.Queues()) != 1 || ops.Load() > 16 {
 		t.Errorf("%d queues are left after %d operations, error %v", len(s.Queues()), ops.Load(), err)
 	}
 }

@@ -108,7 +108,7 @@ func (s *Store) register() {
 		return
 	}
 	if err := s.deps.Metrics.Register(collector{s}); err != nil {
-		s.logger.Warn("cannot register the metrics of the store", "err", err)
+		s.deps.Logger.Warn("cannot register the metrics of the store", "err", err)
 	}
 }
 

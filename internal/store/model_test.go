@@ -233,7 +233,7 @@ func (m *model) delete(rt *rapid.T) {
 	}
 	topic := rapid.SampledFrom(modelTopics).Draw(rt, "topic")
 	m.deleted[topic] = true
-	if err := m.s.DeleteTopic(topic); err != nil {
+	if err := m.s.Deleter().DeleteTopic(topic); err != nil {
 		rt.Fatal(err)
 	}
 	for id := range int32(2) {

@@ -14,8 +14,8 @@ var ErrNotReleased = commitlog.ErrNotReleased
 
 // Outcome returns the status that the sender of the message at a physical offset would get now. The error is ErrNotReleased, or ErrNoMessage if
 // the log ends before. It does not block.
-func (s *Store) Outcome(physicalOffset int64) (Status, error) {
-	status, err := s.log.Outcome(physicalOffset)
+func (a *appender) Outcome(physicalOffset int64) (Status, error) {
+	status, err := a.log.Outcome(physicalOffset)
 	if errors.Is(err, commitlog.ErrNoRecord) {
 		err = ErrNoMessage
 	}
@@ -23,4 +23,4 @@ func (s *Store) Outcome(physicalOffset int64) (Status, error) {
 }
 
 // Drain blocks until the messages that were appended before are written, and so below LogEnd.
-func (s *Store) Drain() { s.log.Drain() }
+func (a *appender) Drain() { a.log.Drain() }

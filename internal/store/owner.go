@@ -68,7 +68,7 @@ type Group interface {
 	// KnownDamage reports whether it is known that no broker has an undamaged record at a physical offset. Then Damage does not report it.
 	KnownDamage(offset int64) bool
 	// Repair is called when readers find no undamaged record at a physical offset. It replaces the record by a copy from another broker:
-	// see Store.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It returns nil if the record was replaced
+	// see Repairer.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It returns nil if the record was replaced
 	// already. It may block, and must not read the log with methods that call it.
 	Repair(offset int64) error
 }

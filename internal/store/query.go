@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -33,48 +35,58 @@ const (
 	queryTime  = 3 * time.Second // then the query returns what it has found: the client has given up
 )
 
+// keySearch finds messages by key or by tags in the key index, and reads them from the log.
+type keySearch struct {
+	cfg          *atomic.Pointer[Config]
+	log          *commitlog.Log
+	queues       *queueTable
+	index        *indexer // nil if the key index is disabled
+	recordReader *recordReader
+}
+
 // Query returns the newest messages of a topic with a key or unique key that were stored in [begin, end], ms: at most most
 // messages and 15 MiB, but always one if there is one. If ctx ends, it returns what it has found. If ctx has a budget.Reservation,
 // Query waits for memory before it reads the messages; the error may wrap budget.ErrNoMemory.
-func (s *Store) Query(ctx context.Context, topic, key string, most int, begin, end int64) (QueryResult, error) {
-	return s.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
+func (k *keySearch) Query(ctx context.Context, topic, key string, most int, begin, end int64) (QueryResult, error) {
+	return k.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
 }
 
 // QueryBefore is like Query for the messages before a physical offset. That of the first record of a result continues the query.
-func (s *Store) QueryBefore(ctx context.Context, topic, key string, most int, begin, end, before int64) (QueryResult, error) {
-	return s.query(ctx, []string{topic}, search{key: key, most: most, begin: begin, end: end, before: before})
+func (k *keySearch) QueryBefore(ctx context.Context, topic, key string, most int, begin, end, before int64) (QueryResult, error) {
+	return k.query(ctx, []string{topic}, search{key: key, most: most, begin: begin, end: end, before: before})
 }
 
 // QueryTopics is like Query for several topics, with at most most messages of each. If the time or the size of the result is used up,
 // it does not search the last ones.
-func (s *Store) QueryTopics(ctx context.Context, topics []string, key string, most int, begin, end int64) (QueryResult, error) {
-	return s.query(ctx, topics, search{key: key, most: most, begin: begin, end: end, before: math.MaxInt64})
+func (k *keySearch) QueryTopics(ctx context.Context, topics []string, key string, most int, begin, end int64) (QueryResult, error) {
+	return k.query(ctx, topics, search{key: key, most: most, begin: begin, end: end, before: math.MaxInt64})
 }
 
 // QueryTags returns the newest messages of a topic with these tags. It finds only messages that were stored with
 // tagsIndexEnable.
-func (s *Store) QueryTags(ctx context.Context, topic, tags string, most int, begin, end int64) (QueryResult, error) {
-	return s.query(ctx, []string{topic}, search{key: tags, tags: true, most: most, begin: begin, end: end, before: math.MaxInt64})
+func (k *keySearch) QueryTags(ctx context.Context, topic, tags string, most int, begin, end int64) (QueryResult, error) {
+	return k.query(ctx, []string{topic}, search{key: tags, tags: true, most: most, begin: begin, end: end, before: math.MaxInt64})
 }
 
-func (s *Store) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
+func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
 	res := QueryResult{AllFrom: math.MaxInt64}
-	if s.index == nil {
+	if k.index == nil {
 		return res, nil
 	}
-	confirmed := s.log.Confirmed()
-	if err := s.index.catchUp(); err != nil {
+	confirmed := k.log.Confirmed()
+	if err := k.index.catchUp(); err != nil {
 		return res, err
 	}
-	caughtUp := s.index.pos.Load() >= confirmed
-	res.LastTimestamp, res.LastPhysicalOffset = s.index.x.Last()
-	q.most = min(q.most, int(s.config().Limits.QueryMatches))
+	caughtUp := k.index.pos.Load() >= confirmed
+	res.LastTimestamp, res.LastPhysicalOffset = k.index.x.Last()
+	q.most = min(q.most, int(k.cfg.Load().Limits.QueryMatches))
 	if q.most <= 0 || q.key == "" {
 		return res, nil
 	}
 	walk, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
-	q.store, q.ctx = s, walk
+	q.keys = k
+	q.ctx = walk
 	complete := true
 	for _, topic := range topics {
 		if walk.Err() != nil || q.answer > queryBytes || q.read >= queryReads {
@@ -90,7 +102,7 @@ func (s *Store) query(ctx context.Context, topics []string, q search) (QueryResu
 	}
 	res.More = !complete
 	if caughtUp && complete {
-		res.AllFrom = s.index.from.Load()
+		res.AllFrom = k.index.from.Load()
 	}
 	if err := budget.FromContext(ctx).GrowOrWait(walk, q.size); err != nil {
 		return res, err
@@ -102,7 +114,7 @@ func (s *Store) query(ctx context.Context, topics []string, q search) (QueryResu
 		if ctx.Err() != nil {
 			break
 		}
-		records, err := s.readRecord(res.Records, physical, &r, false)
+		records, err := k.recordReader.readRecord(res.Records, physical, &r, false)
 		if err != nil {
 			continue // removed meanwhile
 		}
@@ -114,7 +126,7 @@ func (s *Store) query(ctx context.Context, topics []string, q search) (QueryResu
 
 // search is the state of a query.
 type search struct {
-	store      *Store
+	keys       *keySearch
 	ctx        context.Context
 	key        string
 	tags       bool
@@ -130,14 +142,14 @@ type search struct {
 
 // topic finds the messages of one topic. all reports whether these are all that the index has.
 func (q *search) topic(topic string) (all bool, err error) {
-	s := q.store
+	k := q.keys
 	var r message.Record
 	before := len(q.found)
 	last := int64(-1) // the last message examined; it may be found by several keys
-	topicStart, _ := s.queues.topicStart(topic)
-	first := max(s.log.Min(), topicStart) // older messages are gone
+	topicStart, _ := k.queues.topicStart(topic)
+	first := max(k.log.Min(), topicStart) // older messages are gone
 	passed, unreadable := false, false    // first; a message that may have the key
-	all, err = s.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, func() bool { return q.ctx.Err() == nil }, func(physical int64) bool {
+	all, err = k.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, func() bool { return q.ctx.Err() == nil }, func(physical int64) bool {
 		if physical >= q.before || physical == last || slices.Contains(q.found[before:], physical) {
 			return true
 		}
@@ -147,9 +159,9 @@ func (q *search) topic(topic string) (all bool, err error) {
 		}
 		last = physical
 		var err error
-		if q.scratch, err = s.log.ReadWithoutBody(q.scratch[:0], physical, &r); err != nil {
+		if q.scratch, err = k.log.ReadWithoutBody(q.scratch[:0], physical, &r); err != nil {
 			unreadable = true
-			return physical >= s.log.Min()
+			return physical >= k.log.Min()
 		}
 		q.read += len(q.scratch)
 		if string(r.Topic) == topic && r.StoreTimestamp >= q.begin && r.StoreTimestamp <= q.end && matches(r.Properties, q.key, q.tags) {
@@ -186,13 +198,4 @@ func hasKey(properties []byte, key string) bool {
 		keys = rest
 	}
 	return false
-}
-
-// RecordSize returns the size of the record at a physical offset without reading a large body, or 0 if the log has no such record.
-func (s *Store) RecordSize(physicalOffset int64) int {
-	var r message.Record
-	if _, err := s.log.ReadWithoutBody(nil, physicalOffset, &r); err != nil {
-		return 0
-	}
-	return int(r.Size)
 }

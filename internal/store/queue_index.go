@@ -46,19 +46,19 @@ type queueIndex struct {
 
 // openQueueIndex opens the index that the store has.
 func (r *recovery) openQueueIndex() (*queueIndex, error) {
-	cfg := r.s.config()
+	cfg := r.cfg
 	x := &queueIndex{recovery: r,
-		files:  consumequeue.NewSet(r.s.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes),
-		packed: consumequeue.NewSet(r.s.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes),
+		files:  consumequeue.NewSet(r.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes),
+		packed: consumequeue.NewSet(r.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes),
 	}
-	if _, err := r.s.fs.Stat(filepath.Join(cfg.Root, PackedMarker)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := r.fs.Stat(filepath.Join(cfg.Root, PackedMarker)); errors.Is(err, fs.ErrNotExist) {
 		return x, x.remove(cfg.packedDir())
 	} else if err != nil {
 		return nil, err
 	}
 	err := x.openPack()
 	if errors.Is(err, pack.ErrDamaged) {
-		r.s.logger.Warn("rebuilding the packed queue index from the whole commit log", "err", err)
+		r.logger.Warn("rebuilding the packed queue index from the whole commit log", "err", err)
 		r.rebuild = true
 		return x, x.removePack()
 	}
@@ -68,11 +68,11 @@ func (r *recovery) openQueueIndex() (*queueIndex, error) {
 }
 
 func (x *queueIndex) openPack() (err error) {
-	dir := x.s.config().packedDir()
-	if err := vfs.CreateDir(x.s.fs, dir); err != nil {
+	dir := x.cfg.packedDir()
+	if err := vfs.CreateDir(x.fs, dir); err != nil {
 		return err
 	}
-	if x.pack, err = pack.Open(x.s.fs, dir, os.O_RDWR); err == nil {
+	if x.pack, err = pack.Open(x.fs, dir, os.O_RDWR); err == nil {
 		x.packed.UsePack(x.pack)
 	}
 	return err
@@ -87,21 +87,21 @@ func (x *queueIndex) close() {
 
 // remove durably removes the content of a directory, which may be a mount point or a link.
 func (x *queueIndex) remove(dir string) error {
-	entries, err := x.s.fs.ReadDir(dir)
+	entries, err := x.fs.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0 {
 		return nil
 	}
 	for _, e := range entries {
 		if err == nil && e.Name() != "lost+found" {
-			err = cmp.Or(x.ctx.Err(), x.s.fs.RemoveAll(filepath.Join(dir, e.Name())))
+			err = cmp.Or(x.ctx.Err(), x.fs.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}
-	return cmp.Or(err, x.s.fs.SyncDir(dir))
+	return cmp.Or(err, x.fs.SyncDir(dir))
 }
 
 func (x *queueIndex) removePack() error {
-	cfg := x.s.config()
-	if err := cmp.Or(x.s.fs.Remove(filepath.Join(cfg.Root, PackedMarker)), x.s.fs.SyncDir(cfg.packedDir())); err != nil {
+	cfg := x.cfg
+	if err := cmp.Or(x.fs.Remove(filepath.Join(cfg.Root, PackedMarker)), x.fs.SyncDir(cfg.packedDir())); err != nil {
 		return err
 	}
 	return x.remove(cfg.packedDir())
@@ -109,7 +109,7 @@ func (x *queueIndex) removePack() error {
 
 // apply converts the index if the settings name the other kind, and makes the store use it.
 func (x *queueIndex) apply() error {
-	cfg := x.s.config()
+	cfg := x.cfg
 	if cfg.QueueIndex != QueuePacked {
 		if !x.wasPacked {
 			return nil
@@ -123,11 +123,11 @@ func (x *queueIndex) apply() error {
 		if err := x.openPack(); err != nil {
 			return err
 		}
-		if err := x.convert(x.files, x.packed, func() error { return vfs.ReplaceFile(x.s.fs, filepath.Join(cfg.Root, PackedMarker), nil) }); err != nil {
+		if err := x.convert(x.files, x.packed, func() error { return vfs.ReplaceFile(x.fs, filepath.Join(cfg.Root, PackedMarker), nil) }); err != nil {
 			return err
 		}
 	}
-	x.s.sets[consumequeue.Simple].UsePack(x.pack)
+	x.sets[consumequeue.Simple].UsePack(x.pack)
 	x.pack = nil
 	return x.remove(cfg.queueDir())
 }
@@ -143,7 +143,7 @@ func (x *queueIndex) convert(from, to *consumequeue.Set, commit func() error) er
 	for i, name := range names {
 		if i == 0 || time.Since(x.lastLog) > 2*time.Second {
 			x.lastLog = time.Now()
-			x.s.logger.Info("converting the queue index", "to", x.s.config().QueueIndex, "done", i, "queues", len(names))
+			x.logger.Info("converting the queue index", "to", x.cfg.QueueIndex, "done", i, "queues", len(names))
 		}
 		grown, err := from.CopyQueue(to, name, limit, trust)
 		if err = cmp.Or(err, x.ctx.Err()); err != nil {
@@ -158,7 +158,7 @@ func (x *queueIndex) convert(from, to *consumequeue.Set, commit func() error) er
 		return err
 	}
 	// After a crash before this write, the totals differ. The next start then compares the queues with the whole log.
-	file := x.s.checkpoints.file
+	file := x.checkpoints.file
 	m := file.mark
 	m.Units += units
 	x.mark.Units = m.Units

@@ -37,7 +37,7 @@ func TestConvertQueueIndex(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := s.CleanExpired(); err != nil || s.queues.get("Busy", 0).Start() == 0 {
+		if err := s.CleanExpired(); err != nil || s.queueTable.get("Busy", 0).Start() == 0 {
 			t.Fatalf("%s: expired units are not removed: %v", from, err)
 		}
 		describe := func(s *Store) string {

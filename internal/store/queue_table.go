@@ -39,6 +39,10 @@ func (q *queue) topic() []byte {
 // queueTable holds the queues of all topics. Light message queues are kept apart, so that work on the other queues does not depend on
 // their number.
 type queueTable struct {
+	log    *commitlog.Log
+	topics Topics
+	sets   queueSets
+
 	mu       vsync.RWMutex
 	light    map[string]*queue           // see isLight
 	byTopic  map[string]map[int32]*queue // all other queues
@@ -51,8 +55,9 @@ type queueTable struct {
 	loaded []*queue
 }
 
-func newQueueTable() queueTable {
-	return queueTable{
+func newQueueTable(log *commitlog.Log, topics Topics, sets queueSets) *queueTable {
+	return &queueTable{
+		log: log, topics: topics, sets: sets,
 		light: make(map[string]*queue), byTopic: make(map[string]map[int32]*queue), batched: make(map[string]bool),
 		deleting: make(map[string]bool), starts: make(map[string]int64),
 	}

@@ -47,10 +47,10 @@ func (t *readStats) count(r *ReadResult, inspection bool, took time.Duration) {
 
 // Read reads messages of a queue and appends their records to dst. Status and next offset are those of RocketMQ's
 // DefaultMessageStore.getMessage.
-func (s *Store) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
+func (t *tieredReader) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	began := time.Now()
-	dst, res := tiered{s}.read(dst, r)
-	s.reads.count(&res, r.Inspection, time.Since(began))
+	dst, res := t.read(dst, r)
+	t.stats.count(&res, r.Inspection, time.Since(began))
 	return dst, res
 }
 
@@ -76,7 +76,7 @@ const unitBatch = 64
 
 // reading is the state of one read.
 type reading struct {
-	s         *Store
+	local     *Local
 	cfg       *LimitsConfig
 	q         *queue
 	layout    consumequeue.Layout
@@ -102,12 +102,12 @@ type reading struct {
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
 
-func (s *Store) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult) []byte {
-	limits := &s.config().Limits
+func (l *Local) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult) []byte {
+	limits := &l.cfg.Load().Limits
 	x := readings.Get().(*reading)
 	*x = reading{
-		extBlock: x.extBlock, s: s, cfg: limits, q: q, layout: q.Layout(), r: r, res: res, dst: dst, maxBytes: maxReadBytes,
-		recent: s.recentStart(),
+		extBlock: x.extBlock, local: l, cfg: limits, q: q, layout: q.Layout(), r: r, res: res, dst: dst, maxBytes: maxReadBytes,
+		recent: recentStart(l.log, limits),
 	}
 	if r.MaxBytes > 0 {
 		x.maxBytes = min(max(r.MaxBytes, minReadBytes), maxReadBytes)
@@ -116,7 +116,7 @@ func (s *Store) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult)
 	x.run()
 	r.Memory.Shrink(x.reserved - res.Bytes)
 	if x.fromFile {
-		s.log.YieldToSyncs(time.Since(began) - x.filtering)
+		l.log.YieldToSyncs(time.Since(began) - x.filtering)
 	}
 	dst = x.dst
 	*x = reading{extBlock: x.extBlock[:0]}
@@ -189,7 +189,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			if x.lostUnit == nil && x.repairUnit(u, n+int64(done)) {
 				return done, false
 			}
-			x.s.damage.unit(x.q, n+int64(done), cmp.Or(x.lostUnit, errNoUnit))
+			x.local.damage.unit(x.q, n+int64(done), cmp.Or(x.lostUnit, errNoUnit))
 			x.lostUnit = nil
 			res.Next = x.offsetAfter(res.Next, units[size:])
 			done++
@@ -264,7 +264,7 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // readRecord appends the record of u to the result if it matches the filter. u has number n and is the first of units. again: see
 // repairUnit.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
-	log := x.s.log
+	log := x.local.log
 	had := len(x.dst)
 	var err error
 	inMemory := log.InTail(u.PhysicalOffset)
@@ -283,7 +283,7 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 		return true
 	}
 	if err != nil {
-		if err = x.s.repairForClient(u.PhysicalOffset, err); err == nil {
+		if err = x.local.repairer.repairForClient(u.PhysicalOffset, err); err == nil {
 			x.ahead = readAhead{} // it is from before
 			if x.dst, err = log.Read(x.dst[:had], u.PhysicalOffset, int(u.Size)); err == nil {
 				err = checkRecord(x.dst[had:], u, true)

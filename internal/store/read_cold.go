@@ -38,7 +38,7 @@ func (x *reading) readCold(u consumequeue.Unit, units []byte) ([]byte, error) {
 	}
 	x.ahead = readAhead{}
 	if u.Size > maxColdBlock { // check the size in the record before so much memory is allocated
-		head, err := x.s.log.Read(x.dst, u.PhysicalOffset, message.BlankSize)
+		head, err := x.local.log.Read(x.dst, u.PhysicalOffset, message.BlankSize)
 		if err != nil {
 			return x.dst, err
 		}
@@ -47,18 +47,18 @@ func (x *reading) readCold(u consumequeue.Unit, units []byte) ([]byte, error) {
 		}
 	}
 	if span := x.coldSpan(u, units); span > size {
-		if b, err := x.s.log.Read(x.dst, u.PhysicalOffset, span); err == nil { // an error may concern another message
+		if b, err := x.local.log.Read(x.dst, u.PhysicalOffset, span); err == nil { // an error may concern another message
 			end := len(x.dst) + size
 			x.ahead = readAhead{u.PhysicalOffset + int64(size), b[end:]}
 			return b[:end], nil
 		}
 	}
-	return x.s.log.Read(x.dst, u.PhysicalOffset, size)
+	return x.local.log.Read(x.dst, u.PhysicalOffset, size)
 }
 
 // coldSpan returns how many bytes to read, from u on, so that they include the next messages of this read.
 func (x *reading) coldSpan(u consumequeue.Unit, units []byte) int {
-	files := x.s.log.Files()
+	files := x.local.log.Files()
 	end := u.PhysicalOffset + int64(u.Size)
 	limit := min(files.Start(u.PhysicalOffset)+files.FileSize(), u.PhysicalOffset+int64(max(maxColdBlock-len(x.dst), minColdBlock)))
 	count, bytes := x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)

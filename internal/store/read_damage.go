@@ -21,7 +21,7 @@ import (
 
 // plausible reports whether u can be the unit of a message. rest are the units after it.
 func (x *reading) plausible(u consumequeue.Unit, rest []byte) bool {
-	if !x.layout.Valid(u) || u.Size < message.BlankSize || int64(u.Size) > x.s.log.Files().FileSize() {
+	if !x.layout.Valid(u) || u.Size < message.BlankSize || int64(u.Size) > x.local.log.Files().FileSize() {
 		return false
 	}
 	if x.layout == consumequeue.Simple || len(rest) < x.layout.UnitSize() {
@@ -37,8 +37,8 @@ func (x *reading) repairUnit(u consumequeue.Unit, n int64) (again bool) {
 	if !x.q.repairable(n) {
 		return false
 	}
-	x.fault = x.s.forClient(func() error {
-		repaired, _, err := x.s.repairUnit(x.q, n, u)
+	x.fault = x.local.repairer.forClient(func() error {
+		repaired, _, err := x.local.unitRepairer.repairUnit(x.q, n, u)
 		again = repaired != u
 		return err
 	})
@@ -72,16 +72,16 @@ func (x *reading) readSingly(n int64, err error) []byte {
 
 // recordFailed handles the error of reading the record of unit n.
 func (x *reading) recordFailed(u consumequeue.Unit, n int64, err error) {
-	log := x.s.log
+	log := x.local.log
 	gone := errors.Is(err, segment.ErrGone)
 	switch {
 	case u.PhysicalOffset < log.Min(): // removed meanwhile
 		gone = true
 	case u.PhysicalOffset > log.Confirmed()-int64(u.Size): // beyond the end of the log
-		x.s.damage.unit(x.q, n, fmt.Errorf("its message would be at physical offset %d, where the log has ended", u.PhysicalOffset))
+		x.local.damage.unit(x.q, n, fmt.Errorf("its message would be at physical offset %d, where the log has ended", u.PhysicalOffset))
 		gone = false
 	case gone, errors.Is(err, errDamaged), vfs.DataLost(err):
-		x.s.damage.record(x.q, u, err)
+		x.local.damage.record(x.q, u, err)
 	default:
 		x.fault = fmt.Errorf("read the message at physical offset %d: %w", u.PhysicalOffset, err)
 		return

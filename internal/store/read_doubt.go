@@ -9,6 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Reasons why readers do not skip a message that the disk cannot read.
@@ -17,22 +20,29 @@ var (
 	errReadableElsewhere = errors.New("no message is skipped, because another broker can become the master; 'goddard verify --rebuild' repairs the queue")
 )
 
+// lossCheck decides whether an I/O error means that messages are lost, so that readers may skip them.
+type lossCheck struct {
+	cfg   *atomic.Pointer[Config]
+	fs    vfs.FS
+	group Group
+}
+
 // doubtLoss returns why an I/O error in a directory does not mean that messages are lost, or nil. See segment.Handles.DoubtLosses.
-func (s *Store) doubtLoss(dir string) error {
-	cfg := s.config()
+func (c *lossCheck) doubtLoss(dir string) error {
+	cfg := c.cfg.Load()
 	ofQueue := strings.HasPrefix(dir, cfg.queueDir()) || strings.HasPrefix(dir, cfg.batchQueueDir())
 	switch {
-	case !s.canRead(cfg.checkpointPath()):
+	case !c.canRead(cfg.checkpointPath()):
 		return errDiskUnreadable
-	case ofQueue && s.deps.Group.HasSuccessor(): // records of the log are repaired instead
+	case ofQueue && c.group.HasSuccessor(): // records of the log are repaired instead
 		return errReadableElsewhere
 	}
 	return nil
 }
 
 // canRead reports whether the start of a file can be read from the disk, or the file is missing.
-func (s *Store) canRead(path string) bool {
-	file, err := s.fs.Open(path, os.O_RDONLY)
+func (c *lossCheck) canRead(path string) bool {
+	file, err := c.fs.Open(path, os.O_RDONLY)
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist)
 	}

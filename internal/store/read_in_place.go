@@ -70,7 +70,7 @@ func (p *InPlace) ReadEnd(b []byte) error {
 // leaveInPlace adds the record of u, which has number n, to ReadRequest.InPlace, and reports whether it has. Records that are small, in memory
 // or suspicious, and those that a filter has to see, must be read. So must all that follow them.
 func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) bool {
-	p, log := x.r.InPlace, x.s.log
+	p, log := x.r.InPlace, x.local.log
 	if p == nil || p.size < x.res.Bytes || u.Size < minInPlace || checkTags || x.filtersRecords() || log.InTail(u.PhysicalOffset) {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math"
 	"runtime"
@@ -15,6 +16,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/pack"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
@@ -33,7 +36,21 @@ import (
 // start it. It ends at the first bad record, unless the log is damaged there and continues after it: see
 // afterBadRecord.
 type recovery struct {
-	s       *Store
+	cfg         *Config
+	deps        Deps
+	logger      *slog.Logger
+	fs          vfs.FS
+	handles     *segment.Handles
+	log         *commitlog.Log
+	sets        queueSets
+	queues      *queueTable
+	units       *unitBuilder
+	index       *indexer // nil if the key index is disabled
+	dispatched  *dispatched
+	checkpoints *checkpointer
+
+	firstDamage int64 // is the lowest physical offset that reportDamage has reported, or -1
+
 	ctx     context.Context
 	mark    Mark
 	crashed bool // the last broker did not stop properly
@@ -55,10 +72,24 @@ type recovery struct {
 	bits     []byte    // scratch
 }
 
-// recover returns the end of the readable part of the log, and the end of the log, where the next record is appended.
-func (s *Store) recover(ctx context.Context, crashed bool) (readable, end int64, err error) {
+// newRecovery returns the recovery of a store whose files are open. crashed is true if the last stop was not clean.
+func (s *Store) newRecovery(ctx context.Context, crashed bool) *recovery {
 	r := &recovery{
-		s: s, ctx: ctx, mark: s.checkpoints.file.mark, crashed: crashed, check: commitlog.CheckLayout,
+		cfg:         s.config(),
+		deps:        s.deps,
+		logger:      s.deps.Logger,
+		fs:          s.deps.FS,
+		handles:     s.handles,
+		log:         s.log,
+		sets:        s.sets,
+		queues:      s.queueTable,
+		units:       s.units,
+		index:       s.index,
+		dispatched:  s.dispatched,
+		checkpoints: s.checkpoints,
+		firstDamage: -1,
+
+		ctx: ctx, mark: s.checkpoints.file.mark, crashed: crashed, check: commitlog.CheckLayout,
 		gaps: make(map[*queue]struct{}), held: make(map[*queue]*heldRecord), skipped: make(map[string]bool), last: -1, lastLog: time.Now(),
 		visible: math.MaxInt64,
 	}
@@ -71,11 +102,13 @@ func (s *Store) recover(ctx context.Context, crashed bool) (readable, end int64,
 	case cfg.Recovery.CheckCRC:
 		r.check = commitlog.CheckBody
 	}
-	return r.run()
+	return r
 }
 
+// run recovers the store. It returns the end of the readable part of the log, and the end of the whole log, where the
+// next record is appended.
 func (r *recovery) run() (readable, logEnd int64, err error) {
-	s, began := r.s, time.Now()
+	began := time.Now()
 	index, err := r.openQueueIndex()
 	if err != nil {
 		return 0, 0, err
@@ -85,7 +118,7 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 		return 0, 0, err
 	}
 	if r.crashed {
-		s.logger.Warn("the previous run of this broker did not stop properly, recovering", "checkpoint", r.mark.Dispatched, "scan_from", r.mark.ScanFrom, "has_checkpoint", r.mark.Number > 0)
+		r.logger.Warn("the previous run of this broker did not stop properly, recovering", "checkpoint", r.mark.Dispatched, "scan_from", r.mark.ScanFrom, "has_checkpoint", r.mark.Number > 0)
 	}
 	if err := index.apply(); err != nil {
 		return 0, 0, err
@@ -116,7 +149,7 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 	if err := r.decideAllHeld(true); err != nil {
 		return 0, 0, err
 	}
-	if s.index != nil {
+	if r.index != nil {
 		if err := r.restoreIndex(end); err != nil {
 			return 0, 0, err
 		}
@@ -126,58 +159,57 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 	}
 	if len(r.skipped) > 0 {
 		names := slices.Sorted(maps.Keys(r.skipped))
-		s.logger.Info("messages of topics that do not exist were skipped; the topics were deleted, or their settings were lost",
+		r.logger.Info("messages of topics that do not exist were skipped; the topics were deleted, or their settings were lost",
 			"topics", len(names), "names", names[:min(len(names), 10)])
 	}
-	s.logger.Info("store opened", "end", logEnd, "queues", len(s.queues.all()), "scanned_from", from, "scanned_records", r.records,
+	r.logger.Info("store opened", "end", logEnd, "queues", len(r.queues.all()), "scanned_from", from, "scanned_records", r.records,
 		"took", time.Since(began).Round(time.Millisecond))
 	return end, logEnd, nil
 }
 
 // checkFiles checks which files exist, and whether the mark can be used.
 func (r *recovery) checkFiles(index *queueIndex) error {
-	s := r.s
-	if holes := s.log.Files().Gaps(); len(holes) > 0 {
-		return fmt.Errorf("commit log file %s is missing: restore it, or move the files before it to another directory to continue without them", s.log.Files().Path(holes[0]))
+	if holes := r.log.Files().Gaps(); len(holes) > 0 {
+		return fmt.Errorf("commit log file %s is missing: restore it, or move the files before it to another directory to continue without them", r.log.Files().Path(holes[0]))
 	}
-	first, logEnd, ok := s.log.Files().Range()
-	if err := s.checkLogBegin(first); err != nil {
+	first, logEnd, ok := r.log.Files().Range()
+	if err := r.checkLogBegin(first); err != nil {
 		return err
 	}
-	if end := s.deps.End; end > 0 && end < logEnd {
-		s.logger.Warn("the end of the commit log is removed", "offset", end)
+	if end := r.deps.End; end > 0 && end < logEnd {
+		r.logger.Warn("the end of the commit log is removed", "offset", end)
 		logEnd = end
 	}
 	r.logEnd = logEnd
-	if s.deps.End == 0 && r.mark.Flushed > logEnd {
-		if err := s.reportDamage(logEnd); err != nil {
+	if r.deps.End == 0 && r.mark.Flushed > logEnd {
+		if err := r.reportDamage(logEnd); err != nil {
 			return err
 		}
-		s.logger.Error("the last files of the commit log are missing; acknowledged messages are lost", "log_end", logEnd, "durable_end", r.mark.Flushed)
+		r.logger.Error("the last files of the commit log are missing; acknowledged messages are lost", "log_end", logEnd, "durable_end", r.mark.Flushed)
 	}
 	if r.mark.Number > 0 && !r.mark.Clean {
 		r.crashed = true
 	}
-	if ok && s.checkpoints.file.lost {
-		s.logger.Error("checkpoint file is missing or damaged; reading the whole commit log", "file", s.config().checkpointPath())
+	if ok && r.checkpoints.file.lost {
+		r.logger.Error("checkpoint file is missing or damaged; reading the whole commit log", "file", r.cfg.checkpointPath())
 		r.crashed = true
 	}
 	if ok && r.mark.Number > 0 && r.mark.Dispatched > logEnd {
-		s.logger.Error("commit log ends before the last checkpoint, so files were removed; checking all consume queues", "checkpoint", r.mark.Dispatched, "log_end", logEnd)
+		r.logger.Error("commit log ends before the last checkpoint, so files were removed; checking all consume queues", "checkpoint", r.mark.Dispatched, "log_end", logEnd)
 		r.mark, r.crashed = Mark{}, true
 	}
 	if !ok && r.mark.Number > 0 && r.mark.Dispatched == 0 {
 		return nil
 	}
 	if !ok {
-		for _, set := range append(s.sets[:], index.packed) {
+		for _, set := range append(r.sets[:], index.packed) {
 			names, err := set.List()
 			if err != nil {
 				return err
 			}
 			if len(names) > 0 {
 				return fmt.Errorf("commit log %v is empty, but there are %d consume queues in %s: is a disk missing? To start with an empty store, remove packedqueue, consumequeue, batchconsumequeue and index",
-					s.config().logDirs(), len(names), set.Dir())
+					r.cfg.logDirs(), len(names), set.Dir())
 			}
 		}
 		r.mark = Mark{}
@@ -189,7 +221,7 @@ func (r *recovery) checkFiles(index *queueIndex) error {
 // loadQueues finds the ends of all queues.
 func (r *recovery) loadQueues() error {
 	var lists [2][]consumequeue.Name
-	for layout, set := range r.s.sets {
+	for layout, set := range r.sets {
 		var err error
 		if lists[layout], err = set.List(); err != nil {
 			return err
@@ -198,9 +230,9 @@ func (r *recovery) loadQueues() error {
 	if err := r.removeOtherTypes(&lists); err != nil {
 		return err
 	}
-	r.s.queues.beginLoad(lists[consumequeue.Simple])
+	r.queues.beginLoad(lists[consumequeue.Simple])
 	for _, layout := range []consumequeue.Layout{consumequeue.Batch, consumequeue.Simple} {
-		set, names, workers := r.s.sets[layout], lists[layout], 2*runtime.GOMAXPROCS(0)
+		set, names, workers := r.sets[layout], lists[layout], 2*runtime.GOMAXPROCS(0)
 		if set.Packed() { // read from beginning to end; more goroutines would only wait for its lock
 			workers = 1
 		}
@@ -212,8 +244,8 @@ func (r *recovery) loadQueues() error {
 	if r.mark.Number == 0 {
 		return nil
 	}
-	if queues, units := r.s.sets.count(); queues != r.mark.Queues || units != r.mark.Units {
-		r.s.logger.Warn("consume queues are missing or incomplete; rebuilding them from the whole commit log",
+	if queues, units := r.sets.count(); queues != r.mark.Queues || units != r.mark.Units {
+		r.logger.Warn("consume queues are missing or incomplete; rebuilding them from the whole commit log",
 			"queues", queues, "expected_queues", r.mark.Queues, "units", units, "expected_units", r.mark.Units)
 		r.rebuild = true
 	}
@@ -239,7 +271,7 @@ func (r *recovery) queueTrust() (int64, consumequeue.Trust) {
 func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 	other := func(layout int) func(consumequeue.Name) bool {
 		return func(of consumequeue.Name) bool {
-			batch, ok := r.s.deps.Topics.BatchTopic(of.Topic)
+			batch, ok := r.deps.Topics.BatchTopic(of.Topic)
 			return ok && batch != (consumequeue.Layout(layout) == consumequeue.Batch)
 		}
 	}
@@ -247,7 +279,7 @@ func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 		return nil
 	}
 	r.findState()
-	for layout, set := range r.s.sets {
+	for layout, set := range r.sets {
 		topics := map[string]bool{}
 		lists[layout] = slices.DeleteFunc(lists[layout], func(of consumequeue.Name) bool {
 			remove := other(layout)(of)
@@ -257,7 +289,7 @@ func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 			return remove
 		})
 		for topic := range topics {
-			r.s.logger.Warn("the consume queues of a topic have another type than its attribute queue.type requires; building them again from the commit log",
+			r.logger.Warn("the consume queues of a topic have another type than its attribute queue.type requires; building them again from the commit log",
 				"topic", topic, "dir", set.Dir())
 			if err := set.RemoveTopic(topic); err != nil {
 				return err
@@ -270,18 +302,18 @@ func (r *recovery) removeOtherTypes(lists *[2][]consumequeue.Name) error {
 
 // findState passes the state records to State.Found that the tables on disk lack.
 func (r *recovery) findState() {
-	from, end := max(r.s.deps.State.Saved(), r.s.log.Min()), min(r.logEnd, r.visible)
+	from, end := max(r.deps.State.Saved(), r.log.Min()), min(r.logEnd, r.visible)
 	if from >= end {
 		return
 	}
-	sc := r.s.log.Scan(from, end, r.check)
+	sc := r.log.Scan(from, end, r.check)
 	defer sc.Close()
 	var rec message.Record
 	for {
 		if _, err := sc.Next(&rec); err != nil {
 			return // the end, or damage, which scan reports
 		}
-		r.s.foundState(&rec)
+		foundState(r.deps.State, &rec)
 	}
 }
 
@@ -295,13 +327,13 @@ func (r *recovery) loadQueue(set *consumequeue.Set, of consumequeue.Name, ahead 
 	if err := cq.Load(r.queueTrust()); err != nil {
 		return err
 	}
-	r.s.queues.mu.Lock()
-	defer r.s.queues.mu.Unlock()
-	if r.s.queues.getLocked(of.Topic, of.ID) != nil {
+	r.queues.mu.Lock()
+	defer r.queues.mu.Unlock()
+	if r.queues.getLocked(of.Topic, of.ID) != nil {
 		return fmt.Errorf("topic %s has simple queues and batch queues: remove its directory in %s or in %s", of.Topic,
-			r.s.sets[consumequeue.Simple].Dir(), r.s.sets[consumequeue.Batch].Dir())
+			r.sets[consumequeue.Simple].Dir(), r.sets[consumequeue.Batch].Dir())
 	}
-	r.s.queues.addLocked(cq)
+	r.queues.addLocked(cq)
 	return nil
 }
 
@@ -325,7 +357,7 @@ func (r *recovery) parallel(n, workers int, do func(i int) error) error {
 
 // scanFrom returns where the scan starts.
 func (r *recovery) scanFrom() (int64, error) {
-	first, _, ok := r.s.log.Files().Range()
+	first, _, ok := r.log.Files().Range()
 	switch {
 	case !ok:
 		return 0, nil
@@ -341,7 +373,7 @@ func (r *recovery) scanFrom() (int64, error) {
 
 // hasSimpleQueues reports whether there are simple queues. Every broker has some, so otherwise the queues were lost.
 func (r *recovery) hasSimpleQueues() bool {
-	for _, q := range r.s.queues.all() {
+	for _, q := range r.queues.all() {
 		if q.Layout() == consumequeue.Simple {
 			return true
 		}
@@ -352,18 +384,17 @@ func (r *recovery) hasSimpleQueues() bool {
 // javaScanFrom returns where a Java broker would start to scan: at the last log file whose first record was certainly
 // in the queues when the broker stopped.
 func (r *recovery) javaScanFrom() int64 {
-	s := r.s
-	j := s.checkpoints.file.java
+	j := r.checkpoints.file.java
 	if j.QueuePhysical > 0 && !r.isRecord(j.QueuePhysical) {
 		j.QueuePhysical = 0
 	}
 	reached := int64(0)
-	for _, q := range s.queues.all() {
+	for _, q := range r.queues.all() {
 		reached = max(reached, q.PhysicalEnd())
 	}
-	starts := s.log.Files().Starts()
+	starts := r.log.Files().Starts()
 	for _, start := range slices.Backward(starts) {
-		sc := s.log.Scan(start, r.logEnd, r.check)
+		sc := r.log.Scan(start, r.logEnd, r.check)
 		var rec message.Record
 		_, err := sc.Next(&rec)
 		sc.Close()
@@ -384,7 +415,7 @@ func (r *recovery) javaScanFrom() int64 {
 
 // isRecord reports whether a record starts at a physical offset.
 func (r *recovery) isRecord(at int64) bool {
-	sc := r.s.log.Scan(at, r.logEnd, r.check)
+	sc := r.log.Scan(at, r.logEnd, r.check)
 	defer sc.Close()
 	var rec message.Record
 	_, err := sc.Next(&rec)
@@ -394,21 +425,20 @@ func (r *recovery) isRecord(at int64) bool {
 // truncate truncates log and queues to end, and syncs the log: what the scan read from from on may only be in the page
 // cache.
 func (r *recovery) truncate(from, end int64) error {
-	s := r.s
 	if r.crashed || r.mark.Number == 0 || end != r.mark.Dispatched {
-		if err := s.log.Truncate(end); err != nil {
+		if err := r.log.Truncate(end); err != nil {
 			return err
 		}
 		if r.mark.Number > 0 { // a sync may have failed before the crash
-			if err := s.log.Rewrite(max(r.mark.Flushed, s.log.Min()), end); err != nil {
+			if err := r.log.Rewrite(max(r.mark.Flushed, r.log.Min()), end); err != nil {
 				return err
 			}
 		}
-		if err := s.log.SyncFiles(min(r.mark.Flushed, from), end); err != nil {
+		if err := r.log.SyncFiles(min(r.mark.Flushed, from), end); err != nil {
 			return err
 		}
 	}
-	for _, q := range s.queues.all() {
+	for _, q := range r.queues.all() {
 		if at := q.PhysicalEnd(); at > end || at == 0 && q.End() > 0 {
 			if err := q.Save(); err != nil {
 				return err
@@ -423,7 +453,7 @@ func (r *recovery) truncate(from, end int64) error {
 
 // restoreIndex restores a consistent state of the index. Missing records are added in the background.
 func (r *recovery) restoreIndex(end int64) error {
-	i, logMin := r.s.index, r.s.log.Min()
+	i, logMin := r.index, r.log.Min()
 	rebuild := func() error {
 		i.begin(logMin, keyindex.Position{})
 		return i.x.Clear()
@@ -439,7 +469,7 @@ func (r *recovery) restoreIndex(end int64) error {
 			return err
 		}
 		if !fits || r.indexGap() {
-			r.s.logger.Warn("key index is damaged or incomplete; rebuilding it from the commit log", "dir", r.s.config().indexDir())
+			r.logger.Warn("key index is damaged or incomplete; rebuilding it from the commit log", "dir", r.cfg.indexDir())
 			return rebuild()
 		}
 		i.begin(min(pos, end), r.mark.Index)
@@ -448,7 +478,7 @@ func (r *recovery) restoreIndex(end int64) error {
 		}
 		return nil
 	case r.mark.Number > 0:
-		r.s.logger.Warn("key index is missing or damaged; rebuilding it from the commit log", "dir", r.s.config().indexDir())
+		r.logger.Warn("key index is missing or damaged; rebuilding it from the commit log", "dir", r.cfg.indexDir())
 		return rebuild()
 	case i.x.Empty(), i.x.FilesDamaged(), r.indexGap():
 		return rebuild()
@@ -456,7 +486,7 @@ func (r *recovery) restoreIndex(end int64) error {
 		i.begin(end, keyindex.Position{})
 		return i.x.Continue()
 	}
-	err := i.x.RestoreBefore(r.s.checkpoints.file.java.IndexTime)
+	err := i.x.RestoreBefore(r.checkpoints.file.java.IndexTime)
 	_, last := i.x.Last()
 	i.begin(max(logMin, min(last, end)), keyindex.Position{})
 	return err
@@ -468,7 +498,7 @@ const indexGapBytes = 4 << 20
 // indexGap reports whether index files are missing: whether the log has a message with a key between the last message
 // of one file, or the start of the log, and the first message of the next file.
 func (r *recovery) indexGap() bool {
-	log, x := r.s.log, r.s.index.x
+	log, x := r.log, r.index.x
 	from, indexed := log.Min(), int64(-1) // the record at indexed is in the index
 	for _, span := range x.FileRanges() {
 		first, last := span[0], span[1]
@@ -493,12 +523,11 @@ func (r *recovery) indexGap() bool {
 
 // finish prepares log, queues and checkpoints for new messages.
 func (r *recovery) finish(from, end int64) error {
-	s := r.s
-	queues := s.queues.all()
+	queues := r.queues.all()
 	for _, q := range queues {
-		s.log.SetNextOffset(&q.counter, q.End())
+		r.log.SetNextOffset(&q.counter, q.End())
 	}
-	d := &s.dispatched
+	d := r.dispatched
 	d.end = end
 	if r.last >= 0 {
 		d.lastRecord, d.lastTime = r.last, r.lastTime
@@ -507,11 +536,11 @@ func (r *recovery) finish(from, end int64) error {
 		from = r.mark.ScanFrom
 	}
 	d.scanStarts = append(d.scanStarts, from)
-	s.checkpoints.begin(r.mark.Dispatched, r.last, queues)
-	if !r.rebuild && r.mark.Number > 0 && end >= max(r.mark.Dispatched, r.mark.IndexPos, r.mark.SumEnd) && s.deps.End == 0 {
+	r.checkpoints.begin(r.mark.Dispatched, r.last, queues)
+	if !r.rebuild && r.mark.Number > 0 && end >= max(r.mark.Dispatched, r.mark.IndexPos, r.mark.SumEnd) && r.deps.End == 0 {
 		return nil
 	}
 	// The queues were rebuilt, or the checkpoint lies beyond the end of the log. After another crash now, recovery would do the same
 	// work again, or use a wrong checkpoint, or take the removed end of the log for damage.
-	return s.checkpoints.replace(end)
+	return r.checkpoints.replace(end)
 }

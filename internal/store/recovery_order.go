@@ -35,7 +35,7 @@ func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
 	case result == consumequeue.Gap && !fill:
 		r.gaps[q] = struct{}{}
 	case result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(record.physicalOffset, record.queueOffset)):
-		r.s.fillGap(q, record.queueOffset)
+		q.fillGap(r.logger, record.queueOffset)
 		_, pending = q.put(record)
 	default:
 		held := &heldRecord{*record, result}
@@ -48,10 +48,10 @@ func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
 // added is called after units were added to a queue.
 func (r *recovery) added(q *queue, pending int) error {
 	if pending > 0 {
-		r.s.dispatched.addUnsaved(q, pending)
+		r.dispatched.addUnsaved(q, pending)
 	}
-	if r.s.sets.unsavedBytes() >= refuseUnsavedBytes/2 {
-		return r.s.checkpoints.saveAll()
+	if r.sets.unsavedBytes() >= refuseUnsavedBytes/2 {
+		return r.checkpoints.saveAll()
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
 		r.skip(q, &held.queueRecord)
 		return nil
 	case held.result == consumequeue.Gap:
-		r.s.fillGap(q, held.queueOffset)
+		q.fillGap(r.logger, held.queueOffset)
 	case held.result == consumequeue.BeforeStart:
 		// The first files of the queue are lost, or older files of the log were restored.
 		r.gaps[q] = struct{}{}
@@ -121,7 +121,7 @@ func (r *recovery) decideAllHeld(fill bool) error {
 
 // skip leaves out a record that cannot be of its queue.
 func (r *recovery) skip(q *queue, record *queueRecord) {
-	r.s.logger.Error("commit log is damaged: the queue offset or queue of a message is wrong; it is lost unless another broker has it",
-		"file", r.s.log.Files().Path(record.physicalOffset), "offset", record.physicalOffset,
+	r.logger.Error("commit log is damaged: the queue offset or queue of a message is wrong; it is lost unless another broker has it",
+		"file", r.log.Files().Path(record.physicalOffset), "offset", record.physicalOffset,
 		"topic", q.name().Topic, "queue", q.name().QueueID, "queue_offset", record.queueOffset, "expected_queue_offset", q.End())
 }

@@ -238,7 +238,7 @@ func TestUndamagedFieldsAreNotReported(t *testing.T) {
 			case 0:
 				err = s.checkpoints.checkpoint(false)
 			case 1:
-				err = s.DeleteTopic("T")
+				err = s.Deleter().DeleteTopic("T")
 			case 2, 3, 4:
 				recordFlushed(t, s)
 			default:

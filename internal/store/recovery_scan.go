@@ -17,13 +17,13 @@ import (
 
 // scan reads the log from an offset on, adds missing units to the queues, and returns the end of the log.
 func (r *recovery) scan(from int64) (end int64, err error) {
-	sc := r.s.log.Scan(from, r.logEnd, r.check)
+	sc := r.log.Scan(from, r.logEnd, r.check)
 	defer sc.Close()
 	var rec message.Record
 	for {
 		record, err := sc.Next(&rec)
 		if err == nil && r.incomplete(&rec, sc.Pos()) {
-			err = &commitlog.BadRecord{Path: r.s.log.Files().Path(rec.PhysicalOffset), Offset: rec.PhysicalOffset, Reason: "its end is missing"}
+			err = &commitlog.BadRecord{Path: r.log.Files().Path(rec.PhysicalOffset), Offset: rec.PhysicalOffset, Reason: "its end is missing"}
 		}
 		bad := (*commitlog.BadRecord)(nil)
 		switch {
@@ -55,7 +55,7 @@ func (r *recovery) incomplete(rec *message.Record, end int64) bool {
 	if rec.PhysicalOffset < r.mark.Flushed || !rec.EndMissing() {
 		return false
 	}
-	sc := r.s.log.Scan(end, r.logEnd, r.check)
+	sc := r.log.Scan(end, r.logEnd, r.check)
 	defer sc.Close()
 	var next message.Record
 	_, err := sc.Next(&next)
@@ -67,26 +67,25 @@ func (r *recovery) incomplete(rec *message.Record, end int64) bool {
 // there is one. If a Java broker wrote the log, it is not known what was durable. Then it is damage if a later file has
 // records.
 func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool, err error) {
-	s := r.s
 	durable := bad.Offset < r.mark.Flushed
 	if !durable && (r.mark.Number > 0 || !r.fileFollows(bad.Offset)) {
 		if !bad.Empty {
-			s.logger.Warn("commit log ends with an incomplete record, which is removed", "file", bad.Path, "offset", bad.Offset, "err", bad.Reason)
+			r.logger.Warn("commit log ends with an incomplete record, which is removed", "file", bad.Path, "offset", bad.Offset, "err", bad.Reason)
 		}
 		return 0, false, nil
 	}
-	next, ok, err = s.log.Resync(bad.Offset+1, r.logEnd, r.check)
+	next, ok, err = r.log.Resync(bad.Offset+1, r.logEnd, r.check)
 	if err == nil && durable && !(ok && r.hasChanges(next)) {
-		err = s.reportDamage(bad.Offset)
+		err = r.reportDamage(bad.Offset)
 	}
 	switch {
 	case err != nil:
 		return 0, false, err
 	case ok:
 		r.lastBad = next
-		s.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "bytes", next-bad.Offset, "err", bad.Reason)
+		r.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "bytes", next-bad.Offset, "err", bad.Reason)
 	case durable:
-		s.logger.Error("commit log is damaged at its end; acknowledged messages are lost", "file", bad.Path, "offset", bad.Offset, "durable_end", r.mark.Flushed, "err", bad.Reason)
+		r.logger.Error("commit log is damaged at its end; acknowledged messages are lost", "file", bad.Path, "offset", bad.Offset, "durable_end", r.mark.Flushed, "err", bad.Reason)
 	}
 	return next, ok, nil
 }
@@ -94,26 +93,26 @@ func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool
 // hasChanges reports whether queues and tables contain everything that is in the log below a physical offset. Then damage there concerns only
 // readers, and is repaired when they find it.
 func (r *recovery) hasChanges(offset int64) bool {
-	return !r.rebuild && offset <= r.mark.Dispatched && offset <= r.s.deps.State.Saved()
+	return !r.rebuild && offset <= r.mark.Dispatched && offset <= r.deps.State.Saved()
 }
 
 // reportDamage sets the result of Damage. It must be called before the log is changed: another start may not find the damage any more.
-func (s *Store) reportDamage(offset int64) error {
-	if s.damaged >= 0 && offset >= s.damaged || s.deps.Group.KnownDamage(offset) {
+func (r *recovery) reportDamage(offset int64) error {
+	if r.firstDamage >= 0 && offset >= r.firstDamage || r.deps.Group.KnownDamage(offset) {
 		return nil
 	}
-	s.damaged = offset
-	return s.deps.Group.Damaged(offset)
+	r.firstDamage = offset
+	return r.deps.Group.Damaged(offset)
 }
 
 // fileFollows reports whether a log file after the one that contains off starts with a good record.
 func (r *recovery) fileFollows(off int64) bool {
-	files := r.s.log.Files()
+	files := r.log.Files()
 	for _, start := range files.Starts() {
 		if start <= off {
 			continue
 		}
-		sc := r.s.log.Scan(start, r.logEnd, r.check)
+		sc := r.log.Scan(start, r.logEnd, r.check)
 		var rec message.Record
 		_, err := sc.Next(&rec)
 		sc.Close()
@@ -138,7 +137,7 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 		return nil // only checked for damage: its queue has it, or was deleted since
 	}
 	if !queued(rec.SysFlag) {
-		r.s.foundState(rec)
+		foundState(r.deps.State, rec)
 		return nil
 	}
 	q, err := r.queueNamed(text(rec.Topic), rec.QueueID, rec.PhysicalOffset)
@@ -153,21 +152,12 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 	if q == nil {
 		return nil
 	}
-	record := r.s.queueRecordOf(rec)
+	record := r.units.queueRecordOf(rec)
 	if record.messages > 1 && q.Layout() != consumequeue.Batch {
 		return nil // the topic was deleted and created again
 	}
-	r.bits = r.s.addExt(q, &record, rec.Properties, r.bits)
+	r.bits = r.units.addExt(q, &record, rec.Properties, r.bits)
 	return r.put(q, &record, fill)
-}
-
-// queueRecordOf returns what a queue stores of a record.
-func (s *Store) queueRecordOf(rec *message.Record) queueRecord {
-	first, next := OffsetsOf(rec)
-	return queueRecord{
-		physicalOffset: rec.PhysicalOffset, queueOffset: first, size: rec.Size, messages: int32(next - first),
-		tagsCode: s.tagsCodeOf(rec), storeTime: rec.StoreTimestamp,
-	}
 }
 
 // numberOf returns the value of a property that is a non-negative number.
@@ -181,17 +171,17 @@ func numberOf(properties []byte, name string) (int64, bool) {
 // if the record's topic was deleted, also if there is a new topic with the name, or if the topic name is not valid. It
 // does not keep topic.
 func (r *recovery) queueNamed(topic string, id int32, physicalOffset int64) (*queue, error) {
-	if q := r.s.queues.get(topic, id); q != nil {
+	if q := r.queues.get(topic, id); q != nil {
 		return q, nil
 	}
 	valid := ValidTopic(topic)
-	if valid && r.s.deps.Topics.TopicExists(topic, physicalOffset) {
-		return r.s.createQueue(topic, id, physicalOffset)
+	if valid && r.deps.Topics.TopicExists(topic, physicalOffset) {
+		return r.queues.createQueue(topic, id, physicalOffset)
 	}
 	if !r.skipped[topic] {
 		r.skipped[strings.Clone(topic)] = true
 		if !valid {
-			r.s.logger.Warn("messages of a topic with an invalid name are skipped", "topic", strings.Clone(topic))
+			r.logger.Warn("messages of a topic with an invalid name are skipped", "topic", strings.Clone(topic))
 		}
 	}
 	return nil, nil
@@ -202,17 +192,17 @@ func (r *recovery) fillGaps(from, end int64) error {
 	if !r.rebuild && len(r.gaps) == 0 {
 		return nil
 	}
-	start := r.s.log.Min()
+	start := r.log.Min()
 	if !r.rebuild {
 		low := from
 		for q := range r.gaps {
-			r.s.logger.Error("consume queue is incomplete; adding the missing messages from the commit log", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", q.End())
+			r.logger.Error("consume queue is incomplete; adding the missing messages from the commit log", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", q.End())
 			low = min(low, q.PhysicalEnd())
 		}
 		start = max(start, low)
 	}
 	r.lastBad = 0
-	sc := r.s.log.Scan(start, end, r.check)
+	sc := r.log.Scan(start, end, r.check)
 	defer sc.Close()
 	var rec message.Record
 	for {
@@ -222,12 +212,12 @@ func (r *recovery) fillGaps(from, end int64) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.As(err, &bad):
-			next, ok, err := r.s.log.Resync(bad.Offset+1, end, r.check)
+			next, ok, err := r.log.Resync(bad.Offset+1, end, r.check)
 			if err != nil {
 				return err
 			}
-			r.s.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "err", bad.Reason)
-			if err := r.s.reportDamage(bad.Offset); err != nil {
+			r.logger.Error("commit log is damaged; messages are lost unless another broker has them, later ones are kept", "file", bad.Path, "offset", bad.Offset, "err", bad.Reason)
+			if err := r.reportDamage(bad.Offset); err != nil {
 				return err
 			}
 			if !ok {
@@ -253,12 +243,12 @@ func (r *recovery) progress(pos, end int64) error {
 	if r.records%1024 != 0 {
 		return nil
 	}
-	if r.s.deps.Recovering != nil {
-		r.s.deps.Recovering(pos, end)
+	if r.deps.Recovering != nil {
+		r.deps.Recovering(pos, end)
 	}
 	if time.Since(r.lastLog) > 2*time.Second {
 		r.lastLog = time.Now()
-		r.s.logger.Info("recovering", "offset", pos, "end", end, "records", r.records)
+		r.logger.Info("recovering", "offset", pos, "end", end, "records", r.records)
 	}
 	return r.ctx.Err()
 }

@@ -19,15 +19,12 @@ type refusal struct {
 	unsavedQueues error // consume queues cannot be saved, and take too much memory
 }
 
-// RoomFor returns an error if the disk lacks the space for a number of further bytes in the log, see retention.Cleaner.RoomFor.
-func (s *Store) RoomFor(bytes int64) error { return s.cleaner.RoomFor(bytes) }
-
 // Writable returns nil if messages are accepted, and otherwise the reason why they are refused.
-func (s *Store) Writable() error {
-	if err := s.log.Writable(); err != nil {
+func (a *appender) Writable() error {
+	if err := a.log.Writable(); err != nil {
 		return err
 	}
-	if reason := s.refusal.current.Load(); reason != nil {
+	if reason := a.refusal.current.Load(); reason != nil {
 		return *reason
 	}
 	return nil
@@ -35,9 +32,9 @@ func (s *Store) Writable() error {
 
 // AcceptCopies makes the store accept state records and messages with Copy although it refuses others, until end is called. The caller is
 // moving messages out of a log file, which frees more space than it takes.
-func (s *Store) AcceptCopies() (end func()) {
-	s.refusal.copies.Store(true)
-	return func() { s.refusal.copies.Store(false) }
+func (a *appender) AcceptCopies() (end func()) {
+	a.refusal.copies.Store(true)
+	return func() { a.refusal.copies.Store(false) }
 }
 
 // exempts reports whether a message is accepted in spite of a refusal.

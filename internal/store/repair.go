@@ -9,20 +9,43 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
+// Repairer finds damaged records in the log, and replaces them with copies from other brokers.
+type Repairer struct {
+	logger *slog.Logger
+	log    *commitlog.Log
+	group  Group
+	index  *indexer // nil if the key index is disabled
+
+	clientRepair chan struct{} // holds one element while a client request waits for a repair
+
+	restoring vsync.Mutex // is held by Restore and Replace, and while closed is set
+	closed    atomic.Bool
+}
+
+// close waits for a write of Restore or Replace that is in progress, and makes later calls fail.
+func (rp *Repairer) close() {
+	rp.restoring.Lock()
+	defer rp.restoring.Unlock()
+	rp.closed.Store(true)
+}
+
 // repair is called with the error of reading the record at a physical offset. It returns nil if the record was damaged and is repaired now,
 // err if that is not possible, and otherwise a temporary error.
-func (s *Store) repair(at int64, err error) error {
-	if !s.isRepairable(at, err) {
+func (rp *Repairer) repair(at int64, err error) error {
+	if !rp.isRepairable(at, err) {
 		return err
 	}
-	switch failed := s.deps.Group.Repair(at); {
+	switch failed := rp.group.Repair(at); {
 	case failed == nil:
 		return nil
 	case errors.Is(failed, ErrNoMessage):
@@ -32,9 +55,9 @@ func (s *Store) repair(at int64, err error) error {
 	}
 }
 
-func (s *Store) isRepairable(at int64, err error) bool {
+func (rp *Repairer) isRepairable(at int64, err error) bool {
 	bad := (*commitlog.BadRecord)(nil)
-	return at >= s.log.Min() && at < s.Readable() && (errors.Is(err, errDamaged) || errors.Is(err, commitlog.ErrNoRecord) || errors.As(err, &bad) || vfs.DataLost(err))
+	return at >= rp.log.Min() && at < rp.log.Confirmed() && (errors.Is(err, errDamaged) || errors.Is(err, commitlog.ErrNoRecord) || errors.As(err, &bad) || vfs.DataLost(err))
 }
 
 // maxRepairWait is how long a request of a client waits for repairs that other requests have started.
@@ -44,18 +67,18 @@ var errRepairing = errors.New("the store is damaged, and other damaged messages 
 
 // repairForClient is like repair, but only one request of a client waits for a repair. The others soon get a temporary error. A repair takes
 // seconds if another broker does not respond, and several damaged messages would occupy all workers that serve consumers.
-func (s *Store) repairForClient(at int64, err error) error {
-	if !s.isRepairable(at, err) {
+func (rp *Repairer) repairForClient(at int64, err error) error {
+	if !rp.isRepairable(at, err) {
 		return err
 	}
-	return s.forClient(func() error { return s.repair(at, err) })
+	return rp.forClient(func() error { return rp.repair(at, err) })
 }
 
 // forClient calls repair unless the request of another client is in a repair for longer than maxRepairWait.
-func (s *Store) forClient(repair func() error) error {
+func (rp *Repairer) forClient(repair func() error) error {
 	select {
-	case s.clientRepair <- struct{}{}:
-		defer func() { <-s.clientRepair }()
+	case rp.clientRepair <- struct{}{}:
+		defer func() { <-rp.clientRepair }()
 		return repair()
 	case <-time.After(maxRepairWait):
 		return errRepairing
@@ -64,25 +87,25 @@ func (s *Store) forClient(repair func() error) error {
 
 // DamageEnd returns the end of the damaged part of the log that begins at a physical offset, or the offset if there is a valid record.
 // A long part is not searched to its end.
-func (s *Store) DamageEnd(offset int64) (end int64, err error) {
-	if offset < s.log.Min() || offset >= s.Readable() {
+func (rp *Repairer) DamageEnd(offset int64) (end int64, err error) {
+	if offset < rp.log.Min() || offset >= rp.log.Confirmed() {
 		return offset, nil
 	}
-	end, err = s.log.DamageEnd(offset, s.Readable(), maxDamagedPart)
+	end, err = rp.log.DamageEnd(offset, rp.log.Confirmed(), maxDamagedPart)
 	if vfs.DataLost(err) { // the disk cannot read it
-		files := s.log.Files()
-		return min(offset+maxDamagedPart, files.Start(offset)+files.FileSize(), s.Readable()), nil
+		files := rp.log.Files()
+		return min(offset+maxDamagedPart, files.Start(offset)+files.FileSize(), rp.log.Confirmed()), nil
 	}
 	return end, err
 }
 
 // IsDamaged reports whether a physical offset is in a damaged part of the log. To DamageEnd, an offset within a valid record looks damaged, too.
 // So IsDamaged is for offsets that may be wrong. It may read the file from its start on.
-func (s *Store) IsDamaged(offset int64) (bool, error) {
-	if end, err := s.DamageEnd(offset); err != nil || end == offset {
+func (rp *Repairer) IsDamaged(offset int64) (bool, error) {
+	if end, err := rp.DamageEnd(offset); err != nil || end == offset {
 		return false, err
 	}
-	_, damaged, err := s.RecordAt(offset)
+	_, damaged, err := rp.RecordAt(offset)
 	if vfs.DataLost(err) { // the disk cannot read what is before the offset
 		return true, nil
 	}
@@ -91,13 +114,13 @@ func (s *Store) IsDamaged(offset int64) (bool, error) {
 
 // Restore replaces damaged records. data is what another broker has from a physical offset on, where the logs of both are the same except for
 // damage. It must end before Readable. has reports whether the record at the offset is in it. What is undamaged in the log is not written.
-func (s *Store) Restore(offset int64, data []byte) (has bool, err error) {
-	s.restoring.Lock()
-	defer s.restoring.Unlock()
-	if s.closed.Load() {
+func (rp *Repairer) Restore(offset int64, data []byte) (has bool, err error) {
+	rp.restoring.Lock()
+	defer rp.restoring.Unlock()
+	if rp.closed.Load() {
 		return false, errors.New("the store is closed")
 	}
-	files, end, written := s.log.Files(), offset+int64(len(data)), 0
+	files, end, written := rp.log.Files(), offset+int64(len(data)), 0
 	var replaced []int64
 	for at := offset; at < end; {
 		rest := data[at-offset:]
@@ -130,13 +153,13 @@ func (s *Store) Restore(offset int64, data []byte) (has bool, err error) {
 	if written == 0 {
 		return has, nil
 	}
-	s.logger.Warn("damaged messages in the commit log were replaced by copies from another broker", "file", files.Path(offset), "offset", offset, "bytes", written)
+	rp.logger.Warn("damaged messages in the commit log were replaced by copies from another broker", "file", files.Path(offset), "offset", offset, "bytes", written)
 	if err := files.Datasync(offset); err != nil {
 		return has, fmt.Errorf("repair %s: %w", files.Path(offset), err)
 	}
-	if s.index != nil {
-		if err := s.index.restored(replaced); err != nil {
-			s.index.failed(err)
+	if rp.index != nil {
+		if err := rp.index.restored(replaced); err != nil {
+			rp.index.failed(err)
 		}
 	}
 	return has, nil
@@ -144,8 +167,8 @@ func (s *Store) Restore(offset int64, data []byte) (has bool, err error) {
 
 // Record returns the bytes of the record at a physical offset. The error is ErrNoMessage if there is no valid one. Unlike View, it also
 // returns records that are not readable yet.
-func (s *Store) Record(offset int64) ([]byte, error) {
-	sc := s.log.Scan(offset, s.LogEnd(), commitlog.CheckBody)
+func (rp *Repairer) Record(offset int64) ([]byte, error) {
+	sc := rp.log.Scan(offset, rp.log.Max(), commitlog.CheckBody)
 	defer sc.Close()
 	var r message.Record
 	record, err := sc.Next(&r)
@@ -157,38 +180,28 @@ func (s *Store) Record(offset int64) ([]byte, error) {
 
 // Replace writes the copy of a record from other brokers over the record at a physical offset, in which a field without a checksum is damaged.
 // If inMemory is true, readers get the damaged record until the store is opened again.
-func (s *Store) Replace(offset int64, record []byte) (inMemory bool, err error) {
-	s.restoring.Lock()
-	defer s.restoring.Unlock()
-	if s.closed.Load() {
+func (rp *Repairer) Replace(offset int64, record []byte) (inMemory bool, err error) {
+	rp.restoring.Lock()
+	defer rp.restoring.Unlock()
+	if rp.closed.Load() {
 		return false, errors.New("the store is closed")
 	}
-	own, err := s.Record(offset)
+	own, err := rp.Record(offset)
 	if err != nil {
 		return false, err
 	}
 	if !SameMessage(own, record) {
 		return false, fmt.Errorf("the record at offset %d is of another message than its replacement", offset)
 	}
-	files := s.log.Files()
+	files := rp.log.Files()
 	if err = files.WriteAt(record, offset); err == nil {
 		err = files.Datasync(offset)
 	}
 	if err != nil {
 		return false, fmt.Errorf("repair %s: %w", files.Path(offset), err)
 	}
-	s.logger.Warn("a damaged field of a message in the commit log was replaced by a copy from another broker", "file", files.Path(offset), "offset", offset)
-	return s.log.InTail(offset), nil
-}
-
-// IsQueued reports whether the queue that a valid record names has an entry for it at its queue offset.
-func (s *Store) IsQueued(record []byte) bool {
-	var r message.Record
-	if _, err := message.DecodeRecord(record, &r, false); err != nil || !queued(r.SysFlag) {
-		return false
-	}
-	entries := s.entries(text(r.Topic), r.QueueID, s.queueRecordOf(&r).queueOffset, 1, false)
-	return len(entries) == 1 && entries[0].PhysicalOffset == r.PhysicalOffset
+	rp.logger.Warn("a damaged field of a message in the commit log was replaced by a copy from another broker", "file", files.Path(offset), "offset", offset)
+	return rp.log.InTail(offset), nil
 }
 
 // SameMessage reports whether two valid records are of the same message, although fields without a checksum may be damaged.
@@ -221,9 +234,9 @@ func checkStored(pos int64, b []byte, fileSize int64) (size int, err error) {
 
 // RecordAt returns the start of the record that contains the byte at a physical offset. damaged is true if there is no valid one: then it is the
 // start of the damaged part. It reads the file from its start on.
-func (s *Store) RecordAt(offset int64) (start int64, damaged bool, err error) {
-	end := s.LogEnd()
-	sc := s.log.Scan(max(s.log.Files().Start(offset), s.log.Min()), end, commitlog.CheckBody)
+func (rp *Repairer) RecordAt(offset int64) (start int64, damaged bool, err error) {
+	end := rp.log.Max()
+	sc := rp.log.Scan(max(rp.log.Files().Start(offset), rp.log.Min()), end, commitlog.CheckBody)
 	defer sc.Close()
 	for {
 		start := sc.Pos()
@@ -235,7 +248,7 @@ func (s *Store) RecordAt(offset int64) (start int64, damaged bool, err error) {
 			return r.PhysicalOffset, false, nil
 		case err == nil:
 		case errors.As(err, &bad):
-			next, ok, err := s.log.Resync(bad.Offset+1, end, commitlog.CheckBody)
+			next, ok, err := rp.log.Resync(bad.Offset+1, end, commitlog.CheckBody)
 			if err != nil {
 				return 0, false, err
 			}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -24,6 +25,18 @@ import (
 
 // Units have no checksum, but they are derived from the log. If a unit does not point to its record, the record is searched between those
 // of the nearest valid units, and the unit is written again. Units of batch queues and LMQs are not repaired.
+
+// unitRepairer checks the units of consume queues against the log, and rebuilds damaged units.
+type unitRepairer struct {
+	logger   *slog.Logger
+	log      *commitlog.Log
+	topics   Topics
+	queues   *queueTable
+	units    *unitBuilder
+	repairer *Repairer
+
+	checked checkedUnits
+}
 
 // queueRepair is what a queue remembers of checks and repairs of its units.
 type queueRepair struct {
@@ -69,11 +82,11 @@ func (q *queue) setPosition(record []byte, n int64) {
 }
 
 // checkUnit returns unit n, and reports whether the header of its record is where it points to.
-func (s *Store) checkUnit(q *queue, n int64) (u consumequeue.Unit, valid bool, err error) {
+func (ur *unitRepairer) checkUnit(q *queue, n int64) (u consumequeue.Unit, valid bool, err error) {
 	if u, err = q.Unit(n); err != nil || u.Filler() {
 		return u, false, err
 	}
-	head, err := s.log.Read(nil, u.PhysicalOffset, message.PosPhysicalOffset+8)
+	head, err := ur.log.Read(nil, u.PhysicalOffset, message.PosPhysicalOffset+8)
 	switch {
 	case errors.Is(err, segment.ErrGone): // the file is missing, so there is nothing to search
 		return u, true, nil
@@ -84,16 +97,16 @@ func (s *Store) checkUnit(q *queue, n int64) (u consumequeue.Unit, valid bool, e
 }
 
 // checkEntry returns u, which was read as unit n, or its repaired replacement. After an error it must be read again later.
-func (s *Store) checkEntry(q *queue, n int64, u consumequeue.Unit) (consumequeue.Unit, error) {
+func (ur *unitRepairer) checkEntry(q *queue, n int64, u consumequeue.Unit) (consumequeue.Unit, error) {
 	if u.Filler() || !q.repairable(n) {
 		return u, nil
 	}
 	key := maphash.Comparable(checkedSeed, q) + uint64(n)
-	slot, hash := &s.checked[key%uint64(len(s.checked))], key*0x9e3779b97f4a7c15^uint64(u.PhysicalOffset)^uint64(u.Size)<<32
+	slot, hash := &ur.checked[key%uint64(len(ur.checked))], key*0x9e3779b97f4a7c15^uint64(u.PhysicalOffset)^uint64(u.Size)<<32
 	if slot.Load() == hash {
 		return u, nil
 	}
-	repaired, valid, err := s.repairUnit(q, n, u)
+	repaired, valid, err := ur.repairUnit(q, n, u)
 	if valid && repaired == u {
 		slot.Store(hash)
 	}
@@ -102,7 +115,7 @@ func (s *Store) checkEntry(q *queue, n int64, u consumequeue.Unit) (consumequeue
 
 // repairUnit returns the right content of unit n, which was read as u. If the log does not have the record, it returns u, and valid is
 // false. Errors are temporary. It may read much of the log, and wait for other brokers.
-func (s *Store) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumequeue.Unit, valid bool, err error) {
+func (ur *unitRepairer) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumequeue.Unit, valid bool, err error) {
 	if q.repair.Load() == nil {
 		q.repair.CompareAndSwap(nil, &queueRepair{})
 	}
@@ -111,21 +124,21 @@ func (s *Store) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumeque
 	defer r.mu.Unlock()
 	restored := map[span]bool{}
 	for {
-		current, valid, err := s.checkUnit(q, n)
+		current, valid, err := ur.checkUnit(q, n)
 		if valid {
 			return current, true, nil
 		}
-		low, _ := q.Range(s.start(q))
+		low, _ := q.Range(ur.queues.start(q))
 		i := slices.IndexFunc(r.failed, func(f failedSearch) bool { return f.units.contains(n) })
 		switch {
 		case n < low, errors.Is(err, consumequeue.ErrNoUnit), vfs.DataLost(err):
 			return u, false, nil
 		case err != nil:
 		case i < 0:
-			err = s.rebuildUnits(q, n)
+			err = ur.rebuildUnits(q, n)
 		default:
 			var again bool
-			if again, err = s.repairParts(r.failed[i].damaged, u, restored); !again {
+			if again, err = ur.repairParts(r.failed[i].damaged, u, restored); !again {
 				return u, false, err
 			}
 			r.failed = slices.Delete(r.failed, i, i+1)
@@ -138,7 +151,7 @@ func (s *Store) repairUnit(q *queue, n int64, u consumequeue.Unit) (_ consumeque
 
 // repairParts gets the damaged parts of the log in which the record of u may be from other brokers. It reports whether it has added one
 // to restored. It returns no error if u points into one of them: then u is probably right, and reading the record returns the error.
-func (s *Store) repairParts(parts []span, u consumequeue.Unit, restored map[span]bool) (added bool, err error) {
+func (ur *unitRepairer) repairParts(parts []span, u consumequeue.Unit, restored map[span]bool) (added bool, err error) {
 	record := span{u.PhysicalOffset, u.PhysicalOffset + int64(u.Size)}
 	if slices.Contains(parts, record) { // only the record is damaged, and its reader repairs it
 		return false, nil
@@ -147,7 +160,7 @@ func (s *Store) repairParts(parts []span, u consumequeue.Unit, restored map[span
 		if restored[p] {
 			continue
 		}
-		switch failed := s.repair(p.begin, errDamaged); {
+		switch failed := ur.repairer.repair(p.begin, errDamaged); {
 		case failed == nil:
 			restored[p] = true
 			return true, nil
@@ -162,9 +175,9 @@ func (s *Store) repairParts(parts []span, u consumequeue.Unit, restored map[span
 }
 
 // rebuildUnits repairs unit n and the invalid units next to it, with one scan of the log. If some remain invalid, it adds a failedSearch.
-func (s *Store) rebuildUnits(q *queue, n int64) error {
+func (ur *unitRepairer) rebuildUnits(q *queue, n int64) error {
 	f := failedSearch{units: span{n, n + 1}}
-	found, err := s.searchRecords(q, &f)
+	found, err := ur.searchRecords(q, &f)
 	if err != nil && !vfs.DataLost(err) {
 		return err
 	}
@@ -175,10 +188,10 @@ func (s *Store) rebuildUnits(q *queue, n int64) error {
 	}
 	if len(found) > 0 {
 		path, at := q.FilePosition(f.units.begin)
-		s.logger.Warn("damaged consume queue entries were rebuilt from the commit log",
+		ur.logger.Warn("damaged consume queue entries were rebuilt from the commit log",
 			"topic", q.name().Topic, "queue", q.name().QueueID, "file", path, "offset", at, "entry", f.units.begin, "count", len(found))
 	}
-	if _, valid, _ := s.checkUnit(q, n); !valid || int64(len(found)) < f.units.end-f.units.begin {
+	if _, valid, _ := ur.checkUnit(q, n); !valid || int64(len(found)) < f.units.end-f.units.begin {
 		r := q.repair.Load()
 		r.failed = append(r.failed, f)
 	}
@@ -187,13 +200,13 @@ func (s *Store) rebuildUnits(q *queue, n int64) error {
 
 // searchRecords extends f.units to the nearest valid units, and scans the log between their records. It returns the units of the records
 // that it finds, by number, and adds the damaged parts of the log to f.
-func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consumequeue.Unit, err error) {
-	start := s.start(q)
+func (ur *unitRepairer) searchRecords(q *queue, f *failedSearch) (found map[int64]consumequeue.Unit, err error) {
+	start := ur.queues.start(q)
 	low, end := q.Range(start)
-	readable := s.Readable() // after Range, so that it includes the last unit's record
-	from, to := s.log.Files().Start(start), readable
+	readable := ur.log.Confirmed() // after Range, so that it includes the last unit's record
+	from, to := ur.log.Files().Start(start), readable
 	for ; f.units.begin > low; f.units.begin-- {
-		if u, valid, err := s.checkUnit(q, f.units.begin-1); err != nil {
+		if u, valid, err := ur.checkUnit(q, f.units.begin-1); err != nil {
 			return nil, err
 		} else if valid {
 			from = max(from, u.PhysicalOffset+int64(u.Size))
@@ -201,7 +214,7 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 		}
 	}
 	for ; f.units.end < end; f.units.end++ {
-		if u, valid, err := s.checkUnit(q, f.units.end); err != nil {
+		if u, valid, err := ur.checkUnit(q, f.units.end); err != nil {
 			return nil, err
 		} else if valid {
 			to = u.PhysicalOffset
@@ -210,18 +223,18 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 	}
 
 	found = map[int64]consumequeue.Unit{}
-	sc := s.log.Scan(from, readable, commitlog.CheckBody)
+	sc := ur.log.Scan(from, readable, commitlog.CheckBody)
 	defer sc.Close()
 	var r message.Record
 	for sc.Pos() < to {
-		if s.closed.Load() {
+		if ur.repairer.closed.Load() {
 			return nil, errors.New("the store is closed")
 		}
 		_, err := sc.Next(&r)
 		bad := (*commitlog.BadRecord)(nil)
 		switch {
 		case errors.As(err, &bad), errors.Is(err, io.EOF): // io.EOF: its size is wrong, or the file was removed
-			next, ok, err := s.log.Resync(sc.Pos()+1, to, commitlog.CheckBody)
+			next, ok, err := ur.log.Resync(sc.Pos()+1, to, commitlog.CheckBody)
 			if err != nil {
 				return found, err
 			}
@@ -235,9 +248,9 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 		case err != nil:
 			return found, err
 		case r.QueueID == q.name().QueueID && f.units.contains(r.QueueOffset) && text(r.Topic) == q.name().Topic && queued(r.SysFlag) &&
-			r.PhysicalOffset >= start && s.deps.Topics.TopicExists(q.name().Topic, r.PhysicalOffset):
+			r.PhysicalOffset >= start && ur.topics.TopicExists(q.name().Topic, r.PhysicalOffset):
 			// It replaces an earlier record with this queue offset, which is of a deleted topic with the same name.
-			found[r.QueueOffset] = consumequeue.Unit{PhysicalOffset: r.PhysicalOffset, Size: r.Size, TagsCode: s.tagsCodeOf(&r)}
+			found[r.QueueOffset] = consumequeue.Unit{PhysicalOffset: r.PhysicalOffset, Size: r.Size, TagsCode: ur.units.tagsCodeOf(&r)}
 			if f.units.begin > low && r.QueueOffset == f.units.end-1 {
 				return found, nil
 			}
@@ -247,10 +260,10 @@ func (s *Store) searchRecords(q *queue, f *failedSearch) (found map[int64]consum
 }
 
 // repairLastUnits repairs the last units of queues that seem to end after the log. Such a queue would take new messages for duplicates.
-func (s *Store) repairLastUnits() error {
-	for _, q := range s.queues.all() {
-		if last := q.End() - 1; q.PhysicalEnd() > s.Readable() && q.repairable(last) {
-			if _, _, err := s.repairUnit(q, last, consumequeue.Unit{}); err != nil {
+func (ur *unitRepairer) repairLastUnits() error {
+	for _, q := range ur.queues.all() {
+		if last := q.End() - 1; q.PhysicalEnd() > ur.log.Confirmed() && q.repairable(last) {
+			if _, _, err := ur.repairUnit(q, last, consumequeue.Unit{}); err != nil {
 				return err
 			}
 		}

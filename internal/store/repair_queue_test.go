@@ -188,7 +188,7 @@ func TestDamagedUnitAndRecord(t *testing.T) {
 			t.Errorf("another broker is asked for offset %d", offset)
 			return ErrNoMessage
 		}
-		_, err := m.Restore(offset, record)
+		_, err := m.Repairer().Restore(offset, record)
 		return err
 	}
 	if skipped := m.consume(t); len(skipped) > 0 {
@@ -243,7 +243,7 @@ func TestOneClientWaitsForAUnit(t *testing.T) {
 func TestDamagedUnitOfARecreatedTopic(t *testing.T) {
 	t.Parallel()
 	m := openMixed(t)
-	if err := m.DeleteTopic("T"); err != nil {
+	if err := m.Deleter().DeleteTopic("T"); err != nil {
 		t.Fatal(err)
 	}
 	want := put(t, m.Store, msg("T", 0, "first"))[0].PhysicalOffset

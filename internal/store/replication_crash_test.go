@@ -57,7 +57,7 @@ func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
 			}
 			put(t, master, m)
 			if rng.IntN(40) == 0 {
-				if err := master.DeleteTopic(crashTopic); err != nil {
+				if err := master.Deleter().DeleteTopic(crashTopic); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -119,7 +119,7 @@ func follow(rng *rand.Rand, master, follower *Store) (reported int64, err error)
 			}
 			return reported, err
 		}
-		n, err := follower.AppendReplicated(at, rest)
+		n, err := follower.Copier().AppendReplicated(at, rest)
 		if n > 0 {
 			reported = at + int64(n)
 		}

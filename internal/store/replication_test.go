@@ -45,7 +45,7 @@ func tryReplicate(master, follower *Store, limit int) error {
 			}
 			return nil
 		}
-		n, err := follower.AppendReplicated(at, rest)
+		n, err := follower.Copier().AppendReplicated(at, rest)
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func TestReplicatedDataIsChecked(t *testing.T) {
 			if name == "body" { // of the second record
 				want = int(second)
 			}
-			if n, err := follower.AppendReplicated(at, data); err == nil || n != want || follower.LogEnd() != int64(want) {
+			if n, err := follower.Copier().AppendReplicated(at, data); err == nil || n != want || follower.LogEnd() != int64(want) {
 				t.Errorf("%d bytes stored, error %v, log ends at %d", n, err, follower.LogEnd())
 			}
 			replicate(t, master, follower, 1<<10)
@@ -255,21 +255,21 @@ func TestReplicateFromALaterStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		first := int64(binary.BigEndian.Uint32(data)) // size of the first record
-		if _, err := follower.AppendReplicated(start+first, data[first:]); !errors.Is(err, ErrPosition) {
+		if _, err := follower.Copier().AppendReplicated(start+first, data[first:]); !errors.Is(err, ErrPosition) {
 			t.Errorf("within a file: %v", err)
 		}
-		if _, err := follower.AppendReplicated(start, data[:20]); err != nil {
+		if _, err := follower.Copier().AppendReplicated(start, data[:20]); err != nil {
 			t.Fatal(err)
 		}
 		if end := follower.LogEnd(); end != 0 {
 			t.Errorf("without a complete record the log ends at %d", end)
 		}
-		if n, err := follower.AppendReplicated(start, data[:20_000]); err != nil || n == 0 {
+		if n, err := follower.Copier().AppendReplicated(start, data[:20_000]); err != nil || n == 0 {
 			t.Fatal(n, err)
 		}
 		replicate(t, master, follower, 1<<20)
 		compare(t, master, follower)
-		if _, err := follower.AppendReplicated(0, data); !errors.Is(err, ErrPosition) {
+		if _, err := follower.Copier().AppendReplicated(0, data); !errors.Is(err, ErrPosition) {
 			t.Errorf("at the start of a log with messages: %v", err)
 		}
 		compare(t, master, follower)
@@ -298,7 +298,7 @@ func FuzzAppendReplicated(f *testing.F) {
 		cfg.Index.Enable = false
 		s := open(t, cfg, on(faultfs.NewDisk()))
 		defer s.Close()
-		n, err := s.AppendReplicated(0, data)
+		n, err := s.Copier().AppendReplicated(0, data)
 		if n > len(data) || int64(n) != s.LogEnd() {
 			t.Fatalf("%d of %d bytes appended, the log ends at %d: %v", n, len(data), s.LogEnd(), err)
 		}
@@ -323,7 +323,7 @@ func TestReplicateRecreatedTopic(t *testing.T) {
 				replicate(t, master, follower, 1<<20) // the next two rounds are copied together
 			}
 			if round < 2 {
-				if err := master.DeleteTopic("T"); err != nil {
+				if err := master.Deleter().DeleteTopic("T"); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -374,7 +374,7 @@ func TestReplicateTwice(t *testing.T) {
 	master, follower := open(t, small(t.TempDir())), open(t, small(t.TempDir()))
 	put(t, master, msg("T", 0, "one"), msg("T", 0, "two"))
 	replicate(t, master, follower, 1<<10)
-	if n, err := follower.AppendReplicated(0, logOf(t, master)); n != 0 || !errors.Is(err, ErrPosition) {
+	if n, err := follower.Copier().AppendReplicated(0, logOf(t, master)); n != 0 || !errors.Is(err, ErrPosition) {
 		t.Errorf("%d bytes appended, %v", n, err)
 	}
 	compare(t, master, follower)
@@ -385,13 +385,13 @@ func TestRemoveOldQueues(t *testing.T) {
 	t.Parallel()
 	master, follower := open(t, small(t.TempDir())), open(t, small(t.TempDir()))
 	put(t, master, msg("T", 0, "old"), msg("T", 1, "old"))
-	if err := master.DeleteTopic("T"); err != nil {
+	if err := master.Deleter().DeleteTopic("T"); err != nil {
 		t.Fatal(err)
 	}
 	start := master.LogEnd()
 	put(t, master, msg("T", 1, "new"), msg("T", 2, "new"))
 	replicate(t, master, follower, 1<<20)
-	if err := follower.RemoveOldQueues(map[string]int64{"T": start}); err != nil {
+	if err := follower.Copier().RemoveOldQueues(map[string]int64{"T": start}); err != nil {
 		t.Fatal(err)
 	}
 	compare(t, master, follower)
@@ -446,10 +446,10 @@ func TestUnconfirmedMessagesAfterRestart(t *testing.T) {
 				if s.LogEnd() != ends[5] {
 					t.Fatalf("the log ends at %d, want %d", s.LogEnd(), ends[5])
 				}
-				if err := s.Cut(ends[1]); !errors.Is(err, ErrPosition) {
+				if err := s.Copier().Cut(ends[1]); !errors.Is(err, ErrPosition) {
 					t.Errorf("cut below the readable part: %v", err)
 				}
-				if err := s.Cut(ends[3]); err != nil {
+				if err := s.Copier().Cut(ends[3]); err != nil {
 					t.Fatal(err)
 				}
 				s.Confirm(ends[3])
@@ -514,7 +514,7 @@ func TestUnconfirmedMessagesStayIfOpenFails(t *testing.T) {
 			put(t, master, msg("T", 0, strings.Repeat("b", 900)))
 		}
 		s := open(t, cfg, deps)
-		if _, err := s.AppendReplicated(0, logOf(t, master)); err != nil {
+		if _, err := s.Copier().AppendReplicated(0, logOf(t, master)); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Close(); err != nil {
@@ -558,7 +558,7 @@ func TestPowerCutAfterCut(t *testing.T) {
 			s.Append(msg("T", 0, "removed"), newOutcome())
 			s.Commit()
 			soon(t, "the second message is written", func() bool { return s.LogEnd() > end })
-			if err := errors.Join(s.Sync(), s.checkpoints.checkpoint(false), s.Cut(end)); err != nil {
+			if err := errors.Join(s.Sync(), s.checkpoints.checkpoint(false), s.Copier().Cut(end)); err != nil {
 				t.Fatal(err)
 			}
 			disk = disk.AfterPowerCut(seed)
@@ -586,7 +586,7 @@ func TestCheckpointWhileLogIsCut(t *testing.T) {
 		owner(d).OnArrival = func(Arrival) { close(arrived); <-proceed }
 	})
 	for begin, log := int64(0), logOf(t, master); begin < ends[2]; begin = s.LogEnd() {
-		if _, err := s.AppendReplicated(begin, log[begin:ends[slices.Index(ends, begin)+1]]); err != nil {
+		if _, err := s.Copier().AppendReplicated(begin, log[begin:ends[slices.Index(ends, begin)+1]]); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -605,7 +605,7 @@ func TestCheckpointWhileLogIsCut(t *testing.T) {
 	})
 	cut, recorded := make(chan error, 1), make(chan struct{})
 	before := s
-	go func() { cut <- before.Cut(ends[1]) }()
+	go func() { cut <- before.Copier().Cut(ends[1]) }()
 	<-lowered // the checkpoint file has the new end
 	go func() { before.checkpoints.work(); close(recorded) }()
 	select {
@@ -636,14 +636,14 @@ func TestCutEndsConfirmation(t *testing.T) {
 		cfg := small(t.TempDir())
 		cfg.Flush = flush
 		s := open(t, cfg, func(d *Deps) { d.Replicated = true })
-		if _, err := s.AppendReplicated(0, log); err != nil {
+		if _, err := s.Copier().AppendReplicated(0, log); err != nil {
 			t.Fatal(err)
 		}
 		s.Confirm(ends[1])
-		if err := s.Cut(ends[0]); err != nil {
+		if err := s.Copier().Cut(ends[0]); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.AppendReplicated(ends[0], log[ends[0]:ends[1]]); err != nil {
+		if _, err := s.Copier().AppendReplicated(ends[0], log[ends[0]:ends[1]]); err != nil {
 			t.Fatal(err)
 		}
 		if s.Readable() != ends[0] {
@@ -732,7 +732,7 @@ func TestRemovedQueuesDoNotReturnAtAStart(t *testing.T) {
 		end := s.LogEnd()
 		put(t, s, msg("T", 1, "new"))
 		restart()
-		if err := s.RemoveOldQueues(map[string]int64{"gone": end, "T": end}); err != nil {
+		if err := s.Copier().RemoveOldQueues(map[string]int64{"gone": end, "T": end}); err != nil {
 			t.Fatal(err)
 		}
 		restart()

@@ -6,6 +6,8 @@ package store
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -18,13 +20,13 @@ import (
 func (s *Store) newCleaner() *retention.Cleaner {
 	return retention.New(retention.Options{
 		Config: func() *RetentionConfig { return &s.config().Retention },
-		Logger: s.logger, FS: s.fs, Clock: s.deps.Clock,
+		Logger: s.deps.Logger, FS: s.deps.FS, Clock: s.deps.Clock,
 		Root:    s.config().Root,
 		LogDirs: func() []string { return s.config().logDirs() }, StatePath: s.config().retentionPath(),
 		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier,
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
 		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
-	}, retentionLog{s.log, s}, retentionQueues{s})
+	}, retentionLog{s.log, s.deps.Logger, s.checkpoints}, s.derived)
 }
 
 // CleanLog allows the next rounds of cleaning to remove expired log files at any hour of the
@@ -32,17 +34,18 @@ func (s *Store) newCleaner() *retention.Cleaner {
 func (s *Store) CleanLog() { s.cleaner.CleanSoon() }
 
 // CleanExpired removes files of queues and index whose messages are no longer in the log.
-func (s *Store) CleanExpired() error { return retentionQueues{s}.RemoveExpired(context.Background()) }
+func (s *Store) CleanExpired() error { return s.derived.RemoveExpired(context.Background()) }
 
 // retentionLog is a retention.Log.
 type retentionLog struct {
 	*commitlog.Log
-	s *Store
+	logger      *slog.Logger
+	checkpoints *checkpointer
 }
 
 func (l retentionLog) RemoveFirst() error {
-	if err := l.s.allowLogBegin(l.Min() + l.Files().FileSize()); err != nil { // a full disk may need the removal first
-		l.s.logger.Warn("cannot record the removal of a log file; after a crash before the next checkpoint, the log is copied again", "err", err)
+	if err := l.checkpoints.allowLogBegin(l.Min() + l.Files().FileSize()); err != nil { // a full disk may need the removal first
+		l.logger.Warn("cannot record the removal of a log file; after a crash before the next checkpoint, the log is copied again", "err", err)
 	}
 	return l.Log.RemoveFirst()
 }
@@ -64,76 +67,83 @@ func (l retentionLog) SkipRecords(from, limit int64, old func(ms int64) bool) (e
 }
 
 // retentionQueues is a retention.Queues.
-type retentionQueues struct{ s *Store }
+type retentionQueues struct {
+	cfg         *atomic.Pointer[Config]
+	log         *commitlog.Log
+	tier        Tier // nil if the store has no tier
+	queues      *queueTable
+	sets        queueSets
+	index       *indexer // nil if the key index is disabled
+	checkpoints *checkpointer
+}
 
-func (l retentionQueues) All() []retention.Queue { return l.wrap(l.s.queues.all()) }
+func (l *retentionQueues) All() []retention.Queue { return l.wrap(l.queues.all()) }
 
-func (l retentionQueues) Of(topic string) []retention.Queue { return l.wrap(l.s.queues.of(topic)) }
+func (l *retentionQueues) Of(topic string) []retention.Queue { return l.wrap(l.queues.of(topic)) }
 
-func (l retentionQueues) wrap(queues []*queue) []retention.Queue {
+func (l *retentionQueues) wrap(queues []*queue) []retention.Queue {
 	wrapped, list := make([]retentionQueue, len(queues)), make([]retention.Queue, len(queues))
 	for i, q := range queues {
-		wrapped[i] = retentionQueue{l.s, q}
+		wrapped[i] = retentionQueue{l, q}
 		list[i] = &wrapped[i]
 	}
 	return list
 }
 
-func (l retentionQueues) TopicStart(topic string) (offset int64, ok bool) {
-	return l.s.queues.topicStart(topic)
+func (l *retentionQueues) TopicStart(topic string) (offset int64, ok bool) {
+	return l.queues.topicStart(topic)
 }
 
-func (l retentionQueues) SetTopicStart(topic string, offset int64) {
-	l.s.queues.setTopicStart(topic, offset)
+func (l *retentionQueues) SetTopicStart(topic string, offset int64) {
+	l.queues.setTopicStart(topic, offset)
 }
 
-func (l retentionQueues) Checkpoint(offset int64) error {
-	if l.s.checkpoints.covers(offset) {
+func (l *retentionQueues) Checkpoint(offset int64) error {
+	if l.checkpoints.covers(offset) {
 		return nil
 	}
-	return l.s.checkpoints.checkpoint(false)
+	return l.checkpoints.checkpoint(false)
 }
 
-func (l retentionQueues) RemoveExpired(ctx context.Context) error {
-	s := l.s
-	logMin := s.log.Min()
+func (l *retentionQueues) RemoveExpired(ctx context.Context) error {
+	logMin := l.log.Min()
 	var errs []error
 	var packed []*queue // they share one sync, and need no pauses
-	for _, q := range s.checkpoints.longQueues() {
+	for _, q := range l.checkpoints.longQueues() {
 		if q.Packed() {
 			packed = append(packed, q)
 			continue
 		}
-		removed, err := s.checkpoints.removeExpired(logMin, q)
+		removed, err := l.checkpoints.removeExpired(logMin, q)
 		errs = append(errs, err)
-		if removed > 0 && !sleep.For(ctx, s.config().Retention.QueuePause) {
+		if removed > 0 && !sleep.For(ctx, l.cfg.Load().Retention.QueuePause) {
 			break
 		}
 	}
-	_, err := s.checkpoints.removeExpired(logMin, packed...)
+	_, err := l.checkpoints.removeExpired(logMin, packed...)
 	errs = append(errs, err)
-	if s.index != nil {
-		_, err := s.index.x.RemoveExpired(logMin)
+	if l.index != nil {
+		_, err := l.index.x.RemoveExpired(logMin)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-func (l retentionQueues) Bytes() int64 {
+func (l *retentionQueues) Bytes() int64 {
 	bytes := int64(0)
-	for _, set := range l.s.sets {
+	for _, set := range l.sets {
 		bytes += set.Units() * int64(set.Layout().UnitSize())
 	}
-	if l.s.index != nil {
-		bytes += l.s.index.x.Bytes()
+	if l.index != nil {
+		bytes += l.index.x.Bytes()
 	}
 	return bytes
 }
 
 // retentionQueue is a retention.Queue.
 type retentionQueue struct {
-	s *Store
-	q *queue
+	all *retentionQueues
+	q   *queue
 }
 
 func (l *retentionQueue) Topic() string { return l.q.name().Topic }
@@ -141,8 +151,8 @@ func (l *retentionQueue) Topic() string { return l.q.name().Topic }
 func (l *retentionQueue) ID() int32 { return l.q.name().QueueID }
 
 func (l *retentionQueue) Start() int64 {
-	low, end := l.q.Range(l.s.start(l.q))
-	first, next := tiered{l.s}.archived(l.Topic(), l.ID())
+	low, end := l.q.Range(l.all.queues.start(l.q))
+	first, next := archivedRange(l.all.tier, l.Topic(), l.ID())
 	low, _ = join(low, end, first, next)
 	return low
 }
@@ -151,7 +161,7 @@ func (l *retentionQueue) FirstRecord() (offset int64, ok bool) {
 	if l.q.Removed() {
 		return 0, false
 	}
-	low, end := l.q.Range(l.s.start(l.q))
+	low, end := l.q.Range(l.all.queues.start(l.q))
 	if low >= end {
 		return 0, false
 	}

@@ -91,7 +91,7 @@ func TestExpiredFilesAreRemoved(t *testing.T) {
 		}
 	}
 	check()
-	if files := s.queues.get("T", 0).Files(); files != 1 {
+	if files := s.queueTable.get("T", 0).Files(); files != 1 {
 		t.Errorf("the queue has %d files", files)
 	}
 	if files := s.index.x; files.Empty() {
@@ -387,7 +387,7 @@ func TestSeparateDiskOfQueuesIsFull(t *testing.T) {
 		if total == 0 {
 			return vfs.Usage{Total: 1 << 20, Free: 1 << 20, Available: 1 << 20}
 		}
-		free := max(total-retentionQueues{s}.Bytes(), 0)
+		free := max(total-s.derived.Bytes(), 0)
 		return vfs.Usage{Total: total, Free: free, Available: free}
 	}
 	var gone removals
@@ -396,7 +396,7 @@ func TestSeparateDiskOfQueuesIsFull(t *testing.T) {
 	if err := s.checkpoints.checkpoint(false); err != nil {
 		t.Fatal(err)
 	}
-	room.Store(retentionQueues{s}.Bytes() * 100 / 92)
+	room.Store(s.derived.Bytes() * 100 / 92)
 	s.cleaner.MeasureDisks()
 	if s.Writable() == nil {
 		t.Fatal("it accepts messages")
@@ -504,4 +504,4 @@ func logUsage(s *Store) *vfs.Usage {
 	return log
 }
 
-func storeBytes(s *Store) int64 { return s.log.Max() - s.log.Min() + retentionQueues{s}.Bytes() }
+func storeBytes(s *Store) int64 { return s.log.Max() - s.log.Min() + s.derived.Bytes() }

@@ -197,7 +197,7 @@ func TestTopicWithShorterRetention(t *testing.T) {
 	}
 
 	// A topic created again has nothing to do with it.
-	if err := s.DeleteTopic("short"); err != nil {
+	if err := s.Deleter().DeleteTopic("short"); err != nil {
 		t.Fatal(err)
 	}
 	put(t, s, msg("short", 0, "anew"))
@@ -267,7 +267,7 @@ func TestTopicWithLongerRetention(t *testing.T) {
 		if got := rangeOf(s, "long"); got != [2]int64{0, 10} {
 			t.Fatalf("after 80 hours the topic is %v", got)
 		}
-		if err := s.DeleteTopic("long"); err != nil {
+		if err := s.Deleter().DeleteTopic("long"); err != nil {
 			t.Fatal(err)
 		}
 		clock.rounds(t, s)
@@ -373,7 +373,7 @@ func TestTopicStartAboveTheEndOfTheLog(t *testing.T) {
 	shortAndLong(t, s, clock, 3, 10)
 	clock.pass(hidden)
 	s.cleaner.Clean(t.Context())
-	start, _ := s.queues.topicStart("short")
+	start, _ := s.queueTable.topicStart("short")
 	if start != s.log.Confirmed() {
 		t.Fatalf("the topic starts at %d, the log ends at %d", start, s.log.Confirmed())
 	}

@@ -21,45 +21,45 @@ const maxState = 32 << 20
 
 // AppendState appends a state record. Like Append, it does not wait: w is notified when the record is released. host is the address
 // of the broker.
-func (s *Store) AppendState(content []byte, host netip.AddrPort, w Waiter) {
-	status, err := s.appendState(content, host, w)
+func (a *appender) AppendState(content []byte, host netip.AddrPort, w Waiter) {
+	status, err := a.appendState(content, host, w)
 	if err == nil {
 		return
 	}
-	s.rejected.Add(1)
+	a.rejected.Add(1)
 	w.Appended(&Appended{Status: status, Err: err})
 	w.Flush()
 }
 
-func (s *Store) appendState(content []byte, host netip.AddrPort, w Waiter) (Status, error) {
-	if reason := s.refusal.current.Load(); reason != nil && !s.refusal.copies.Load() && !s.deps.State.FreesSpace(content) {
+func (a *appender) appendState(content []byte, host netip.AddrPort, w Waiter) (Status, error) {
+	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.copies.Load() && !a.state.FreesSpace(content) {
 		return ServiceNotAvailable, *reason
 	}
 	if len(content) > maxState {
 		return MessageIllegal, fmt.Errorf("the change has %d bytes, at most %d can be replicated", len(content), maxState)
 	}
-	now := s.Now().UnixMilli()
+	now := a.now().UnixMilli()
 	d := commitlog.Draft{Record: message.Record{
 		SysFlag: message.TransactionRollback, BornTimestamp: now, BornHost: host, StoreHost: host, Body: content, Topic: []byte(StateTopic),
 	}}
-	if d.HasRecordCRC = s.config().Recovery.AppendSeal; d.HasRecordCRC {
+	if d.HasRecordCRC = a.cfg.Load().Recovery.AppendSeal; d.HasRecordCRC {
 		d.Record.Properties = commitlog.AppendRecordCRC(nil)
 	}
-	return s.log.Append(&s.stateCounter, []commitlog.Draft{d}, w, false)
+	return a.log.Append(&a.stateCounter, []commitlog.Draft{d}, w, false)
 }
 
 // reportState passes a record that is in no queue to State.Released if it is a state record.
-func (s *Store) reportState(e *commitlog.Entry) {
+func (d *dispatcher) reportState(e *commitlog.Entry) {
 	var r message.Record
 	if _, err := message.DecodeRecord(e.Record, &r, false); err == nil && IsState(&r) {
-		s.deps.State.Released(r.Body, e.PhysicalOffset)
+		d.state.Released(r.Body, e.PhysicalOffset)
 	}
 }
 
 // foundState passes a record to State.Found if it is a state record.
-func (s *Store) foundState(r *message.Record) {
+func foundState(state State, r *message.Record) {
 	if IsState(r) {
-		s.deps.State.Found(r.Body, r.PhysicalOffset)
+		state.Found(r.Body, r.PhysicalOffset)
 	}
 }
 

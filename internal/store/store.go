@@ -18,44 +18,67 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
 	"github.com/goddard-mq/goddard/internal/store/retention"
-	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Store is the message store. Its methods may be called concurrently.
+// Store is the message store of a broker. It opens and closes the files, runs the background work, and owns the parts
+// that do everything else. The methods of the Store and of its parts may be called concurrently.
 //
-// Locks are taken in this order: checkpointer.mu, those of the log (see package commitlog), dispatched.mu, queueTable.mu.
+// The parts that most callers need are embedded, so their exported methods are methods of the Store. The methods Local,
+// Copier, Repairer, Deleter and Disk return the other parts. The package comment has the lock order.
 type Store struct {
-	cfg     atomic.Pointer[Config]
-	deps    Deps
-	logger  *slog.Logger
-	fs      vfs.FS
-	handles *segment.Handles
-	log     *commitlog.Log
-	sets    queueSets
-	index   *indexer // nil: no index
-	cleaner *retention.Cleaner
-	reads   readStats
-	now     func() time.Time // of Deps.Clock; nil: time.Now
-	damage  damageLog
-	damaged int64 // see Damage
+	*appender     // appends messages: Append, Commit
+	*queueTable   // lists the queues: Queues, NextOffset
+	*tieredReader // reads the messages of a queue: Read, QueueRange
+	*entryReader  // reads the entries of a queue: Entries, OffsetByTime
+	*recordReader // reads records by physical offset: ReadRecord, EachRecord
+	*keySearch    // finds messages by key: Query
 
-	restoring    vsync.Mutex   // held by Restore, and while closed is set
-	clientRepair chan struct{} // has an element while a request of a client waits for a repair
+	local    *Local
+	copier   *Copier
+	repairer *Repairer
+	deleter  *Deleter
+	disk     *Disk
 
-	queues       queueTable
-	checked      checkedUnits
-	dispatched   dispatched
-	copier       copier
-	stateCounter commitlog.Counter // of state records, which are in no queue
-	checkpoints  checkpointer
+	// These parts work behind the ones above.
+	log            *commitlog.Log
+	handles        *segment.Handles
+	sets           queueSets
+	index          *indexer // is nil if the key index is disabled
+	units          *unitBuilder
+	dispatcher     *dispatcher
+	dispatched     *dispatched
+	checkpoints    *checkpointer
+	checkpointFile *checkpointFile
+	cleaner        *retention.Cleaner
+	derived        *retentionQueues
+	unitRepairer   *unitRepairer
+	damage         *damageLog
+	refusal        *refusal
 
-	refusal  refusal
-	rejected atomic.Int64 // appends that were refused at once
+	cfg      *atomic.Pointer[Config] // holds the current settings, and is shared with the parts
+	deps     Deps
+	now      func() time.Time // is Deps.Clock.Now, or nil if the caller has set no clock
+	damaged  int64            // is the offset that Damage returns, or -1
 	putTimes putTimes
 	closed   atomic.Bool
-	stop     context.CancelFunc
-	running  sync.WaitGroup
+	stop     context.CancelFunc // ends the background goroutines
+	running  sync.WaitGroup     // counts the background goroutines
 }
+
+// Local returns the part that reads only the messages on this machine, and never those in Deps.Tier.
+func (s *Store) Local() *Local { return s.local }
+
+// Copier returns the part that a follower uses to copy the log of its master.
+func (s *Store) Copier() *Copier { return s.copier }
+
+// Repairer returns the part that finds and replaces damaged records.
+func (s *Store) Repairer() *Repairer { return s.repairer }
+
+// Deleter returns the part that deletes the queues of topics.
+func (s *Store) Deleter() *Deleter { return s.deleter }
+
+// Disk returns the part that reports the health of the disks.
+func (s *Store) Disk() *Disk { return s.disk }
 
 // Open loads the store, recovers it after a crash and starts its background work. The caller holds the lock of the data
 // directory (see Lock) from before Open until Close has returned. When ctx ends, recovery stops and Open returns an error;
@@ -94,16 +117,16 @@ func newStore(cfg Config, d Deps) *Store {
 	if d.FS == nil {
 		d.FS = vfs.OS
 	}
-	s := &Store{damaged: -1, deps: d, logger: d.Logger, fs: d.FS, queues: newQueueTable(), clientRepair: make(chan struct{}, 1), dispatched: dispatched{saveBytes: maxSaveBytes}}
+	s := &Store{deps: d, cfg: new(atomic.Pointer[Config]), dispatcher: new(dispatcher)}
 	if s.deps.Clock == nil {
 		s.deps.Clock = ClockOf(time.Now)
 	} else {
 		s.now = s.deps.Clock.Now
 	}
 	s.cfg.Store(&cfg)
-	s.damage = damageLog{logger: s.logger, path: func(physical int64) string { return s.log.Files().Path(physical) }}
 	s.handles = segment.NewHandles(d.FS, int(cfg.Files.OpenFiles))
-	s.handles.DoubtLosses(s.doubtLoss)
+	losses := &lossCheck{cfg: s.cfg, fs: d.FS, group: d.Group}
+	s.handles.DoubtLosses(losses.doubtLoss)
 	s.sets[consumequeue.Simple] = consumequeue.NewSet(s.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes)
 	s.sets[consumequeue.Simple].EnableExt(cfg.extDir(), cfg.Ext.FileBytes, cfg.Ext.Enable)
 	s.sets[consumequeue.Batch] = consumequeue.NewSet(s.handles, consumequeue.Batch, cfg.batchQueueDir(), cfg.BatchFileBytes)
@@ -111,43 +134,44 @@ func newStore(cfg Config, d Deps) *Store {
 }
 
 func (s *Store) open(ctx context.Context) error {
-	defer s.queues.endLoad()
 	cfg := s.config()
 	for _, dir := range append([]string{cfg.Root}, cfg.logDirs()...) {
-		if err := vfs.CreateDir(s.fs, dir); err != nil {
+		if err := vfs.CreateDir(s.deps.FS, dir); err != nil {
 			return fmt.Errorf("create directory %s: %w", dir, err)
 		}
 	}
 	for _, dir := range cfg.oldLogDirs() {
-		if _, err := s.fs.Stat(dir); err != nil {
+		if _, err := s.deps.FS.Stat(dir); err != nil {
 			return fmt.Errorf("directory of readOnlyCommitLogStorePaths: %w", err)
 		}
 	}
-	abort := abortFile{s.fs, cfg.abortPath()}
+	abort := abortFile{s.deps.FS, cfg.abortPath()}
 	crashed, err := abort.exists()
 	if err != nil {
 		return err
 	}
-	checkpoint, err := openCheckpointFile(s.fs, cfg.checkpointPath(), cfg.Root)
+	checkpoint, err := openCheckpointFile(s.deps.FS, cfg.checkpointPath(), cfg.Root)
 	if err != nil {
 		return err
 	}
-	s.checkpoints.file = checkpoint
+	s.checkpointFile = checkpoint
 	if s.log, err = commitlog.Open(s.logConfig()); err != nil {
 		return err
 	}
 	if cfg.Index.Enable {
-		if s.index, err = openIndexer(s, keyindex.Config{FS: s.fs, Dir: cfg.indexDir(), Slots: cfg.Index.Slots, Entries: cfg.Index.Entries, Tags: cfg.Index.Tags}); err != nil {
+		if s.index, err = openIndexer(s.cfg.Load, s.deps.Logger, s.log, keyindex.Config{FS: s.deps.FS, Dir: cfg.indexDir(), Slots: cfg.Index.Slots, Entries: cfg.Index.Entries, Tags: cfg.Index.Tags}); err != nil {
 			return err
 		}
 	}
-	s.checkpoints.init(s)
-	s.cleaner = s.newCleaner()
+	s.assemble()
+	defer s.queueTable.endLoad()
 	s.cleaner.Load()
-	end, logEnd, err := s.recover(ctx, crashed)
+	r := s.newRecovery(ctx, crashed)
+	end, logEnd, err := r.run()
 	if err != nil {
 		return err
 	}
+	s.damaged = r.firstDamage
 	if err := s.cleaner.Begin(end); err != nil {
 		return err
 	}
@@ -159,10 +183,10 @@ func (s *Store) open(ctx context.Context) error {
 	}
 	s.log.Keep(logEnd)
 	s.run(end)
-	if err := s.repairLastUnits(); err != nil {
+	if err := s.unitRepairer.repairLastUnits(); err != nil {
 		return err
 	}
-	return s.appendAgain(end, logEnd)
+	return s.copier.appendAgain(end, logEnd)
 }
 
 func (s *Store) config() *Config { return s.cfg.Load() }
@@ -181,12 +205,12 @@ func (s *Store) Reconfigure(cfg Config) error {
 func (s *Store) logConfig() commitlog.Config {
 	cfg := s.config()
 	return commitlog.Config{
-		Now: s.now, Handles: s.handles, Dirs: cfg.logDirs(), OldDirs: cfg.oldLogDirs(), FileSize: cfg.LogFileBytes, Logger: s.logger,
+		Now: s.now, Handles: s.handles, Dirs: cfg.logDirs(), OldDirs: cfg.oldLogDirs(), FileSize: cfg.LogFileBytes, Logger: s.deps.Logger,
 		Sync: cfg.Flush == SyncFlush, SyncTimeout: cfg.Flushing.SyncTimeout,
 		FlushInterval: cfg.Flushing.Interval, FlushLeast: int64(cfg.Flushing.LeastPages) * 4096, FlushThorough: cfg.Flushing.Thorough,
 		TailBytes: cfg.Files.TailBytes, PendingBytes: cfg.Files.PendingBytes, PreallocateBytes: cfg.Files.AheadBytes,
 		CopyCacheBytes: cfg.Files.SlaveCacheBytes,
-		Written:        s.deps.Written, Dispatch: s.dispatch,
+		Written:        s.deps.Written, Dispatch: s.dispatcher.dispatch,
 	}
 }
 
@@ -207,10 +231,8 @@ func (s *Store) run(end int64) {
 // Close refuses further messages, commits those that were accepted, persists queues, index and checkpoint, and removes the
 // file abort. If one of these steps fails, abort remains and the next start checks more.
 func (s *Store) Close() error {
-	s.restoring.Lock()
-	first := s.closed.CompareAndSwap(false, true)
-	s.restoring.Unlock()
-	if !first {
+	s.repairer.close()
+	if !s.closed.CompareAndSwap(false, true) {
 		return nil
 	}
 	s.stop()
@@ -221,7 +243,7 @@ func (s *Store) Close() error {
 		err = s.checkpoints.checkpoint(true)
 	}
 	if err == nil {
-		err = abortFile{s.fs, s.config().abortPath()}.remove()
+		err = abortFile{s.deps.FS, s.config().abortPath()}.remove()
 	}
 	return errors.Join(err, s.release())
 }
@@ -236,8 +258,8 @@ func (s *Store) release() error {
 	if s.index != nil {
 		errs = append(errs, s.index.x.Close())
 	}
-	if s.checkpoints.file != nil {
-		errs = append(errs, s.checkpoints.file.close())
+	if s.checkpointFile != nil {
+		errs = append(errs, s.checkpointFile.close())
 	}
 	errs = append(errs, s.sets[consumequeue.Simple].Close(), s.handles.Close())
 	return errors.Join(errs...)

@@ -6,9 +6,11 @@ package store
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -61,16 +63,27 @@ func OffsetsOf(r *message.Record) (first, next int64) {
 	return first, first + count
 }
 
-// tiered adds the messages in Deps.Tier to the results of the local store. Each method looks at the log first and at the tier then, so
-// that it finds a message whose file is removed meanwhile.
-type tiered struct{ s *Store }
+// tieredReader reads messages from the local store and from Deps.Tier, so that callers see one queue. Each method looks
+// at the log first and at the tier second. In this order it also finds a message whose log file is removed meanwhile.
+type tieredReader struct {
+	cfg          *atomic.Pointer[Config]
+	log          *commitlog.Log
+	queues       *queueTable
+	units        *unitBuilder
+	local        *Local
+	entryReader  *entryReader
+	recordReader *recordReader
+	tier         Tier // nil if the store has no tier
 
-// archived returns the range of a queue in the tier.
-func (t tiered) archived(topic string, queueID int32) (first, next int64) {
-	if t.s.deps.Tier == nil {
+	stats readStats
+}
+
+// archivedRange returns the range of a queue in a tier, which may be nil.
+func archivedRange(tier Tier, topic string, queueID int32) (first, next int64) {
+	if tier == nil {
 		return 0, 0
 	}
-	return t.s.deps.Tier.Range(topic, queueID)
+	return tier.Range(topic, queueID)
 }
 
 // join returns the range of a queue that has one range in the log and one in the tier. A new replica has no queue whose messages are all in
@@ -85,24 +98,26 @@ func join(low, end, first, next int64) (int64, int64) {
 	return min(low, first), end
 }
 
-func (t tiered) queueRange(topic string, queueID int32) (low, end int64) {
-	low, end = t.s.Local().Range(topic, queueID)
-	first, next := t.archived(topic, queueID)
+// QueueRange returns the lowest offset of a queue that can be read, and its end: the offset of the next message. It
+// returns 0, 0 if the queue does not exist.
+func (t *tieredReader) QueueRange(topic string, queueID int32) (low, end int64) {
+	low, end = t.local.Range(topic, queueID)
+	first, next := archivedRange(t.tier, topic, queueID)
 	return join(low, end, first, next)
 }
 
-func (t tiered) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
-	records, res := t.s.Local().Read(dst, r)
-	first, next := t.archived(r.Topic, r.QueueID)
-	if res.Status == OffsetTooSmall && r.Offset >= next && t.s.deps.Tier != nil {
-		if res.Err = t.s.deps.Tier.Lacks(r.Topic); res.Err != nil {
+func (t *tieredReader) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
+	records, res := t.local.Read(dst, r)
+	first, next := archivedRange(t.tier, r.Topic, r.QueueID)
+	if res.Status == OffsetTooSmall && r.Offset >= next && t.tier != nil {
+		if res.Err = t.tier.Lacks(r.Topic); res.Err != nil {
 			res.Status, res.Next = Unreadable, r.Offset
 		}
 	}
 	if first == next {
 		return records, res
 	}
-	low, end := t.s.Local().Range(r.Topic, r.QueueID) // again: the read has skipped the messages of a file that was removed meanwhile
+	low, end := t.local.Range(r.Topic, r.QueueID) // again: the read has skipped the messages of a file that was removed meanwhile
 	if end > 0 && (r.Offset >= low && res.Max > 0 || r.Offset >= next) {
 		res.Min = min(res.Min, first)
 		return records, res
@@ -118,15 +133,15 @@ func (t tiered) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 }
 
 // readArchived reads from the tier, whose part of the queue ends at next. The records are in memory then, so those limits apply.
-func (t tiered) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next int64) []byte {
+func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next int64) []byte {
 	ctx, cancel := context.WithTimeout(context.Background(), tierWait)
 	defer cancel()
-	records, err := t.s.deps.Tier.Read(ctx, r.Topic, r.QueueID, r.Offset)
+	records, err := t.tier.Read(ctx, r.Topic, r.QueueID, r.Offset)
 	res.Status, res.Next = NoMatchedMessage, r.Offset
 	if err == nil && len(records) == 0 { // compaction has removed them, or they were lost before the upload
 		res.Next = max(next, r.Offset)
 	}
-	limits := &t.s.config().Limits
+	limits := &t.cfg.Load().Limits
 	maxCount, maxBytes := min(r.MaxCount, limits.memoryCount(r)), int(limits.MemoryBytes)
 	if r.MaxBytes > 0 {
 		maxBytes = min(maxBytes, r.MaxBytes)
@@ -141,7 +156,7 @@ func (t tiered) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next i
 		if res.Count > 0 && (res.Count+int(to-from) > maxCount || res.Bytes+size > maxBytes) {
 			break
 		}
-		if f := r.Filter; f == nil || f.MatchTags(t.s.tagsCodeOf(&rec)) && (!f.NeedsProperties() || f.MatchProperties(rec.Properties)) {
+		if f := r.Filter; f == nil || f.MatchTags(t.units.tagsCodeOf(&rec)) && (!f.NeedsProperties() || f.MatchProperties(rec.Properties)) {
 			if !r.Memory.Grow(size) {
 				err = budget.ErrNoMemory
 				break
@@ -160,31 +175,37 @@ func (t tiered) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next i
 	return dst
 }
 
-// timeOf returns the store time, in ms, of the message at an offset, or -1.
-func (t tiered) timeOf(topic string, queueID int32, offset int64) int64 {
-	if q := t.s.queues.get(topic, queueID); q != nil {
-		if ms := t.s.timeOf(q, offset); ms >= 0 {
+// TimeOf returns the store time, in ms, of the message at an offset, or -1.
+func (t *tieredReader) TimeOf(topic string, queueID int32, offset int64) int64 {
+	if q := t.queues.get(topic, queueID); q != nil {
+		if ms := t.entryReader.timeOf(q, offset); ms >= 0 {
 			return ms
 		}
 	}
-	if first, next := t.archived(topic, queueID); first <= offset && offset < next {
-		return t.s.deps.Tier.Time(topic, queueID, offset)
+	if first, next := archivedRange(t.tier, topic, queueID); first <= offset && offset < next {
+		return t.tier.Time(topic, queueID, offset)
 	}
 	return -1
 }
 
-// view returns the record at a physical offset, or ErrNoMessage.
-func (t tiered) view(physicalOffset int64) ([]byte, error) {
+// View returns the record at a physical offset, or ErrNoMessage. The offset can be wrong, for example because a client has sent it.
+func (t *tieredReader) View(physicalOffset int64) ([]byte, error) {
 	var r message.Record
-	record, err := t.s.ViewRecord(nil, physicalOffset, &r)
-	if err == nil || t.s.deps.Tier == nil || physicalOffset >= t.s.log.Max() && physicalOffset < BeyondLog {
+	record, err := t.recordReader.ViewRecord(nil, physicalOffset, &r)
+	if err == nil || t.tier == nil || physicalOffset >= t.log.Max() && physicalOffset < BeyondLog {
 		return record, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), tierWait)
 	defer cancel()
-	kept, tierErr := t.s.deps.Tier.Record(ctx, physicalOffset) // also within the log: the topic may have a shorter retention time
+	kept, tierErr := t.tier.Record(ctx, physicalOffset) // also within the log: the topic may have a shorter retention time
 	if errors.Is(tierErr, ErrNoMessage) {
 		return nil, err
 	}
 	return kept, tierErr
+}
+
+// EarliestTime returns the store time, in ms, of the first message of a queue, or -1.
+func (t *tieredReader) EarliestTime(topic string, queueID int32) int64 {
+	low, _ := t.QueueRange(topic, queueID)
+	return t.TimeOf(topic, queueID, low)
 }

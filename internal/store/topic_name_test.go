@@ -24,7 +24,7 @@ func TestTopicNamesThatArePaths(t *testing.T) {
 	s := open(t, cfg)
 	put(t, s, msg("orders", 0, "kept"))
 	for _, topic := range []string{"..", ".", "", "../..", "../commitlog", "orders/0", "/", "a\x00b", strings.Repeat("x", 256)} {
-		if err := s.DeleteTopic(topic); err == nil {
+		if err := s.Deleter().DeleteTopic(topic); err == nil {
 			t.Errorf("topic %.20q was deleted", topic)
 		}
 		o := newOutcome()

@@ -52,7 +52,7 @@ func TestDeletedTopic(t *testing.T) {
 					put(t, s, msg("T", int32(i%2), "old"), msg("other", 0, "kept"))
 				}
 				since = noTopic
-				if err := s.DeleteTopic("T"); err != nil {
+				if err := s.Deleter().DeleteTopic("T"); err != nil {
 					t.Fatal(err)
 				}
 				if o := newOutcome(); true {
@@ -94,7 +94,7 @@ func TestCleanUnused(t *testing.T) {
 	t.Parallel()
 	s := open(t, small(t.TempDir()))
 	put(t, s, msg("keep", 0, "x"), msg("drop", 0, "x"), msg("drop", 1, "x"))
-	if err := s.CleanUnused(func(topic string) bool { return topic == "keep" }); err != nil {
+	if err := s.Deleter().CleanUnused(func(topic string) bool { return topic == "keep" }); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Queues(); len(got) != 1 || got[0] != (QueueName{"keep", 0}) {
@@ -125,10 +125,10 @@ func TestDeletedTopicsLeaveNoOpenFiles(t *testing.T) {
 			t.Fatalf("only %d files are open", disk.OpenFiles())
 		}
 		if i%2 == 0 {
-			if err := s.DeleteTopic(topic); err != nil {
+			if err := s.Deleter().DeleteTopic(topic); err != nil {
 				t.Fatal(err)
 			}
-		} else if err := s.CleanUnused(func(name string) bool { return name != topic }); err != nil {
+		} else if err := s.Deleter().CleanUnused(func(name string) bool { return name != topic }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -157,7 +157,7 @@ func TestDeleteTopicUnderLoad(t *testing.T) {
 			done <- all
 		}()
 		for range 10 {
-			if err := s.DeleteTopic("T"); err != nil {
+			if err := s.Deleter().DeleteTopic("T"); err != nil {
 				t.Error(err)
 			}
 		}

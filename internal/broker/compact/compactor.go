@@ -122,7 +122,7 @@ func (c *Compactor) Lead() error {
 	}
 	for name := range c.queues() {
 		if q := c.get(name); q != nil {
-			if err := s.Local().Continue(name.Topic, name.QueueID, q.Next); err != nil {
+			if err := s.Copier().Continue(name.Topic, name.QueueID, q.Next); err != nil {
 				return fmt.Errorf("continue queue %d of the compacted topic %s: %w", name.QueueID, name.Topic, err)
 			}
 			if err := c.truncate(name, s.NextOffset(name.Topic, name.QueueID)); err != nil {

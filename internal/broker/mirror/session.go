@@ -87,7 +87,7 @@ func (f *Follower) runSession(ctx context.Context) error {
 // open opens the Source, and checks that its log continues that of the mirror.
 func (s *session) open(ctx context.Context) (err error) {
 	f := s.f
-	if err := f.m.Store.Failed(); err != nil {
+	if err := f.m.Store.Disk().Failed(); err != nil {
 		return fmt.Errorf("the log of the mirror accepts nothing until the server is started again: %w", err)
 	}
 	if s.link.Settings, err = settingsOf(ctx, s.link.Call, s.link.Addr); err != nil {
@@ -112,7 +112,7 @@ func (s *session) open(ctx context.Context) (err error) {
 	if f.last < max(r.Begin, begin) {
 		return s.accept(r)
 	}
-	record, err := f.m.Store.Record(f.last)
+	record, err := f.m.Store.Repairer().Record(f.last)
 	if err != nil {
 		return fmt.Errorf("read the last record of the mirror, at offset %d: %w", f.last, err)
 	}
@@ -242,7 +242,7 @@ func (s *session) append(ctx context.Context, data []byte, confirmed int64) erro
 		s.partial = append(s.partial, data...)
 		data = s.partial
 	}
-	size, err := st.AppendReplicated(s.end, data)
+	size, err := st.Copier().AppendReplicated(s.end, data)
 	f.noteRecords(s.end, data[:size])
 	s.end, s.partial = s.end+int64(size), append(s.partial[:0], data[size:]...)
 	if n := int64(len(s.partial)); err == nil && (n > maxPartial || n > 0 && s.end+n >= confirmed) {

@@ -27,7 +27,7 @@ type Source interface {
 	// ErrOtherHistory if they differ. Check is called before the first Read, unless the source has already removed that
 	// part of its log.
 	Check(ctx context.Context, offset int64, record []byte) error
-	// Read returns the next few MiB of the log from offset on, in the form that store.Store.AppendReplicated takes. end
+	// Read returns the next few MiB of the log from offset on, in the form that store.Copier.AppendReplicated takes. end
 	// is the last value of Range.Confirmed, and offset is below it. For an empty mirror, offset is Range.Begin.
 	// Otherwise it is the end of the mirror's log, or of the previous result.
 	//

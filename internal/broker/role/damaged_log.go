@@ -29,7 +29,7 @@ func (r *Role) DamagedLog(h *protocol.GetDamagedLogHeader) (*protocol.DamagedLog
 	if !r.IsMaster() {
 		return nil, protocol.Errorf(protocol.SlaveNotAvailable, "this broker is a slave, too")
 	}
-	if damaged, err := r.store.IsDamaged(h.Offset); err != nil || !damaged {
+	if damaged, err := r.store.Repairer().IsDamaged(h.Offset); err != nil || !damaged {
 		if err == nil && hasControllers {
 			err = f.compareWithOthers(r.d.Background.Context(), h.Offset)
 		}
@@ -102,7 +102,7 @@ func (s *slave) copyDamagedFrom(ctx context.Context, call mirror.Call, offset in
 			return false, err
 		}
 	}
-	if err := s.store.AppendDamaged(&part); err != nil {
+	if err := s.store.Copier().AppendDamaged(&part); err != nil {
 		return false, err
 	}
 	s.state.CopyAgain() // the part may have had changes of them

@@ -51,7 +51,7 @@ func (f *failover) copying() (moving bool, rate int64) {
 func (f *failover) roomFor(bytes int64) (err error) {
 	if bytes > 0 {
 		if moving, _ := f.copying(); moving {
-			err = f.store.RoomFor(bytes)
+			err = f.store.Disk().RoomFor(bytes)
 		}
 	}
 	f.noRoom.Store(err != nil)
@@ -73,7 +73,7 @@ func (f *failover) truncate(offset int64) error {
 	if err := f.keepTruncated(offset); err != nil {
 		return fmt.Errorf("keep the messages that the master does not have: %w", err)
 	}
-	if err := f.store.Cut(offset); !errors.Is(err, store.ErrPosition) {
+	if err := f.store.Copier().Cut(offset); !errors.Is(err, store.ErrPosition) {
 		f.state.Cut(offset)
 		return errors.Join(err, f.lostLog.Truncate(offset))
 	}
@@ -94,7 +94,7 @@ func (f *failover) unusable() error {
 	if at, damaged := f.store.Damage(); damaged && master != 0 && master != f.identity.ID {
 		return f.damagedFrom(at)
 	}
-	err := f.store.Failed()
+	err := f.store.Disk().Failed()
 	if err == nil {
 		return nil
 	}

@@ -115,10 +115,10 @@ func (f *failover) watch(ctx context.Context) error {
 // such a reason only if orHangs is true, because the disks of the other brokers may be just as slow. The controllers
 // know whether they are, unless they run a release that does not judge health.
 func (f *failover) logFault(orHangs bool) error {
-	if stuck := f.store.Stuck(); orHangs && stuck > f.d.Timings.Stuck {
+	if stuck := f.store.Disk().Stuck(); orHangs && stuck > f.d.Timings.Stuck {
 		return fmt.Errorf("a write or sync of the log has taken %s so far", stuck.Round(time.Millisecond))
 	}
-	return f.store.Failed()
+	return f.store.Disk().Failed()
 }
 
 // update releases the messages that all needed followers have, so that they are acknowledged and readable. With

@@ -129,7 +129,7 @@ func (f *failover) attemptRepair(offset int64) (*repairAttempt, error) {
 
 // copyRecords replaces damaged records from an offset on. The error is store.ErrNoMessage if no broker of the group has the first one.
 func (f *failover) copyRecords(ctx context.Context, offset int64) error {
-	end, err := f.store.DamageEnd(offset)
+	end, err := f.store.Repairer().DamageEnd(offset)
 	if err != nil {
 		return fmt.Errorf("%w at offset %d: %v", errUnrepaired, offset, err)
 	}
@@ -143,7 +143,7 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 	if repaired, err := f.copyFromAny(ctx, others, offset, end); repaired || err != nil {
 		return err
 	}
-	damaged, err := f.store.IsDamaged(offset)
+	damaged, err := f.store.Repairer().IsDamaged(offset)
 	if err != nil {
 		return fmt.Errorf("%w at offset %d: %v", errUnrepaired, offset, err)
 	}
@@ -157,7 +157,7 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 		return store.ErrNoMessage
 	}
 	begin, _ := f.store.LogRange()
-	if end, err = f.store.DamageEnd(offset); err == nil { // later records may have been replaced
+	if end, err = f.store.Repairer().DamageEnd(offset); err == nil { // later records may have been replaced
 		err = f.lostLog.Add(replication.LogPart{Begin: offset, End: end}, begin)
 	}
 	if err != nil {
@@ -231,11 +231,11 @@ func (f *failover) copyFrom(ctx context.Context, addr string, offset, end int64)
 	if err != nil {
 		return false, err
 	}
-	has, err := f.store.Restore(offset, data)
+	has, err := f.store.Repairer().Restore(offset, data)
 	if err != nil || !has {
 		return false, err
 	}
-	if still, err := f.store.DamageEnd(offset); err != nil || still > offset {
+	if still, err := f.store.Repairer().DamageEnd(offset); err != nil || still > offset {
 		return false, fmt.Errorf("its copy cannot be read after it was written to the disk: %v", err)
 	}
 	return true, nil
@@ -287,7 +287,7 @@ func (r *Role) LogPart(h *protocol.GetLogHeader) ([]byte, error) {
 // the same epochs, so one of them is damaged.
 func (f *failover) compareWithMaster(ctx context.Context, offset int64) error {
 	s := &f.slave
-	start, damaged, err := s.store.RecordAt(offset)
+	start, damaged, err := s.store.Repairer().RecordAt(offset)
 	if err != nil {
 		return err
 	}
@@ -301,7 +301,7 @@ func (f *failover) compareWithMaster(ctx context.Context, offset int64) error {
 	if _, err := s.call(ctx, &remoting.Command{Code: protocol.GetDamagedLog, Header: header.Of(&protocol.GetDamagedLogHeader{Offset: start})}); err != nil {
 		return err
 	}
-	own, err := s.store.Record(start)
+	own, err := s.store.Repairer().Record(start)
 	if err != nil {
 		return err
 	}
@@ -325,7 +325,7 @@ func (f *failover) compareWithMaster(ctx context.Context, offset int64) error {
 // finds damage in the fields that have no checksum. Brokers that do not answer are not counted. A version that fits the consume queues
 // here gets half a vote more.
 func (f *failover) compareWithOthers(ctx context.Context, offset int64) error {
-	own, err := f.store.Record(offset)
+	own, err := f.store.Repairer().Record(offset)
 	if errors.Is(err, store.ErrNoMessage) {
 		return nil
 	} else if err != nil {
@@ -355,7 +355,7 @@ func (f *failover) compareWithOthers(ctx context.Context, offset int64) error {
 	if best == string(own) {
 		return nil
 	}
-	inMemory, err := f.store.Replace(offset, []byte(best))
+	inMemory, err := f.store.Repairer().Replace(offset, []byte(best))
 	if inMemory {
 		err = &ReopenError{Reason: "it has a damaged message in memory"}
 		f.fail(err)

@@ -187,9 +187,15 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 func (r *Role) LogOpened(st *store.Store) error {
 	r.store = st
 	r.replicas.store = st
-	r.slave.options.Log = st
+	r.slave.options.Log = followerLog{st, st.Copier()}
 	r.slave.follower = replication.NewFollower(r.slave.options)
 	return r.mode.logOpened()
+}
+
+// followerLog is the replication.Copy of a store. It reads the log through Source, and appends through Copier.
+type followerLog struct {
+	replication.Source
+	*store.Copier
 }
 
 // Start gives the broker its first role.

@@ -87,7 +87,7 @@ func (s *slave) searchMaster(ctx context.Context) {
 
 // findMaster returns the master if this broker can copy its log.
 func (s *slave) findMaster(ctx context.Context) (origin replication.Origin, err error) {
-	if err := s.store.Failed(); err != nil { // the end of the log may not be on disk, and must not be reported to the master
+	if err := s.store.Disk().Failed(); err != nil { // the end of the log may not be on disk, and must not be reported to the master
 		return origin, fmt.Errorf("the log of this broker accepts nothing until it is started again: %w", err)
 	}
 	if addr, _ := s.master(); addr == "" {

@@ -43,7 +43,7 @@ type vitals struct {
 func (f *failover) measure(ctx context.Context) error {
 	var meter health.Meter
 	for ctx.Err() == nil {
-		disk := f.store.ProbeDisk()
+		disk := f.store.Disk().Probe()
 		f.mu.Lock()
 		lags := f.replica.Lags()
 		f.mu.Unlock()
@@ -76,7 +76,7 @@ func (f *failover) healthReport() health.Report {
 	f.vitals.mu.Lock()
 	r := f.vitals.report
 	f.vitals.mu.Unlock()
-	stuck := f.store.Stuck()
+	stuck := f.store.Disk().Stuck()
 	r.Measured = true
 	r.Unwritable = f.store.Writable() != nil
 	r.MinCopies = int64(f.leastCopies())

@@ -167,5 +167,5 @@ func (s *State) removeDeleted(ends map[string]int64) error {
 	if err := errors.Join(s.flush(), s.d.Topics.SetSince(ends)); err != nil {
 		return err
 	}
-	return s.store.RemoveOldQueues(ends)
+	return s.store.Copier().RemoveOldQueues(ends)
 }

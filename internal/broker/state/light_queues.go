@@ -71,5 +71,5 @@ func (s *State) removeDeletedLightQueues() error {
 			deleted[q.Topic] = at
 		}
 	}
-	return s.store.RemoveOldQueues(deleted)
+	return s.store.Copier().RemoveOldQueues(deleted)
 }

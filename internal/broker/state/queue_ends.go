@@ -202,7 +202,7 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 	for _, c := range topics {
 		name, lacks := c.TopicName, false
 		for id := range min(c.Queues(), protocol.MaxQueues) {
-			lacks = lacks || s.store.NextOffset(name, id) == 0 || s.store.Local().PhysicalEnd(name, id) == begin // as after Local.Continue
+			lacks = lacks || s.store.NextOffset(name, id) == 0 || s.store.Local().PhysicalEnd(name, id) == begin // as after Copier.Continue
 		}
 		if !lacks {
 			continue
@@ -240,7 +240,7 @@ func (e *queueEnds) continueQueues() error {
 			continue
 		}
 		for _, end := range queues {
-			if err := e.s.store.Local().Continue(name, end.id, end.Next); err != nil && !errors.Is(err, store.ErrNoTopic) {
+			if err := e.s.store.Copier().Continue(name, end.id, end.Next); err != nil && !errors.Is(err, store.ErrNoTopic) {
 				return fmt.Errorf("continue queue %d of topic %s as %s says: %w", end.id, name, e.ends.path, err)
 			}
 		}

@@ -101,7 +101,7 @@ func (s *State) recordOffsets(ctx context.Context) error {
 			if err != nil { // the slaves are late
 				background.Wait(ctx, offsetsInterval, s.commits.wake)
 				s.recorder.Barrier(func(err error) { committed <- err })
-			} else if err := s.store.RemoveOldQueues(s.deleted); err != nil {
+			} else if err := s.store.Copier().RemoveOldQueues(s.deleted); err != nil {
 				s.log.Error("cannot remove the queues of deleted topics", "topics", len(s.deleted), "err", err)
 			} else {
 				s.queuesRemoved(slices.Collect(maps.Keys(s.deleted)))

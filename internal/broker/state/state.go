@@ -245,7 +245,7 @@ func (s *State) Rewind(end int64) error {
 func (s *State) removeUnknownQueues() error {
 	unknown := map[string]int64{}
 	s.addUnknownTopics(unknown, s.store.LogEnd())
-	return s.store.RemoveOldQueues(unknown)
+	return s.store.Copier().RemoveOldQueues(unknown)
 }
 
 // addUnknownTopics sets a physical offset for each topic that has queues, but no settings.

@@ -138,7 +138,7 @@ func (s *State) removeOldQueues(createdAt map[string]int64, end int64) error {
 	if len(createdAt) == 0 {
 		return nil
 	}
-	if err := s.store.RemoveOldQueues(createdAt); err != nil {
+	if err := s.store.Copier().RemoveOldQueues(createdAt); err != nil {
 		return err
 	}
 	return s.d.Topics.SetSince(createdAt)

@@ -74,14 +74,14 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	if leads {
 		defer s.queuesRemoved(names)
-		return s.store.DeleteTopic(names...)
+		return s.store.Deleter().DeleteTopic(names...)
 	}
 	ends := map[string]int64{}
 	for _, name := range names {
 		ends[name] = end
 	}
 	if end < s.store.Readable() {
-		return s.store.RemoveOldQueues(ends)
+		return s.store.Copier().RemoveOldQueues(ends)
 	}
 	maps.Copy(s.deleted, ends)
 	return nil

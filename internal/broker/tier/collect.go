@@ -54,7 +54,7 @@ func collect(s *store.Store, c *catalog, topic string, b *builder, limit int64) 
 
 // cursor reads a queue in the log.
 type cursor struct {
-	local   store.Local
+	local   *store.Local
 	request store.ReadRequest
 	next    int64 // queue offset; all messages before it are added, expired or lost
 

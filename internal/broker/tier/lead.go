@@ -25,7 +25,7 @@ func (t *Tier) Lead() error {
 			continue
 		}
 		for id, next := range a.ends {
-			if err := s.Local().Continue(name, id, next); err != nil && !errors.Is(err, store.ErrNoTopic) {
+			if err := s.Copier().Continue(name, id, next); err != nil && !errors.Is(err, store.ErrNoTopic) {
 				return fmt.Errorf("continue queue %d of the tiered topic %s: %w", id, name, err)
 			}
 		}

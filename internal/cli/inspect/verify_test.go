@@ -132,7 +132,7 @@ func TestVerifyDeletedTopics(t *testing.T) {
 	s := openStore(t, testConfig(dir))
 	fill(t, s, 0, 30)
 	for _, topic := range []string{"Orders", "Logs", "Batches"} {
-		if err := s.DeleteTopic(topic); err != nil {
+		if err := s.Deleter().DeleteTopic(topic); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package store
+
+// assemble creates the parts of the store. The log, the key index and the checkpoint file are open. A part depends only
+// on parts that were created before it, and no part refers to the Store.
+func (s *Store) assemble() {
+	s.queueTable = newQueueTable(s.log, s.deps.Topics, s.sets)
+	s.units = &unitBuilder{delayOf: s.deps.DelayOf, filterBits: s.deps.FilterBits}
+	s.refusal = new(refusal)
+	s.assembleDispatch()
+	s.assembleRetention()
+	s.assembleWriters()
+	s.assembleRepair()
+	s.assembleReaders()
+}
+
+// assembleDispatch creates the parts that derive the consume queues from the log and save them.
+func (s *Store) assembleDispatch() {
+	s.dispatched = &dispatched{saveBytes: maxSaveBytes}
+	s.checkpoints = &checkpointer{
+		config:     s.cfg.Load,
+		replicated: s.deps.Replicated,
+		logger:     s.deps.Logger,
+		fs:         s.deps.FS,
+		log:        s.log,
+		sets:       s.sets,
+		index:      s.index,
+		progress:   s.dispatched,
+		refuse:     s.refusal.setUnsavedQueues,
+		wakeup:     newWakeup(),
+		file:       s.checkpointFile,
+		long:       make(map[*queue]struct{}),
+	}
+	s.checkpoints.threshold.Store(s.config().Flushing.CheckpointBytes)
+	// The log has the address of the dispatcher already, but does not call the dispatcher before Log.Start.
+	*s.dispatcher = dispatcher{
+		cfg:         s.cfg,
+		logger:      s.deps.Logger,
+		state:       s.deps.State,
+		units:       s.units,
+		dispatched:  s.dispatched,
+		checkpoints: s.checkpoints,
+		index:       s.index,
+	}
+}
+
+// assembleRetention creates the parts that watch the disks and remove old messages.
+func (s *Store) assembleRetention() {
+	s.derived = &retentionQueues{
+		cfg:         s.cfg,
+		log:         s.log,
+		tier:        s.deps.Tier,
+		queues:      s.queueTable,
+		sets:        s.sets,
+		index:       s.index,
+		checkpoints: s.checkpoints,
+	}
+	s.cleaner = s.newCleaner()
+	s.disk = &Disk{
+		cfg:     s.cfg,
+		log:     s.log,
+		handles: s.handles,
+		cleaner: s.cleaner,
+	}
+}
+
+// assembleWriters creates the parts that append records and delete queues.
+func (s *Store) assembleWriters() {
+	s.appender = &appender{
+		cfg:     s.cfg,
+		log:     s.log,
+		queues:  s.queueTable,
+		units:   s.units,
+		state:   s.deps.State,
+		refusal: s.refusal,
+		now:     s.cleaner.Now,
+	}
+	s.deleter = &Deleter{
+		cfg:         s.cfg,
+		log:         s.log,
+		queues:      s.queueTable,
+		sets:        s.sets,
+		dispatched:  s.dispatched,
+		checkpoints: s.checkpoints,
+	}
+	s.copier = &Copier{
+		cfg:         s.cfg,
+		logger:      s.deps.Logger,
+		log:         s.log,
+		state:       s.deps.State,
+		topics:      s.deps.Topics,
+		queues:      s.queueTable,
+		units:       s.units,
+		dispatched:  s.dispatched,
+		checkpoints: s.checkpoints,
+		deleter:     s.deleter,
+	}
+}
+
+// assembleRepair creates the parts that log and repair damage.
+func (s *Store) assembleRepair() {
+	s.damage = &damageLog{logger: s.deps.Logger, path: s.log.Files().Path}
+	s.repairer = &Repairer{
+		logger:       s.deps.Logger,
+		log:          s.log,
+		group:        s.deps.Group,
+		index:        s.index,
+		clientRepair: make(chan struct{}, 1),
+	}
+	s.unitRepairer = &unitRepairer{
+		logger:   s.deps.Logger,
+		log:      s.log,
+		topics:   s.deps.Topics,
+		queues:   s.queueTable,
+		units:    s.units,
+		repairer: s.repairer,
+	}
+}
+
+// assembleReaders creates the parts that read queues and records.
+func (s *Store) assembleReaders() {
+	s.entryReader = &entryReader{
+		cfg:          s.cfg,
+		log:          s.log,
+		queues:       s.queueTable,
+		units:        s.units,
+		unitRepairer: s.unitRepairer,
+	}
+	s.recordReader = &recordReader{
+		log:         s.log,
+		queues:      s.queueTable,
+		units:       s.units,
+		entryReader: s.entryReader,
+		repairer:    s.repairer,
+		damage:      s.damage,
+	}
+	s.local = &Local{
+		cfg:          s.cfg,
+		log:          s.log,
+		queues:       s.queueTable,
+		units:        s.units,
+		recordReader: s.recordReader,
+		repairer:     s.repairer,
+		unitRepairer: s.unitRepairer,
+		damage:       s.damage,
+	}
+	s.tieredReader = &tieredReader{
+		cfg:          s.cfg,
+		log:          s.log,
+		queues:       s.queueTable,
+		units:        s.units,
+		local:        s.local,
+		entryReader:  s.entryReader,
+		recordReader: s.recordReader,
+		tier:         s.deps.Tier,
+	}
+	s.keySearch = &keySearch{
+		cfg:          s.cfg,
+		log:          s.log,
+		queues:       s.queueTable,
+		index:        s.index,
+		recordReader: s.recordReader,
+	}
+}
