@@ -17,10 +17,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// scheduleTopic holds delayed messages. Their tags codes are not hashes of tags but the times at which they are due.
+// scheduleTopic is the topic in which messages with a delay level wait. In its queues, the tags code of a message is
+// not the hash of its tags, but the time at which the message is due.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 
-// Maximum lengths of topic names in bytes. maxRetryTopic applies to retry and dead-letter topics.
+// maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, which start with the
+// two prefixes, may have up to maxRetryTopic bytes.
 const (
 	maxTopic      = 127
 	maxRetryTopic = 255
@@ -43,9 +45,9 @@ type appender struct {
 	rejected     atomic.Int64      // counts the appends that were refused before their method returned
 }
 
-// Append encodes m and assigns its offsets. It does not wait for the disk: Commit, or another goroutine, writes the
-// message, and w is called when it is as durable as flushDiskType demands. If the message is refused, w is called
-// before Append returns.
+// Append encodes m and assigns its offsets. It does not wait for the disk: Commit, or a background goroutine, writes
+// the message later. w is called when the message is as durable as flushDiskType requires. If the message is refused, w
+// is called before Append returns.
 func (a *appender) Append(m *Message, w Waiter) {
 	status, err := a.append(m, w)
 	if err == nil {
@@ -56,15 +58,20 @@ func (a *appender) Append(m *Message, w Waiter) {
 	w.Flush()
 }
 
-// Commit writes the messages appended so far. Connections call it once per batch of requests.
+// Commit writes the messages that were appended so far. A connection calls Commit once after it has handled all
+// requests that it has received.
 func (a *appender) Commit() { a.log.Commit() }
 
-// Sync waits until the messages are on disk whose waiters were called before, also with ASYNC_FLUSH.
+// Sync blocks until everything that is written to the log is synced, even with ASYNC_FLUSH. That includes all messages
+// whose waiters were called before.
 func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 
-// AppendTogether is Append for several messages, which may be in different topics. They are stored one after another in the same
-// file, so that a crash keeps all of them, or the first ones, or none. w is called once, with the offsets of the first message. If
-// one message is refused, all are. It waits for the disk unless the first message has NoWait.
+// AppendTogether is like Append for several messages, which may be in different topics. The messages are stored next to
+// each other in one file, so a crash keeps all of them, only the first few, or none. If one message is refused, all are
+// refused.
+//
+// w is called once, with the offsets of the first message. The NoWait field of the first message applies to all of
+// them.
 func (a *appender) AppendTogether(messages []Message, w Waiter) {
 	status, err := a.appendTogether(messages, w)
 	if err == nil {
@@ -117,7 +124,7 @@ func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 	return a.log.Append(&first.counter, b.list, w, messages[0].NoWait)
 }
 
-// queueOf returns the queue of a message that is appended now.
+// queueOf returns the queue for a new message, and creates the queue if it does not exist.
 func (a *appender) queueOf(m *Message) (*queue, Status, error) {
 	q, err := a.queues.queueFor(m.Topic, m.QueueID)
 	switch {
@@ -174,7 +181,8 @@ func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, 
 	return status, err
 }
 
-// draftAny creates the drafts of any message.
+// draftAny adds the drafts for a message of any kind to b. A draft is a record whose offsets are not assigned yet. If
+// seal is true, each record gets a checksum of the whole record as a property.
 func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if m.InnerBatch {
 		return a.draftInner(b, q, m, seal)
@@ -187,7 +195,8 @@ func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Stat
 	return a.draftAll(b, q, m, seal)
 }
 
-// queued reports whether a record is added to its queue. Prepared and rolled back messages of transactions are not.
+// queued reports whether a record with these system flags is added to its queue. Prepared and rolled-back messages of
+// transactions are not added.
 func queued(sysFlag int32) bool {
 	t := message.Transaction(sysFlag)
 	return t == 0 || t == message.TransactionCommit
@@ -198,7 +207,8 @@ func (a *appender) checkMessage(m *Message) error {
 	if strings.HasPrefix(m.Topic, retryPrefix) || strings.HasPrefix(m.Topic, deadPrefix) {
 		limit = maxRetryTopic
 	}
-	switch maxBody := int(a.cfg.Load().MaxMessageBytes); {
+	maxBody := int(a.cfg.Load().MaxMessageBytes)
+	switch {
 	case len(m.Topic) == 0 || len(m.Topic) > limit:
 		return fmt.Errorf("topic name has %d bytes, it must have 1 to %d", len(m.Topic), limit)
 	case strings.ContainsAny(m.Topic, "/\x00") || m.Topic == "." || m.Topic == "..":
@@ -219,12 +229,23 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft fills in the parts of a record that do not depend on its offsets.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	if n := len(properties); n > 0 && properties[n-1] == 0 { // see message.Record.EndMissing
+	// Recovery takes a record that ends with a zero byte for incomplete (message.Record.EndMissing). So add a separator
+	// behind such properties.
+	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
 	d.Record = message.Record{
-		QueueID: m.QueueID, Flag: flag, SysFlag: m.SysFlag, BornTimestamp: m.BornTimestamp, BornHost: m.BornHost, StoreHost: m.StoreHost,
-		ReconsumeTimes: m.ReconsumeTimes, PreparedOffset: m.PreparedOffset, Body: body, Topic: q.topic(), Properties: properties,
+		QueueID:        m.QueueID,
+		Flag:           flag,
+		SysFlag:        m.SysFlag,
+		BornTimestamp:  m.BornTimestamp,
+		BornHost:       m.BornHost,
+		StoreHost:      m.StoreHost,
+		ReconsumeTimes: m.ReconsumeTimes,
+		PreparedOffset: m.PreparedOffset,
+		Body:           body,
+		Topic:          q.topic(),
+		Properties:     properties,
 	}
 	d.TagsCode, d.Delay, d.Delayed = a.units.tagsCode(q.topic(), properties)
 }
@@ -233,28 +254,31 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	ordered    message.PropertyMap // for lmqProperties
+	ordered    message.PropertyMap // is scratch memory for lmqProperties
 }
 
 var drafts = sync.Pool{New: func() any { return new(draftList) }}
 
-// maxPooledProperties is the most memory for properties that a draftList in the pool keeps.
+// maxPooledProperties is the size in bytes of the largest properties buffer that a draftList keeps while it is in the
+// pool.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom waits, unless the log is stuck, until the log has room for a large message of a size, and keeps other large messages from taking the room
-// until done is called. For a small message it returns at once.
+// AwaitRoom blocks until the log can accept a large message of the given size. Other large messages cannot take that
+// room until done is called. AwaitRoom returns at once for a small message, and stops waiting if the log is stuck.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {
-	clear(b.list) // so that no message is kept in memory
-	b.list, b.properties = b.list[:0], b.properties[:0]
+	clear(b.list) // The pool must not keep the bodies of messages alive.
+	b.list = b.list[:0]
+	b.properties = b.properties[:0]
 	if cap(b.properties) > maxPooledProperties {
 		b.properties = nil
 	}
 	drafts.Put(b)
 }
 
-// draftAll creates the drafts of a batch, or of a message with a seal. If one message of a batch is refused, all are.
+// draftAll adds one draft to b for each message of a batch, or a single draft if m is not a batch. If one message of a
+// batch is refused, the whole batch is refused.
 func (a *appender) draftAll(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if !m.Batch {
 		return a.draftItem(b, q, m, m.Body, m.Properties, nil, m.Flag, seal)
@@ -276,7 +300,9 @@ func (a *appender) draftAll(b *draftList, q *queue, m *Message, seal bool) (Stat
 	return status, err
 }
 
-func (a *appender) draftItem(b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, seal bool) (Status, error) {
+func (a *appender) draftItem(
+	b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, seal bool,
+) (Status, error) {
 	properties := own
 	if m.Batch && a.cfg.Load().LMQ.Enable {
 		if _, given := message.FindProperty(own, message.PropMultiQueueOffset); given {
@@ -284,9 +310,11 @@ func (a *appender) draftItem(b *draftList, q *queue, m *Message, body, own, comm
 		}
 	}
 	if len(common) > 0 || seal {
-		// If append moves b.properties later, the drafts keep the old memory.
+		// A later append may move b.properties to new memory. That is safe, because earlier drafts keep referring to
+		// the old memory.
 		from := len(b.properties)
-		if _, sealed := message.FindProperty(own, commitlog.RecordCRCName); sealed { // the message was stored before
+		if _, sealed := message.FindProperty(own, commitlog.RecordCRCName); sealed {
+			// The message was stored before. Leave out the checksum of its old record.
 			b.properties = message.NormalizeProperties(b.properties, own, commitlog.RecordCRCName)
 		} else {
 			b.properties = append(b.properties, own...)

@@ -14,22 +14,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// maxInner is the maximum number of messages in an inner batch. Units of queues store it in 16 bits.
+// maxInner is the maximum number of messages in an inner batch, which is a batch that is stored as one record. A queue
+// entry stores that number in 16 bits.
 const maxInner = math.MaxInt16
 
 // innerFlags are the system flags of a record that contains an inner batch.
 const innerFlags = message.FlagInnerBatch | message.FlagNeedUnwrap
 
-// draftInner creates the draft of a batch that is stored as one record. It takes as many queue offsets as it has messages.
+// draftInner adds the draft of an inner batch to b. The record takes one queue offset for each message in the batch.
 func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if q.Layout() != consumequeue.Batch {
-		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute queue.type=BatchCQ)", m.Topic)
+		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute "+
+			"queue.type=BatchCQ)", m.Topic)
 	}
 	if _, delayed := message.FindProperty(m.Properties, message.PropDelay); delayed {
 		return MessageIllegal, errors.New("batches cannot be delayed")
 	}
 	count := 0
-	if err := message.EachBatchItem(m.Body, func(message.BatchItem) error { count++; return nil }); err != nil {
+	err := message.EachBatchItem(m.Body, func(message.BatchItem) error {
+		count++
+		return nil
+	})
+	if err != nil {
 		return MessageIllegal, err
 	}
 	if count < 1 || count > maxInner {
@@ -40,12 +46,14 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 	d := &b.list[len(b.list)-1]
 	a.draft(d, q, m, m.Body, properties, m.Flag)
 	d.Record.SysFlag |= innerFlags
-	d.Messages, d.Offset = int32(count), offset
+	d.Messages = int32(count)
+	d.Offset = offset
 	return OK, nil
 }
 
-// innerProperties returns the properties of an inner batch, in the order in which a Java broker writes them. offset is
-// the part that receives the value of INNER_BASE, which has so many digits.
+// innerProperties returns the properties of an inner batch, in the order in which a Java broker writes them. The
+// property INNER_BASE will hold the queue offset of the batch, which is not assigned yet. So its value is a placeholder
+// with the given number of digits, and the result offset is the slice of that placeholder.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)
@@ -58,7 +66,8 @@ func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (p
 	}
 	all = message.AppendProperty(all, message.PropInnerBase, string(number[:digits]))
 	from := len(b.properties)
-	b.properties = message.AppendInMapOrder(b.properties, all, func(name []byte) bool { return string(name) == commitlog.RecordCRCName })
+	isOldChecksum := func(name []byte) bool { return string(name) == commitlog.RecordCRCName }
+	b.properties = message.AppendInMapOrder(b.properties, all, isOldChecksum)
 	if seal {
 		b.properties = commitlog.AppendRecordCRC(b.properties)
 	}

@@ -21,11 +21,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// checkpointer writes queues to their files and makes checkpoints: states of the store from which recovery can start.
+// checkpointer writes queues to their files and makes checkpoints. A checkpoint is a durable state of the store from
+// which recovery can start.
 //
-// Units of queues are kept in memory first. The background goroutine saves queues that have enough of them to be worth
-// a write. A checkpoint makes the log durable, saves and syncs all queues, and then records in the checkpoint file how
-// far log, queues and index are durable.
+// New units (queue entries) are kept in memory at first. A background goroutine saves each queue that has enough new
+// units to be worth a write. A checkpoint syncs the log, and saves and syncs all queues. It then records in the
+// checkpoint file up to which offsets the log, the queues and the key index are durable.
 type checkpointer struct {
 	config     func() *Config
 	replicated bool // is Deps.Replicated
@@ -34,33 +35,41 @@ type checkpointer struct {
 	log        *commitlog.Log
 	sets       queueSets
 	progress   *dispatched
-	index      *indexer    // nil: no index
+	index      *indexer    // is nil if the key index is disabled
 	refuse     func(error) // sets or clears the reason to refuse messages
 
 	wakeup    wakeup
-	end       atomic.Int64 // the last checkpoint covers the records below
-	threshold atomic.Int64 // bytes of log above end after which a checkpoint is due
+	end       atomic.Int64 // is the physical offset up to which the last checkpoint covers the log
+	threshold atomic.Int64 // is the number of log bytes above end at which the next checkpoint is due
 
-	mu         vsync.Mutex // held while queues are saved and while a checkpoint is made; guards what follows
+	// mu is held while queues are saved and while a checkpoint is made. It guards the fields below.
+	mu         vsync.Mutex
 	file       *checkpointFile
-	last       time.Time           // of the last checkpoint
-	sumBefore  int64               // dispatched.sum at the last checkpoint
-	unsynced   []*queue            // saved since they were synced
-	long       map[*queue]struct{} // queues that may have more than one file; only those have files that expire
-	lastAtOpen int64               // start of the last record when the store was opened; 0: there was none
+	last       time.Time           // is the time of the last checkpoint
+	sumBefore  int64               // is the value of dispatched.sum at the last checkpoint
+	unsynced   []*queue            // lists the queues that were saved but not synced since
+	long       map[*queue]struct{} // holds the queues that may have several files; only their files can expire
+	lastAtOpen int64               // is the physical offset of the last record at Open, or 0 if there was none
 	saveFault  faultlog.Fault
 }
 
 const (
-	saveInterval       = time.Second
-	maxUnsavedBytes    = 8 << 20  // of units in memory; above twice as much all queues are saved
-	refuseUnsavedBytes = 64 << 20 // above this, and while queues cannot be saved, messages are refused
-	maxSingleSyncs     = 64       // queues that are synced one by one; for more, the whole file system is synced
-	logBytesPerQueue   = 64 << 10 // with many unsaved queues a checkpoint waits for so much log per queue,
-	maxUncoveredBytes  = 1 << 30  // but at most for this much
+	saveInterval = time.Second
+	// maxUnsavedBytes is the target for the size of all unsaved units. At twice this size, all queues are saved.
+	maxUnsavedBytes = 8 << 20
+	// refuseUnsavedBytes is the size of unsaved units at which messages are refused, if queues cannot be saved.
+	refuseUnsavedBytes = 64 << 20
+	// maxSingleSyncs is the maximum number of queues that are synced one by one. For more queues, the whole file system
+	// is synced.
+	maxSingleSyncs = 64
+	// logBytesPerQueue makes checkpoints rarer if many queues are unsaved. A checkpoint is not due by size until the
+	// log has grown by this many bytes for each unsaved queue.
+	logBytesPerQueue = 64 << 10
+	// maxUncoveredBytes is the limit for the growth of the log that logBytesPerQueue can demand.
+	maxUncoveredBytes = 1 << 30
 )
 
-// queueSets are the simple and the batch queues, by layout.
+// queueSets holds the set of simple queues and the set of batch queues, indexed by consumequeue.Layout.
 type queueSets [2]*consumequeue.Set
 
 // unsavedBytes returns the size of the units that are in memory only.
@@ -68,16 +77,18 @@ func (s *queueSets) unsavedBytes() int64 {
 	return s[consumequeue.Simple].UnsavedBytes() + s[consumequeue.Batch].UnsavedBytes()
 }
 
-// count returns the number of queues that have messages, and of their units. The next start compares these totals to detect
-// missing or short queues. No group may be dispatched meanwhile.
+// count returns the number of queues that have messages, and the total number of their units. The next start compares
+// these totals with the files to detect missing or truncated queues. No records may be dispatched during the call.
 func (s *queueSets) count() (queues, units int64) {
 	for _, set := range s {
-		queues, units = queues+set.Queues(), units+set.Units()
+		queues += set.Queues()
+		units += set.Units()
 	}
 	return queues, units
 }
 
-// dispatched is called after each dispatched group, with the log's end.
+// dispatched wakes the background goroutine after a group of records was added to the queues. end is the physical
+// offset at which the group ends.
 func (c *checkpointer) dispatched(end int64) {
 	if end-c.end.Load() >= c.threshold.Load() || c.sets.unsavedBytes() >= 2*maxUnsavedBytes {
 		c.wakeup.wakeNow()
@@ -89,7 +100,8 @@ func (c *checkpointer) dispatched(end int64) {
 // run saves queues and makes checkpoints until ctx ends.
 func (c *checkpointer) run(ctx context.Context) { c.wakeup.run(ctx, c.work) }
 
-// work saves the queues that are worth it, and makes a checkpoint if one is due.
+// work saves the queues that have enough unsaved units, and makes a checkpoint if one is due. It returns the time until
+// the next call, or 0 if nothing is left to do.
 func (c *checkpointer) work() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,7 +124,8 @@ func (c *checkpointer) work() time.Duration {
 		c.refuse(nil)
 	}
 	if err != nil {
-		c.saveFault.Failed(c.logger, slog.LevelWarn, "cannot save consume queues; messages are safe in the commit log", "err", err)
+		c.saveFault.Failed(c.logger, slog.LevelWarn, "cannot save consume queues; messages are safe in the commit log",
+			"err", err)
 		return saveInterval
 	}
 	c.saveFault.Resolved(c.logger, "consume queues can be saved again")
@@ -122,19 +135,20 @@ func (c *checkpointer) work() time.Duration {
 	return saveInterval
 }
 
-// dueLocked reports whether it is time for a checkpoint: recovery would have to read much of the log, or the last
-// checkpoint is old.
+// dueLocked reports whether it is time for a checkpoint. That is the case if recovery would have to read much of the
+// log, or if the last checkpoint is old and the log has grown since.
 func (c *checkpointer) dueLocked() bool {
 	d := c.progress
 	d.mu.Lock()
-	end, unsaved := d.end, len(d.unsaved)
+	end := d.end
+	unsaved := len(d.unsaved)
 	d.saveBytes = max(min(maxUnsavedBytes/max(unsaved, 1), maxSaveBytes), minSaveBytes)
 	d.mu.Unlock()
 	flushing := &c.config().Flushing
 	threshold := max(flushing.CheckpointBytes, min(int64(unsaved)*logBytesPerQueue, maxUncoveredBytes))
 	c.threshold.Store(threshold)
 	uncovered := end - c.end.Load()
-	return uncovered >= threshold || uncovered > 0 && time.Since(c.last) >= flushing.QueueThorough
+	return uncovered >= threshold || (uncovered > 0 && time.Since(c.last) >= flushing.QueueThorough)
 }
 
 // upToDateLocked reports whether the checkpoint file describes the present state.
@@ -142,28 +156,39 @@ func (c *checkpointer) upToDateLocked() bool {
 	c.progress.mu.Lock()
 	defer c.progress.mu.Unlock()
 	flushed, _ := c.log.Flushed()
-	return c.progress.end == c.end.Load() && flushed == c.file.mark.Flushed // the mark has the same Readable then
+	// If these offsets are equal, Mark.Readable is up to date as well.
+	return c.progress.end == c.end.Load() && flushed == c.file.mark.Flushed
 }
 
-// recordFlushedLocked writes to the checkpoint file how far the log is durable, and how far it is readable. Recovery needs the first
-// to tell damage, below, from a record that was being written when the machine stopped, above.
+// recordFlushedLocked writes to the checkpoint file up to which offset the log is synced, and up to which offset it is
+// readable. Recovery needs the synced offset to judge an invalid record. Below that offset, the record is damaged.
+// Above it, the record was being written when the machine stopped.
 func (c *checkpointer) recordFlushedLocked() error {
 	c.progress.mu.Lock()
-	sum, sumEnd := c.progress.sum-c.sumBefore, c.progress.end
+	sum := c.progress.sum - c.sumBefore
+	sumEnd := c.progress.end
 	c.progress.mu.Unlock()
 	flushed, _ := c.log.Flushed()
-	readable, m := c.log.Confirmed(), c.file.mark
-	if m.Number == 0 || flushed == m.Flushed && readable == m.Readable && sumEnd <= max(m.SumEnd, m.Dispatched) {
+	readable := c.log.Confirmed()
+	m := c.file.mark
+	unchanged := flushed == m.Flushed && readable == m.Readable && sumEnd <= max(m.SumEnd, m.Dispatched)
+	if m.Number == 0 || unchanged {
 		return nil
 	}
-	m.Flushed, m.Readable, m.Clean, m.Sum, m.SumEnd = flushed, readable, false, sum, sumEnd
+	m.Flushed = flushed
+	m.Readable = readable
+	m.Clean = false
+	m.Sum = sum
+	m.SumEnd = sumEnd
 	return c.file.writeMark(m)
 }
 
-// cutLocked is called before the log is cut at a physical offset. Otherwise recovery would take the missing part for damage.
+// cutLocked lowers the synced offset in the checkpoint file to end. It is called before the log is truncated there.
+// Otherwise recovery would take the removed part for damage.
 func (c *checkpointer) cutLocked(end int64) error {
 	m := c.file.mark
-	m.Flushed, m.Clean = min(m.Flushed, end), false
+	m.Flushed = min(m.Flushed, end)
+	m.Clean = false
 	return errors.Join(c.file.writeMark(m), c.file.file.Datasync())
 }
 
@@ -174,12 +199,14 @@ func (c *checkpointer) saveAll() error {
 	return c.saveLocked(c.progress.takeUnsaved())
 }
 
-// saveLocked saves queues, up to the first error. The rest is put back into the list of unsaved queues.
+// saveLocked saves the listed queues, and stops at the first error. The queue that has failed and all remaining queues
+// go back into the list of unsaved queues.
 func (c *checkpointer) saveLocked(list []*queue) error {
 	var failed error
 	for _, q := range list {
 		if failed == nil {
-			if failed = q.Save(); failed == nil {
+			failed = q.Save()
+			if failed == nil {
 				c.savedLocked(q)
 				continue
 			}
@@ -192,7 +219,8 @@ func (c *checkpointer) saveLocked(list []*queue) error {
 // savedLocked notes that the files of a queue may have changed.
 func (c *checkpointer) savedLocked(q *queue) {
 	if !q.unsynced && q.Dirty() {
-		q.unsynced, c.unsynced = true, append(c.unsynced, q)
+		q.unsynced = true
+		c.unsynced = append(c.unsynced, q)
 	}
 	if q.Files() > 1 {
 		c.long[q] = struct{}{}
@@ -210,7 +238,7 @@ func (c *checkpointer) longQueues() []*queue {
 // covers reports whether the last checkpoint covers all records below a physical offset.
 func (c *checkpointer) covers(physicalOffset int64) bool { return physicalOffset <= c.end.Load() }
 
-// checkpoint writes a checkpoint now. final: the store is being closed, and this is the last one.
+// checkpoint writes a checkpoint now. final is true for the last checkpoint, when the store is being closed.
 func (c *checkpointer) checkpoint(final bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -228,7 +256,9 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	}
 	d := c.progress
 	d.mu.Lock()
-	end, lastRecord, lastTime, sum := d.end, d.lastRecord, d.lastTime, d.sum
+	end := d.end
+	lastRecord, lastTime := d.lastRecord, d.lastTime
+	sum := d.sum
 	m := Mark{Dispatched: end, Readable: end, Clean: final}
 	m.Queues, m.Units = c.sets.count()
 	unsaved := d.takeUnsavedLocked()
@@ -239,7 +269,8 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	}
 	j := c.file.java
 	var logTime int64
-	if m.Flushed, logTime = c.log.Flushed(); logTime > 0 {
+	m.Flushed, logTime = c.log.Flushed()
+	if logTime > 0 {
 		j.LogTime = logTime
 	}
 	j.Confirm = max(j.Confirm, c.lastAtOpen)
@@ -250,7 +281,8 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 		m.Index, m.IndexPos = c.index.durable()
 		j.IndexTime = m.Index.Header.EndTime
 	} else {
-		m.Index, m.IndexPos = c.file.mark.Index, end
+		m.Index = c.file.mark.Index
+		m.IndexPos = end
 	}
 	m.ScanFrom = d.scanFrom(end, c.log.Min())
 	if err := c.file.write(j, m); err != nil {
@@ -261,7 +293,8 @@ func (c *checkpointer) checkpointLocked(final bool) error {
 	return nil
 }
 
-// syncLocked syncs the log up to end, and saves and syncs queues.
+// syncLocked syncs the log up to the physical offset end. It then saves the unsaved queues, and syncs all queues that
+// have changed.
 func (c *checkpointer) syncLocked(unsaved []*queue, end int64) error {
 	if err := c.log.SyncTo(end); err != nil {
 		return errors.Join(err, c.saveLocked(unsaved))
@@ -307,18 +340,20 @@ func (c *checkpointer) syncFileSystems() error {
 	return nil
 }
 
-// removeExpired removes files of queues of one set whose messages are no longer in the log, and subtracts their units from the
-// totals in the checkpoint file: otherwise the next start would find units missing and rebuild all queues.
+// removeExpired removes those files of the given queues whose messages are no longer in the log. All queues must belong
+// to one set. removeExpired also subtracts the removed units from the total in the checkpoint file. Otherwise the next
+// start would find units missing, and would rebuild all queues.
 func (c *checkpointer) removeExpired(logMin int64, queues ...*queue) (removed int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, q := range queues {
 		n, failed := q.RemoveExpired(logMin)
-		removed, err = removed+n, cmp.Or(err, failed)
+		removed += n
+		err = cmp.Or(err, failed)
 	}
 	if removed > 0 && queues[0].Packed() {
 		err = errors.Join(err, c.sets[consumequeue.Simple].SyncAll())
-		c.wakeup.notify() // for the compaction
+		c.wakeup.notify() // Let the background goroutine compact the shared files of the packed queues.
 	}
 	if removed == 0 || c.file.mark.Number == 0 {
 		return removed, err
@@ -328,8 +363,9 @@ func (c *checkpointer) removeExpired(logMin int64, queues ...*queue) (removed in
 	return removed, errors.Join(err, c.file.writeMark(m), c.file.file.Datasync())
 }
 
-// begin starts from the state that recovery found: the present checkpoint covers the records below end, and the queues may
-// have units that are saved but not synced. lastRecord is the start of the log's last record.
+// begin initializes the checkpointer with the state that recovery has found. The existing checkpoint covers the records
+// below end. The queues may have units that are saved but not synced. lastRecord is the physical offset of the last
+// record in the log.
 func (c *checkpointer) begin(end, lastRecord int64, queues []*queue) {
 	for _, q := range queues {
 		c.savedLocked(q)
@@ -339,13 +375,15 @@ func (c *checkpointer) begin(end, lastRecord int64, queues []*queue) {
 	c.end.Store(end)
 }
 
-// replace writes a checkpoint at the log's end, before the store accepts messages, which replaces all earlier ones.
+// replace writes a checkpoint at the end of the log that replaces all earlier checkpoints. Recovery calls it before the
+// store accepts messages.
 func (c *checkpointer) replace(end int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d := c.progress
 	d.mu.Lock()
-	lastRecord, lastTime, sum := d.lastRecord, d.lastTime, d.sum
+	lastRecord, lastTime := d.lastRecord, d.lastTime
+	sum := d.sum
 	m := Mark{Dispatched: end, Readable: end, Flushed: end}
 	m.Queues, m.Units = c.sets.count()
 	unsaved := d.takeUnsavedLocked()
@@ -354,9 +392,10 @@ func (c *checkpointer) replace(end int64) error {
 		return err
 	}
 	j := c.file.java
-	j.QueueTime, j.QueuePhysical, j.Confirm = lastTime, lastRecord, c.lastAtOpen
+	j.QueueTime, j.QueuePhysical = lastTime, lastRecord
+	j.Confirm = c.lastAtOpen
 	if c.index != nil {
-		// The index stays as it is. Records that it has already are not added twice.
+		// The key index keeps its content and its position, so that no record is added to it twice.
 		m.IndexPos = c.index.pos.Load()
 		var err error
 		if m.Index, err = c.index.x.Checkpoint(); err != nil {

@@ -36,15 +36,17 @@ type Copier struct {
 	entries []commitlog.Entry // describes the records that AppendReplicated appends next
 }
 
-// Cut ends the log at a physical offset, where a record starts. It is for a follower whose master does not have the records from there
-// on. They must not be readable yet; otherwise the error is ErrPosition.
+// Cut truncates the log at a physical offset, which must be the start of a record. A follower uses Cut to remove
+// records that its master does not have. The error is ErrPosition if any of these records is already readable.
 func (c *Copier) Cut(offset int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if offset < c.log.Confirmed() || offset > c.log.Max() {
-		return fmt.Errorf("%w: cannot cut the log at %d, it is readable up to %d", ErrPosition, offset, c.log.Confirmed())
+		return fmt.Errorf("%w: cannot cut the log at %d, it is readable up to %d", ErrPosition, offset,
+			c.log.Confirmed())
 	}
-	c.checkpoints.mu.Lock() // until the log is cut, a checkpoint would contain its old end
+	// Hold the lock until the log is cut. Otherwise a checkpoint could record the old end of the log.
+	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	if err := c.checkpoints.cutLocked(offset); err != nil {
 		return err
@@ -52,13 +54,14 @@ func (c *Copier) Cut(offset int64) error {
 	return c.log.Cut(offset)
 }
 
-// replayBytes is how much of the log appendAgain reads at once, at first.
+// replayBytes is the initial number of bytes that appendAgain reads at once. The number grows if a record is larger.
 const replayBytes = 1 << 20
 
-// appendAgain appends the records between two physical offsets again, which are in the files already. This writes the same bytes to the
-// same place, so that a crash meanwhile does no harm.
+// appendAgain appends the records between two physical offsets to the log again, although the files already have them.
+// It writes the same bytes to the same place, so a crash during the call does no harm.
 func (c *Copier) appendAgain(from, end int64) error {
-	files, limit := c.log.Files(), int64(replayBytes)
+	files := c.log.Files()
+	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
 		data := make([]byte, min(limit, rest))
@@ -90,19 +93,26 @@ func (c *Copier) appendAgain(from, end int64) error {
 	return nil
 }
 
-// AppendReplicated appends the complete records in data, which start at a physical offset of the master's log, and returns
-// their size. The caller passes the rest again, together with what follows. offset must be LogEnd. Only an empty log can begin
-// later, at the start of a file: the master may have removed its first files. AppendReplicated returns when the records are
-// written, and on disk with SYNC_FLUSH. They are released like all others. After an error, size is that of the records that
-// were appended before.
+// AppendReplicated appends the complete records in data, and returns their total size. data is a part of the master's
+// log that starts at the given physical offset. If data ends with an incomplete record, the caller passes those bytes
+// again in the next call, together with the bytes that follow.
 //
-// A follower may receive messages before the settings of their topic. So its Topics.TopicExists must return true for topics that
-// it does not know yet.
+// offset must be the end of the local log (Store.LogEnd). Only an empty log can begin at a higher offset, which must be
+// the start of a file. That is needed if the master has already removed its first files.
+//
+// AppendReplicated returns when the records are written, and with SYNC_FLUSH also synced. The records become readable
+// by the same policy as all other records. After an error, size covers the records that were appended before the error.
+//
+// A follower may receive messages before it receives the settings of their topic. So at a follower, Topics.TopicExists
+// must return true for topics that are not known yet.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check this first: parseCopies can remove a queue, because of a record that is new.
-	if begin, end := c.log.Min(), c.log.Max(); offset != end && (begin != end || offset < end) {
+	// Check the offset before parsing. parseCopies takes every record for new, and may remove a queue because of a new
+	// record.
+	begin, end := c.log.Min(), c.log.Max()
+	startsEmptyLog := begin == end && offset > end
+	if offset != end && !startsEmptyLog {
 		return 0, fmt.Errorf("%w: records of the master at %d, but the log ends at %d", ErrPosition, offset, end)
 	}
 	for {
@@ -135,27 +145,29 @@ func (c *Copier) beginAt(offset int64) error {
 	d := c.dispatched
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.end, d.scanStarts = offset, append(d.scanStarts[:0], offset)
+	d.end = offset
+	d.scanStarts = append(d.scanStarts[:0], offset)
 	return nil
 }
 
-// parseCopies checks the complete records in data and sets copier.entries. It returns the size of the records that can be
-// appended together.
+// parseCopies checks the complete records at the start of data, and describes them in Copier.entries. It returns the
+// total size of the records that can be appended together.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
 	for {
 		var rec message.Record
-		pos, rest := offset+int64(size), data[size:]
+		pos := offset + int64(size)
+		rest := data[size:]
 		n, err := checkCopy(pos, rest, fileSize, &rec)
 		switch {
 		case err != nil && size > 0:
-			return size, nil // the records before it are appended first
+			return size, nil // Append the valid records first. The next call returns the error.
 		case err != nil || n == 0:
 			return size, err
 		case rec.Size > 0 && size > 0 && c.startsAgain(&rec):
 			return size, nil
-		case rec.Size > 0: // otherwise it is blank
+		case rec.Size > 0: // A blank record, which marks the unused end of a file, leaves rec empty and needs no entry.
 			e, err := c.copiedEntry(&rec, rest[:n])
 			if err != nil {
 				return 0, err
@@ -166,18 +178,22 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	}
 }
 
-// checkCopy decodes the record at the start of b, which is at pos in the log, and returns its size, or 0 if b ends before. It does not
-// change rec if the rest of the file is blank.
+// checkCopy checks the record at the start of b, decodes the record into rec, and returns its size. pos is the physical
+// offset of b. The size is 0 if b does not contain the whole record. For a blank record, which marks the unused end of
+// a file, checkCopy does not change rec.
 func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size int, err error) {
 	if len(b) < message.BlankSize {
 		return 0, nil
 	}
-	n, magic, rest := int64(int32(binary.BigEndian.Uint32(b))), binary.BigEndian.Uint32(b[4:]), fileSize-pos%fileSize
+	n := int64(int32(binary.BigEndian.Uint32(b)))
+	magic := binary.BigEndian.Uint32(b[4:])
+	rest := fileSize - pos%fileSize
 	blank := magic == message.MagicBlank && n == rest
 	record := magic == message.MagicV1 || magic == message.MagicV2
 	switch {
 	case record && n > rest-message.BlankSize, magic == message.MagicBlank && !blank:
-		return 0, fmt.Errorf("%d bytes do not fit to the end of the file in %d bytes: mappedFileSizeCommitLog differs from that of the master, or its log is damaged there", n, rest)
+		return 0, fmt.Errorf("%d bytes do not fit to the end of the file in %d bytes: mappedFileSizeCommitLog "+
+			"differs from that of the master, or its log is damaged there", n, rest)
 	case !blank && (!record || n <= message.BlankSize):
 		return 0, fmt.Errorf("no record: size %d, magic %#08x, %d bytes are left in the file", n, magic, rest)
 	case n > int64(len(b)):
@@ -194,8 +210,9 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 	return int(n), nil
 }
 
-// startsAgain reports whether a record may be the first one of a topic that was deleted and created again: whether it is the
-// first one of a queue that exists. Records before it must be appended first, so that copiedEntry can decide this.
+// startsAgain reports whether a record has queue offset 0 in a queue that already exists. Such a record may be the
+// first message of a topic that was deleted and created again. All earlier records must be appended before copiedEntry
+// can decide that.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -208,12 +225,17 @@ func (c *Copier) startsAgain(rec *message.Record) bool {
 	return queued(rec.SysFlag) && rec.QueueOffset == 0 && c.queues.get(text(rec.Topic), rec.QueueID) != nil
 }
 
-// copiedEntry returns the entry of a record of the master.
+// copiedEntry returns the log entry for a record of the master. It creates the record's queues if they do not exist.
 func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entry, error) {
 	r := c.units.queueRecordOf(rec)
 	e := commitlog.Entry{
-		Record: record, PhysicalOffset: rec.PhysicalOffset, QueueOffset: r.queueOffset, StoreTimestamp: rec.StoreTimestamp, TagsCode: r.tagsCode,
-		Messages: r.messages, PropertiesLen: int32(len(rec.Properties)),
+		Record:         record,
+		PhysicalOffset: rec.PhysicalOffset,
+		QueueOffset:    r.queueOffset,
+		StoreTimestamp: rec.StoreTimestamp,
+		TagsCode:       r.tagsCode,
+		Messages:       r.messages,
+		PropertiesLen:  int32(len(rec.Properties)),
 	}
 	if !queued(rec.SysFlag) {
 		if IsState(rec) {
@@ -224,22 +246,24 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 		foundState(c.state, rec)
 		return e, nil
 	}
-	if rec.SysFlag&message.FlagInnerBatch != 0 { // the settings of the topic may not be known yet
+	// The settings of the topic may not have arrived yet. An inner batch shows that the topic has batch queues.
+	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
 	q, err := c.restartedQueue(text(rec.Topic), rec.QueueID, r.queueOffset, rec.PhysicalOffset)
-	if q == nil || err != nil || r.messages > 1 && q.Layout() != consumequeue.Batch {
+	if q == nil || err != nil || (r.messages > 1 && q.Layout() != consumequeue.Batch) {
 		return e, err
 	}
-	e.Counter, e.Queued = &q.counter, true
+	e.Counter = &q.counter
+	e.Queued = true
 	if q.Layout() == consumequeue.Simple {
 		e.LMQs, err = c.copiedLMQs(rec)
 	}
 	return e, err
 }
 
-// restartedQueue is like copiedQueue for a message with a queue offset. If that is 0 although the queue has had messages, the master has deleted
-// the queue and created it again, and so does restartedQueue.
+// restartedQueue is like copiedQueue, but also looks at the queue offset of the record. If that offset is 0 although
+// the queue has had messages, the master has deleted the queue and created it again. restartedQueue then does the same.
 func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
 	q, err := c.copiedQueue(topic, id, physicalOffset)
 	if q == nil || queueOffset != 0 || c.log.NextOffset(&q.counter) == 0 {
@@ -251,8 +275,8 @@ func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOff
 	return c.copiedQueue(topic, id, physicalOffset)
 }
 
-// copiedQueue returns the queue for the record of the master at a physical offset, and creates it if it does not exist. It returns
-// nil if the topic was deleted.
+// copiedQueue returns the queue for the record of the master at a physical offset, and creates it if it does not exist.
+// It returns nil if the topic was deleted.
 func (c *Copier) copiedQueue(topic string, id int32, physicalOffset int64) (*queue, error) {
 	if q := c.queues.get(topic, id); q != nil {
 		return q, nil
@@ -285,8 +309,10 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 	return &lmqs, nil
 }
 
-// RemoveOldQueues removes the queues of topics whose last message is below a physical offset, because the master has deleted the topic.
-// It may have created the topic again there: then queues that have no new message yet would keep the old ones.
+// RemoveOldQueues removes the queues of topics that the master has deleted. physicalOffsets maps each topic to the
+// position of its deletion in the log, and only queues whose last message is below that position are removed. This is
+// also needed if the master has created the topic again, because a queue without a new message would otherwise keep its
+// old messages.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -296,16 +322,20 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf is one step of RemoveOldQueues. Replication continues between the steps, because a master drops a slave that stalls.
+// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. Replication can continue between two
+// calls. That is needed because a master disconnects a slave that stalls.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {
 			deleted := physicalOffsets[topic]
-			old = append(old, slices.DeleteFunc(c.queues.of(topic), func(q *queue) bool { return q.PhysicalEnd() > deleted })...)
+			hasNewMessages := func(q *queue) bool { return q.PhysicalEnd() > deleted }
+			old = append(old, slices.DeleteFunc(c.queues.of(topic), hasNewMessages)...)
 		}
 		return old
 	}
-	if len(find()) == 0 { // usually, if a slave that starts reads thousands of deletions in its log
+	// Look without the lock first. A starting slave may read thousands of deletions in its log, and usually has no
+	// queue left to remove.
+	if len(find()) == 0 {
 		return nil
 	}
 	c.mu.Lock()
@@ -319,12 +349,15 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 	return nil
 }
 
-// Continue makes a queue without messages in the log continue at an offset, because its earlier messages were in a part of the log that this
-// store does not have. It does nothing for other queues, and never lowers an offset. Messages may be copied meanwhile, but not appended.
+// Continue sets the next offset of a queue that has no messages in the local log. It is for a queue whose earlier
+// messages were in a part of the log that this store does not have. Continue does nothing for a queue with local
+// messages, and never lowers an offset. Messages may be copied from a master during the call, but the caller must not
+// append new messages.
 func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	begin, have := c.log.Min(), c.queues.NextOffset(topic, queueID)
+	begin := c.log.Min()
+	have := c.queues.NextOffset(topic, queueID)
 	if next > maxQueueOffset || queueID < 0 || !ValidTopic(topic) {
 		return fmt.Errorf("queue %d of topic %.64q cannot continue at offset %d", queueID, topic, next)
 	}
@@ -335,7 +368,8 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 		if q.End() != have || q.PhysicalEnd() > begin {
 			return nil
 		}
-		if err := c.deleter.removeQueues(q); err != nil { // its last files are lost or stale
+		// The last files of the queue are lost or outdated, so the queue is created again.
+		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}
 	}
@@ -346,8 +380,10 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	c.dispatched.mu.Lock()
-	// Like a queue whose log files were removed, it has a unit that points before the log.
-	if place, pending := q.put(&queueRecord{physicalOffset: begin - 1, size: 1, queueOffset: next - 1, messages: 1}); place == consumequeue.Appended {
+	// Give the queue one unit that points to a position before the log. It then looks like a queue whose messages have
+	// all expired.
+	place, pending := q.put(&queueRecord{physicalOffset: begin - 1, size: 1, queueOffset: next - 1, messages: 1})
+	if place == consumequeue.Appended {
 		c.dispatched.addUnsavedLocked(q, pending)
 	}
 	c.dispatched.mu.Unlock()

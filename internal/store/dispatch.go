@@ -12,30 +12,32 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// dispatched records how far the log has been dispatched to the queues, and which queues have units that are not saved.
+// dispatched records how much of the log has been added to the queues, and which queues have units that are not saved
+// to their files yet. A unit is the entry of a message in a queue.
 type dispatched struct {
-	mu vsync.Mutex // held while a group is dispatched
+	mu vsync.Mutex // is held while a group of records is dispatched
 
-	end        int64   // the queues hold all records below this physical offset, in memory at least
-	sum        int64   // of fieldChecksum of the records up to end
-	lastRecord int64   // start of the last record
-	lastTime   int64   // its store time, ms
-	scanStarts []int64 // ends of some groups, ascending: offsets from which the log can be scanned; see scanFrom
-	bits       []byte  // scratch memory for the filter bits of one record
+	end        int64   // is the physical offset below which all records are in their queues, at least in memory
+	sum        int64   // is the sum of fieldChecksum over the records up to end
+	lastRecord int64   // is the physical offset of the last dispatched record
+	lastTime   int64   // is the store time of the last dispatched record, in milliseconds
+	scanStarts []int64 // holds ascending physical offsets at which recovery can start to scan; see scanFrom
+	bits       []byte  // is scratch memory for the filter bits of one record
 
-	unsaved   []*queue // queues with units to save
-	large     []*queue // those of them that have at least saveBytes
+	unsaved   []*queue // lists the queues that have unsaved units
+	large     []*queue // lists the queues that have at least saveBytes of unsaved units
 	saveBytes int
 }
 
-// saveBytes is the number of unsaved bytes of one queue that are worth a write: normally two pages. With many queues that
-// would take much memory. Then it is lower, so that all queues together have about maxUnsavedBytes.
+// These constants limit dispatched.saveBytes, the size of unsaved units at which a queue is worth a write. That size is
+// normally two pages. With many queues it is lower, so that the unsaved units of all queues together take about
+// maxUnsavedBytes of memory.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
 )
 
-// scanBack is how many bytes below a checkpoint recovery scans again, to detect damage in the last records.
+// scanBack is the number of bytes below a checkpoint that recovery scans again, to detect damage in the last records.
 const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
@@ -49,8 +51,8 @@ type dispatcher struct {
 	index       *indexer // nil if the key index is disabled
 }
 
-// dispatch adds a group of records, which just became readable, to their queues and reports their arrival. The log calls it
-// for one group at a time, in order.
+// dispatch adds a group of records that have just become readable to their queues, and reports the new messages to the
+// broker. end is the physical offset at which the group ends. The log calls dispatch for one group at a time, in order.
 func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	lmqs := d.cfg.Load().dispatchesLMQs()
 	p := d.dispatched
@@ -63,8 +65,12 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 		}
 		q := e.Counter.Owner.(*queue)
 		r := queueRecord{
-			physicalOffset: e.PhysicalOffset, queueOffset: e.QueueOffset, size: int32(len(e.Record)), messages: e.Messages,
-			tagsCode: e.TagsCode, storeTime: e.StoreTimestamp,
+			physicalOffset: e.PhysicalOffset,
+			queueOffset:    e.QueueOffset,
+			size:           int32(len(e.Record)),
+			messages:       e.Messages,
+			tagsCode:       e.TagsCode,
+			storeTime:      e.StoreTimestamp,
 		}
 		if q.HasExt() {
 			p.bits = d.units.addExt(q, &r, e.Properties(), p.bits)
@@ -76,8 +82,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 { // otherwise it is the unused end of a file, or damaged, copied from a master
-		p.lastRecord, p.lastTime = entries[n-1].PhysicalOffset, entries[n-1].StoreTimestamp
+	// The last entry has no store time if it is the unused end of a file, or a damaged part that was copied from a
+	// master.
+	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
+		p.lastRecord = entries[n-1].PhysicalOffset
+		p.lastTime = entries[n-1].StoreTimestamp
 	}
 	if n := len(p.scanStarts); n == 0 || end-p.scanStarts[n-1] >= scanBack/2 {
 		p.scanStarts = append(p.scanStarts, end)
@@ -96,8 +105,13 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 		}
 		q := e.Counter.Owner.(*queue)
 		d.state.Arrived(Arrival{
-			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: e.QueueOffset + int64(e.Messages), PhysicalOffset: e.PhysicalOffset,
-			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp, Record: e.Record,
+			Topic:          q.name().Topic,
+			QueueID:        q.name().QueueID,
+			Next:           e.QueueOffset + int64(e.Messages),
+			PhysicalOffset: e.PhysicalOffset,
+			TagsCode:       e.TagsCode,
+			StoreTimestamp: e.StoreTimestamp,
+			Record:         e.Record,
 		})
 		if e.LMQs != nil && lmqs {
 			d.reportLMQArrivals(e)
@@ -105,7 +119,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// putLocked adds a new record to its queue. If messages before it are missing, they were damaged in the log of the master.
+// putLocked adds a new record to its queue. If earlier messages of the queue are missing, they were damaged in the log
+// of the master, and putLocked fills the gap. The caller holds dispatched.mu.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
@@ -115,24 +130,26 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	switch result {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
-	case consumequeue.Duplicate: // the queue was removed meanwhile
+	case consumequeue.Duplicate: // The queue was removed meanwhile.
 	default:
-		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify --rebuild' of the stopped store adds it",
+		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
+			"--rebuild' of the stopped store adds it",
 			"topic", q.name().Topic, "queue", q.name().QueueID, "offset", r.queueOffset, "expected_offset", q.End())
 	}
 }
 
-// fillGap adds fillers for lost messages, up to the next offset that the log has.
+// fillGap adds placeholder units (fillers) for lost messages, so that the queue continues at the queue offset next.
 func (q *queue) fillGap(logger *slog.Logger, next int64) {
 	q.logLost(logger, q.End(), next-q.End())
 	q.Fill(next)
 }
 
 func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
-	logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name().Topic, "queue", q.name().QueueID, "offset", offset, "count", count)
+	logger.Warn("messages of a queue are lost: the commit log does not have them", "topic", q.name().Topic,
+		"queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
-// addUnsavedLocked notes that a queue has so many bytes of units to save.
+// addUnsavedLocked notes that a queue has unsaved units. pending is their size in bytes.
 func (d *dispatched) addUnsavedLocked(q *queue, pending int) {
 	if !q.unsaved {
 		q.unsaved = true
@@ -150,7 +167,7 @@ func (d *dispatched) addUnsaved(q *queue, pending int) {
 	d.addUnsavedLocked(q, pending)
 }
 
-// takeLarge returns the queues that are worth a write and clears their list.
+// takeLarge returns the queues that have at least saveBytes of unsaved units, and empties the list of those queues.
 func (d *dispatched) takeLarge() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -162,7 +179,7 @@ func (d *dispatched) takeLarge() []*queue {
 	return list
 }
 
-// takeUnsaved returns all queues with units to save and clears both lists.
+// takeUnsaved returns all queues that have unsaved units, and empties the lists unsaved and large.
 func (d *dispatched) takeUnsaved() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -178,8 +195,9 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 	return list
 }
 
-// scanFrom returns where recovery starts to scan the log if it starts from a checkpoint at end: about scanBack below it, so
-// that damage in the last records is detected although the queues have them already.
+// scanFrom returns the physical offset at which recovery will start to scan the log, for a checkpoint at the offset
+// end. The result is about scanBack below end. The queues already have those records, but the scan detects damage in
+// them.
 func (d *dispatched) scanFrom(end, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

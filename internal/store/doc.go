@@ -1,60 +1,96 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package store is the message store of a broker: a commit log to which every message is appended, consume queues with the
-// positions of each queue's messages in the log, and an index of messages by key.
+// Package store is the message store of a broker. It consists of a commit log to which every message is appended,
+// consume queues that hold the log positions of the messages of each queue, and an index of messages by key.
 //
-// The log is the only original. Queues and index are derived from it and can be rebuilt. The files are compatible with
-// those of RocketMQ (DefaultMessageStore, CommitLog, ConsumeQueue, IndexService).
+// The log is the only source of truth. The queues and the index are derived from the log and can be rebuilt. The files
+// are compatible with those of RocketMQ (DefaultMessageStore, CommitLog, ConsumeQueue, IndexService).
 //
-// A physical offset is a byte position in the log. A queue offset is the number of a message in its queue. A unit is
-// the entry of a message in a queue. Dispatching adds the units of new records to their queues. The confirm offset is
-// the end of what readers can see; with SYNC_FLUSH that is what has been synced.
+// # Terms
 //
-// # Files
+//   - A record is a message as it is encoded in the log.
+//   - A physical offset is a byte position in the log.
+//   - A queue offset is the number of a message in its queue.
+//   - A unit is the entry of a message in a consume queue.
+//   - To dispatch a record means to add its unit to its queue.
+//   - The confirm offset is the end of the part of the log that readers can see. With SYNC_FLUSH, readers see only what
+//     has been synced.
+//   - The tail is the newest part of the log, which is also kept in memory.
 //
-// Appending: append.go, lmq.go, dispatch.go, indexer.go. Reading: read.go, lookup.go. Starting: lock.go, store.go,
-// recovery.go. In the background: checkpointer.go, maintenance.go, and package retention.
+// # Parts
+//
+// Store opens and closes the files and runs the background work. All other work is done by parts, which assemble.go
+// creates. Each part has only the dependencies that it uses, and no part refers to the Store.
+//
+//	appender       append.go        checks and appends new messages
+//	dispatcher     dispatch.go      adds readable records to their queues
+//	queueTable     queue_table.go   finds and creates queues
+//	tieredReader   tier.go          reads a queue from the log and from tiered storage
+//	Local          local.go         reads a queue from the log only; see also read.go
+//	entryReader    entries.go       reads the units of a queue
+//	recordReader   lookup.go        reads records by physical offset
+//	keySearch      query.go         finds messages by key
+//	Copier         copier.go        appends the records of a master at a follower
+//	Repairer       repair.go        replaces damaged records
+//	unitRepairer   repair_queue.go  rebuilds damaged units
+//	Deleter        delete.go        removes the queues of topics
+//	Disk           disk_health.go   reports the health of the disks
+//	recovery       recovery.go      makes queues and index match the log at the start
+//	checkpointer   checkpointer.go  saves queues and writes checkpoints
+//	indexer        indexer.go       adds keys to the key index
+//
+// Package retention removes old messages. The file retention.go connects that package to the log and the queues.
 //
 // # Recovery
 //
-// store.Open always runs recovery.run (store/recovery.go). After a clean stop there is almost nothing to do.
+// Open always calls recovery.run. After a clean stop, recovery has almost nothing to do. These are its steps:
 //
-//   - checkFiles: refuse to start if log files are missing
-//   - loadQueues: remove queues of another type than their topic has; find the end of the others
-//   - scanFrom: choose where to start reading the log
-//   - scan: add missing units to the queues; find the end of the log
-//   - truncate: remove everything after the end; write what may not be on disk after a failed sync again
-//   - fillGaps: complete queues that lack older units
-//   - restoreIndex: return to the last consistent index
-//   - finish: set the next offsets; write a checkpoint if the old one is no longer valid
+//   - checkFiles refuses to start if log files are missing.
+//   - loadQueues removes queues whose type differs from the type of their topic, and finds the end of the other queues.
+//   - scanFrom chooses where to start reading the log.
+//   - scan adds missing units to the queues, and finds the end of the log.
+//   - truncate removes everything after that end. It also writes again what a failed sync may have lost.
+//   - fillGaps completes queues that lack older units.
+//   - restoreIndex returns the key index to its last consistent state.
+//   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
-// The checkpoint file says below which offset the queues are complete. After a crash, units above it are discarded and added again from the
-// log. The file also has a sum of checksums of these records without their bodies (field_checksum.go). If the number of queues or units
-// differs from the checkpoint, all queues are rebuilt from the whole log.
+// The checkpoint file contains the physical offset below which the queues are complete. After a crash, the units above
+// that offset are discarded and added again from the log. To detect damage in the records above that offset, the file
+// also contains a sum of checksums of their fields other than the body (field_checksum.go). If the number of queues or
+// units differs from the number in the checkpoint, all queues are rebuilt from the whole log.
 //
-// The first bad record is the end of the log, unless the log was durable there: then it is damage, and the scan continues after it
-// (afterBadRecord).
+// The first invalid record normally marks the end of the log. But if the log had been synced beyond that record, the
+// record is damaged, and the scan continues after it (recovery.afterBadRecord).
 //
 // # Rules for callers
 //
-//   - Append calls its waiter before it returns if it refuses the message. The caller must not hold a lock that the waiter needs.
-//   - An append without a Commit is written 5 ms later. A forgotten Commit therefore looks like latency, not like an error.
-//   - A queue offset is final only when Appended reports success. If the disk is full, offsets are taken back and assigned again.
-//   - The log has four ends: written, flushed, confirmed (visible to readers) and delivered (waiters notified). Store.ReadLog returns
-//     everything that is written; all other reads end at confirmed.
-//   - Parts of the tail are reused. A Scanner keeps one in memory until Reset or Close.
-//   - Units that are saved are not durable yet. After a crash, everything above the checkpoint is added again from the log. What must
-//     survive must be in the log.
-//   - The checkpoint contains the number of units. Code that removes units from files must correct it in the same step
-//     (checkpointer.removeExpired), otherwise the next start rebuilds all queues.
-//   - A read error is either permanent (vfs.DataLost: the message is skipped) or temporary (the read fails and is repeated). Confusing them
-//     loses messages, or stops a consumer forever.
-//   - Remove a topic from the settings before Deleter.DeleteTopic. Otherwise recovery creates its queues again from old records.
-//     topic.Config.Since distinguishes them from records of a new topic with the same name.
-//   - A queue starts at the start of the log or at the start of its topic, whichever is later. Use Store.QueueRange, not Log.Min.
-//   - Store times in the log may decrease, and may be in the future. Code that computes ages uses retention.Cleaner.Now, not time.Now.
-//   - Never delete consumequeue or index files of a running broker. If it is stopped, they are rebuilt.
+//   - If Append refuses a message, it calls the waiter before it returns. So the caller must not hold a lock that the
+//     waiter needs.
+//   - A message that is appended without a Commit is written 5 ms later. A forgotten Commit therefore shows up as
+//     latency, not as an error.
+//   - A queue offset is final only when Waiter.Appended reports success. If the disk is full, offsets are taken back
+//     and assigned again.
+//   - The log has four end positions: written, flushed (synced), confirmed (visible to readers) and delivered (waiters
+//     notified). Store.ReadLog returns everything that is written. All other reads end at the confirmed position.
+//   - The memory of the tail is reused. A commitlog.Scanner keeps one chunk of that memory in use until Reset or Close
+//     is called.
+//   - Units that are saved to their file are not synced yet. After a crash, all units above the checkpoint are added
+//     again from the log. So any data that must survive a crash must be in the log.
+//   - The checkpoint contains the number of units. Code that removes units from files must correct that number in the
+//     same step (checkpointer.removeExpired). Otherwise the next start rebuilds all queues.
+//   - A read error is either permanent or temporary. After a permanent error (vfs.DataLost), the message is skipped.
+//     After a temporary error, the read fails and is repeated. Mistaking one kind for the other either loses messages
+//     or stops a consumer forever.
+//   - Remove a topic from the settings before you call Deleter.DeleteTopic. Otherwise recovery creates the topic's
+//     queues again from old records. topic.Config.Since distinguishes such records from those of a new topic with the
+//     same name.
+//   - A queue starts at the start of the log or at the start of its topic, whichever is later. To find the first
+//     message, use QueueRange, not Log.Min.
+//   - Store times in the log may decrease, and may be in the future. Code that computes the age of a message must use
+//     Store.Now, not time.Now.
+//   - Never delete consume queue files or index files of a running broker. If they are deleted while the broker is
+//     stopped, the next start rebuilds them.
 //
 // # Lock order
 //
@@ -63,7 +99,7 @@
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
 //	Copier.mu > checkpointer.mu                         (slaves)
-//	Log.writing > releaser.releasing > what follows Log.writing
+//	Log.writing > releaser.releasing > all other locks that follow Log.writing
 //	Log.writing, Log.syncing > group.notifying          (commitlog)
 //	indexer.syncing > indexer.adding > keyindex.Index.mu
 //	checkpointer.mu, Log.writing > dispatched.mu > queueTable.mu > consumequeue.Queue.mu > bufferPool.mu
@@ -72,24 +108,26 @@
 //
 // # Decisions
 //
-//   - Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts). Reason: the next sync of the log has to wait for what
-//     the disk is writing.
-//   - A goroutine of its own syncs the key index, with pauses between the parts, while records are added (indexer.checkpoint). Reason:
-//     senders wait if the index is far behind, or if it keeps the disk busy.
-//   - If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). Reason: one call instead of
-//     thousands.
-//   - The checkpoint file has a second part after RocketMQ's 48 bytes, and the two parts refer to each other (checkpoint_file.go). Reason:
-//     recovery reads only the end of the log, and notices if a Java broker has used the store since.
-//   - A bad record is damage if the log was durable there, otherwise the end of the log; after damage the scan continues
-//     (recovery.afterBadRecord). Reason: one wrong bit must not remove everything after it.
-//   - The indexer reads the tail; the slot table of the current file is in memory and written after the entries (indexer.go,
-//     keyindex/file.go). Reason: appends do not wait for the index, and slots on disk never refer to missing entries.
-//   - A query by key first indexes up to 64 MiB of missing records (indexer.catchUp). Reason: a message can be queried immediately after it
-//     was sent.
-//   - The broker does not start if log files are missing, or if the log is empty but there are queues (recovery.checkFiles). Reason:
-//     probably a disk is not mounted.
-//   - Deleting a topic waits for its messages that are being written, and writes a checkpoint (Deleter.DeleteTopic). Reason: recovery must
-//     not assign old records to a new topic with the same name.
-//   - After a restart, records behind the last known confirm offset are appended again, with the same bytes (Copier.appendAgain). Reason:
-//     they wait like new ones, without a second mechanism.
+//   - Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts), because the next sync of the log
+//     has to wait for whatever the disk is writing.
+//   - A separate goroutine syncs the key index while records are being added, and pauses between the parts
+//     (indexer.checkpoint). Senders would have to wait if the index fell far behind, or if its sync kept the disk busy.
+//   - If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). That takes one
+//     system call instead of thousands.
+//   - The checkpoint file has a second part after RocketMQ's 48 bytes, and the two parts refer to each other
+//     (checkpoint_file.go). With the second part, recovery needs to read only the end of the log. With the references,
+//     recovery notices if a Java broker has used the store in the meantime.
+//   - Recovery continues after a damaged record (recovery.afterBadRecord), because one wrong bit must not remove all
+//     later messages.
+//   - The indexer reads new records from the tail, so appends do not wait for the index (indexer.go). The hash slots of
+//     the current index file are kept in memory and written after the entries, so slots on disk never refer to missing
+//     entries (keyindex/file.go).
+//   - A query by key first indexes up to 64 MiB of records that the index still lacks (indexer.catchUp). So a message
+//     can be found immediately after it was sent.
+//   - The broker does not start if log files are missing, or if the log is empty although queues exist
+//     (recovery.checkFiles). The likely cause is a disk that is not mounted.
+//   - Deleting a topic waits for the topic's messages that are being written, and then writes a checkpoint
+//     (Deleter.DeleteTopic). Otherwise recovery could assign old records to a new topic with the same name.
+//   - After a restart, the records behind the last known confirm offset are appended again, with the same bytes
+//     (Copier.appendAgain). They then wait for followers in the same way as new records, and need no second mechanism.
 package store

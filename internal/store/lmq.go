@@ -16,16 +16,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Light message queues (LMQ). The property INNER_MULTI_DISPATCH of a message contains names of LMQs, separated by
-// commas. The message is stored once, in its own topic, and can also be read from each of these queues. Its offsets
-// there are in INNER_MULTI_QUEUE_OFFSET, in the same order. Their digits are written while the log is locked. An LMQ is
-// queue 0 of a topic with its name.
+// A light message queue (LMQ) is an additional queue from which a message can be read. It is queue 0 of a topic whose
+// name starts with lmqPrefix.
+//
+// The property INNER_MULTI_DISPATCH of a message lists the names of its LMQs, separated by commas. The message is
+// stored once, in its own topic, and gets an entry in each of these LMQs. The property INNER_MULTI_QUEUE_OFFSET lists
+// the offsets of the message in the LMQs, in the same order. The log fills in these offsets while it holds its lock.
 const (
 	lmqPrefix    = "%LMQ%"
 	lmqSeparator = ","
 )
 
-// Messages in these topics are not added to LMQs: they are on their way to another topic.
+// Messages in these system topics are not added to LMQs, because they only wait there for delivery to their real topic.
 const (
 	systemPrefix = "rmq_sys_"
 	halfTopic    = "RMQ_SYS_TRANS_HALF_TOPIC"
@@ -34,7 +36,8 @@ const (
 // minRecordSize is a lower bound for the size of records in bytes.
 const minRecordSize = 80
 
-// lmqList returns the property with the names of a message's LMQs; nil if it has none.
+// lmqList returns the value of the property that lists the LMQs of a message. It returns nil if the message is not
+// added to LMQs.
 func lmqList(topic, properties []byte) []byte {
 	names, ok := message.FindProperty(properties, message.PropMultiDispatch)
 	if !ok || !usesLMQs(names, text(topic)) {
@@ -43,10 +46,14 @@ func lmqList(topic, properties []byte) []byte {
 	return names
 }
 
-// usesLMQs reports whether a message of a topic, with this list of LMQs, is to be added to LMQs.
+// usesLMQs reports whether a message in the given topic is added to LMQs. list is the value of the message's property
+// INNER_MULTI_DISPATCH.
 func usesLMQs(list []byte, topic string) bool {
-	return len(bytes.TrimSpace(list)) > 0 && !strings.HasPrefix(topic, retryPrefix) && !strings.HasPrefix(topic, systemPrefix) &&
-		topic != scheduleTopic && topic != halfTopic
+	return len(bytes.TrimSpace(list)) > 0 &&
+		!strings.HasPrefix(topic, retryPrefix) &&
+		!strings.HasPrefix(topic, systemPrefix) &&
+		topic != scheduleTopic &&
+		topic != halfTopic
 }
 
 // splitLMQs splits a list of LMQs. It ignores commas at the end, as Java's String.split does.
@@ -66,14 +73,16 @@ func CheckLMQs(topic string, list []byte) error {
 // LMQOffsetsSize returns the maximum size of the property that the store adds to a message with this list of LMQs.
 func LMQOffsetsSize(list []byte) int {
 	const digits = 19
-	return len(message.PropMultiQueueOffset) + 2 + (bytes.Count(list, []byte(lmqSeparator))+1)*(digits+len(lmqSeparator))
+	count := bytes.Count(list, []byte(lmqSeparator)) + 1
+	return len(message.PropMultiQueueOffset) + 2 + count*(digits+len(lmqSeparator))
 }
 
 func checkLMQs(topic string, names []string) error {
 	for i, name := range names {
 		switch {
 		case !strings.HasPrefix(name, lmqPrefix) || len(name) == len(lmqPrefix):
-			return fmt.Errorf("%s contains %.64q: all names must start with %s", message.PropMultiDispatch, name, lmqPrefix)
+			return fmt.Errorf("%s contains %.64q: all names must start with %s", message.PropMultiDispatch, name,
+				lmqPrefix)
 		case !ValidTopic(name):
 			return fmt.Errorf("%s contains %.64q, which is not a valid topic name", message.PropMultiDispatch, name)
 		case name == topic:
@@ -100,7 +109,7 @@ func lmqNames(topic, properties []byte) []string {
 
 // draftForLMQs creates the draft of a message that is added to its queue and to LMQs.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
-	lmqs := make(commitlog.LMQs, len(names)) // the log keeps this slice
+	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
 		q, err := a.queues.queueFor(name, 0)
 		if err != nil {
@@ -109,7 +118,8 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 		if q.Layout() != consumequeue.Simple {
 			return MessageIllegal, fmt.Errorf("topic %s has batch queues and cannot be an LMQ", name)
 		}
-		lmqs[i].Name, lmqs[i].Counter = q.name().Topic, &q.counter
+		lmqs[i].Name = q.name().Topic
+		lmqs[i].Counter = &q.counter
 	}
 	properties := a.lmqProperties(b, m, lmqs, seal)
 	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal, LMQs: &lmqs})
@@ -118,9 +128,10 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 	return OK, nil
 }
 
-// lmqProperties returns the properties of a message for LMQs, in the order in which a Java broker writes them, with
-// space for the digits of its offsets there. It sets the Offset of each LMQ to that space. Like a Java broker it
-// removes the delay of messages that were delayed.
+// lmqProperties returns the properties of a message that has LMQs, in the order in which a Java broker writes them. The
+// properties contain a placeholder for the offset of the message in each LMQ, and lmqProperties points the Offset field
+// of each element of lmqs to its placeholder. Like a Java broker, it removes the delay properties from a message whose
+// delay is over.
 func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
@@ -131,7 +142,8 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 		digits[i] = commitlog.Digits(a.log.NextOffset(lmqs[i].Counter))
 		space = append(space, bytes.Repeat([]byte{'0'}, digits[i])...)
 	}
-	all := &b.ordered // reused, because garbage is expensive in a heap with a million queues
+	// Reuse the map, because garbage collection is expensive in a heap with a million queues.
+	all := &b.ordered
 	defer all.Reset()
 	message.EachProperty(m.Properties, func(name, value []byte) bool {
 		all.Put(name, value)
@@ -163,8 +175,8 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets refuses offsets that were set by the client. Recovery could not distinguish them from those that the
-// store assigned.
+// errOwnOffsets is the error for a batch in which the client has set LMQ offsets. Recovery could not distinguish such
+// offsets from those that the store has assigned.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a dispatched record to its LMQs.
@@ -172,8 +184,12 @@ func (d *dispatcher) dispatchLMQsLocked(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
 		d.putLocked(q, &queueRecord{
-			physicalOffset: e.PhysicalOffset, queueOffset: lmq.QueueOffset, size: int32(len(e.Record)), messages: 1,
-			tagsCode: e.TagsCode, storeTime: e.StoreTimestamp,
+			physicalOffset: e.PhysicalOffset,
+			queueOffset:    lmq.QueueOffset,
+			size:           int32(len(e.Record)),
+			messages:       1,
+			tagsCode:       e.TagsCode,
+			storeTime:      e.StoreTimestamp,
 		})
 	}
 }
@@ -183,8 +199,12 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
 		d.state.Arrived(Arrival{
-			Topic: q.name().Topic, QueueID: q.name().QueueID, Next: lmq.QueueOffset + 1, PhysicalOffset: e.PhysicalOffset,
-			TagsCode: e.TagsCode, StoreTimestamp: e.StoreTimestamp,
+			Topic:          q.name().Topic,
+			QueueID:        q.name().QueueID,
+			Next:           lmq.QueueOffset + 1,
+			PhysicalOffset: e.PhysicalOffset,
+			TagsCode:       e.TagsCode,
+			StoreTimestamp: e.StoreTimestamp,
 		})
 	}
 }
@@ -203,7 +223,8 @@ func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	return nil
 }
 
-// storedLMQs returns the LMQs of a stored record and its offsets there, according to its properties.
+// storedLMQs returns the names of the LMQs of a stored record, and the offset of the record in each LMQ. Both come from
+// the record's properties.
 func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	given, _ := message.FindProperty(rec.Properties, message.PropMultiQueueOffset)
 	if len(given) == 0 || rec.SysFlag&message.FlagInnerBatch != 0 {
@@ -212,7 +233,7 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	names = lmqNames(rec.Topic, rec.Properties)
 	all := strings.Split(string(given), lmqSeparator)
 	if len(all) != len(names) {
-		return nil, nil // a Java broker does not add it either
+		return nil, nil // A Java broker does not add such a record to its LMQs either.
 	}
 	for _, offset := range all {
 		n, err := strconv.ParseInt(offset, 10, 64)
@@ -224,14 +245,16 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether the record at a physical offset can have an offset in this LMQ. If the message was stored while LMQs
-// were disabled, the offset was set by its sender and can be anything, also one for which the log has no space.
+// canBeLMQ reports whether the record at a physical offset can plausibly have the given queue offset in this LMQ. If
+// the message was stored while LMQs were disabled, its sender has set the offset. Such an offset can have any value,
+// even one that implies more messages than fit into the log.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 	return q.Layout() == consumequeue.Simple && q.canLack(physicalOffset, offset)
 }
 
-// canLack reports whether the log had space for the messages between the end of the queue and an offset, whose message is at a physical
-// offset.
+// canLack reports whether the queue can plausibly lack all messages between its end and the given queue offset.
+// physicalOffset is the position of the message with that queue offset. The gap is plausible if the missing messages
+// would fit into the log between the queue's last record and physicalOffset.
 func (q *queue) canLack(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }
@@ -246,7 +269,12 @@ func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill
 		return nil
 	}
 	return r.put(q, &queueRecord{
-		physicalOffset: rec.PhysicalOffset, queueOffset: offset, size: rec.Size, messages: 1, tagsCode: r.units.tagsCodeOf(rec), storeTime: rec.StoreTimestamp,
+		physicalOffset: rec.PhysicalOffset,
+		queueOffset:    offset,
+		size:           rec.Size,
+		messages:       1,
+		tagsCode:       r.units.tagsCodeOf(rec),
+		storeTime:      rec.StoreTimestamp,
 	}, fill)
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Local is the part of a store that is on this machine, for those who copy it to an archive or restore it from there. Unlike the methods of
-// Store, those of Local never use Deps.Tier.
+// Local reads the messages that are on this machine, for example to copy them to an archive. Unlike the methods of
+// Store, the methods of Local never use Deps.Tier.
 type Local struct {
 	cfg          *atomic.Pointer[Config]
 	log          *commitlog.Log
@@ -24,7 +24,7 @@ type Local struct {
 	damage       *damageLog
 }
 
-// Range is like Store.QueueRange.
+// Range is like QueueRange of the Store, but covers only the messages in the local log.
 func (l *Local) Range(topic string, queueID int32) (low, end int64) {
 	q := l.queues.get(topic, queueID)
 	if q == nil {
@@ -33,7 +33,8 @@ func (l *Local) Range(topic string, queueID int32) (low, end int64) {
 	return q.Range(l.queues.start(q))
 }
 
-// PhysicalEnd returns the physical offset behind the last readable message of a queue, or 0 if it has never had one.
+// PhysicalEnd returns the physical offset at which the last readable message of a queue ends. It returns 0 if the queue
+// has never had a message.
 func (l *Local) PhysicalEnd(topic string, queueID int32) int64 {
 	if q := l.queues.get(topic, queueID); q != nil {
 		return q.PhysicalEnd()
@@ -41,7 +42,7 @@ func (l *Local) PhysicalEnd(topic string, queueID int32) int64 {
 	return 0
 }
 
-// Read is like Store.Read. It does not count in the statistics.
+// Read is like Read of the Store, but reads only the local log. It is not counted in the statistics of reads.
 func (l *Local) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	var res ReadResult
 	if q := l.queues.get(r.Topic, r.QueueID); q == nil {
@@ -55,9 +56,10 @@ func (l *Local) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	return dst, res
 }
 
-// Records appends the readable records that begin between two physical offsets to dst, until dst has limit bytes or more. next is where
-// to continue. It leaves out blanks, and damaged records that cannot be repaired now. The error is ErrPosition if the range is not in the
-// readable part of the log.
+// Records appends the readable records that begin between the physical offsets from and end to dst. It stops when dst
+// has limit bytes or more, and next is the offset at which to continue. It leaves out the unused ends of files, and
+// damaged records that cannot be repaired now. The error is ErrPosition if the range is not in the readable part of the
+// log.
 func (l *Local) Records(dst []byte, from, end int64, limit int) (records []byte, next int64, err error) {
 	next = end
 	if end <= l.log.Confirmed() {
@@ -73,8 +75,12 @@ func (l *Local) Records(dst []byte, from, end int64, limit int) (records []byte,
 			return true
 		})
 	}
-	if begin, readable := l.log.Min(), l.log.Confirmed(); from < begin || end > readable { // afterwards: the scan skips removed files
-		return nil, 0, fmt.Errorf("%w: the log has the records from %d to %d, not those from %d to %d", ErrPosition, begin, readable, from, end)
+	// Check the range after the scan, because the scan silently skips files that were removed meanwhile.
+	begin, readable := l.log.Min(), l.log.Confirmed()
+	if from < begin || end > readable {
+		return nil, 0,
+			fmt.Errorf("%w: the log has the records from %d to %d, not those from %d to %d", ErrPosition, begin,
+				readable, from, end)
 	}
 	return dst, next, err
 }

@@ -19,20 +19,22 @@ import (
 
 // QueryResult is the result of a query by key.
 type QueryResult struct {
-	Records            []byte // in the order of the log
+	Records            []byte // holds the records that were found, in the order of the log
 	Count              int
-	LastTimestamp      int64 // of the index: indexLastUpdateTimestamp
-	LastPhysicalOffset int64 // indexLastUpdatePhyoffset
-	AllFrom            int64 // physical offset from which on all messages with the key were found; math.MaxInt64: unknown
-	Topics             int   // number of topics that were searched
-	More               bool  // a limit ended the query: older messages may have the key, too
+	LastTimestamp      int64 // is the store time of the newest indexed message (RocketMQ: indexLastUpdateTimestamp)
+	LastPhysicalOffset int64 // is the position of the newest indexed message (RocketMQ: indexLastUpdatePhyoffset)
+	// AllFrom is the physical offset from which on the result has all messages with the key. It is math.MaxInt64 if no
+	// such offset is known.
+	AllFrom int64
+	Topics  int  // is the number of topics that were searched
+	More    bool // is true if a limit has ended the query, so that older messages may also have the key
 }
 
-// Limits of one query. The newest messages are found first.
+// These constants limit one query. A query finds the newest messages first, so a limit cuts off the oldest messages.
 const (
-	queryBytes = 15 << 20        // size of the result: it must fit into one response
-	queryReads = 64 << 20        // bytes that are read to find it
-	queryTime  = 3 * time.Second // then the query returns what it has found: the client has given up
+	queryBytes = 15 << 20        // limits the size of the result, which must fit into one response
+	queryReads = 64 << 20        // limits the bytes that are read from the log to find the result
+	queryTime  = 3 * time.Second // limits the duration, because a client gives up after this time
 )
 
 // keySearch finds messages by key or by tags in the key index, and reads them from the log.
@@ -44,28 +46,39 @@ type keySearch struct {
 	recordReader *recordReader
 }
 
-// Query returns the newest messages of a topic with a key or unique key that were stored in [begin, end], ms: at most most
-// messages and 15 MiB, but always one if there is one. If ctx ends, it returns what it has found. If ctx has a budget.Reservation,
-// Query waits for memory before it reads the messages; the error may wrap budget.ErrNoMemory.
+// Query returns the newest messages of a topic that have the given key or unique key, and whose store time in
+// milliseconds lies in [begin, end]. The parameter most limits the number of messages. The result is also limited to 15
+// MiB, but always includes the first match.
+//
+// If ctx ends, Query returns the messages that it has found so far. If ctx carries a budget.Reservation, Query waits
+// for memory before it reads the messages, and the error may wrap budget.ErrNoMemory.
 func (k *keySearch) Query(ctx context.Context, topic, key string, most int, begin, end int64) (QueryResult, error) {
 	return k.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
 }
 
-// QueryBefore is like Query for the messages before a physical offset. That of the first record of a result continues the query.
-func (k *keySearch) QueryBefore(ctx context.Context, topic, key string, most int, begin, end, before int64) (QueryResult, error) {
+// QueryBefore is like Query, but finds only messages below the physical offset before. To get the next page of a query,
+// pass the physical offset of the first record of the previous result.
+func (k *keySearch) QueryBefore(
+	ctx context.Context, topic, key string, most int, begin, end, before int64,
+) (QueryResult, error) {
 	return k.query(ctx, []string{topic}, search{key: key, most: most, begin: begin, end: end, before: before})
 }
 
-// QueryTopics is like Query for several topics, with at most most messages of each. If the time or the size of the result is used up,
-// it does not search the last ones.
-func (k *keySearch) QueryTopics(ctx context.Context, topics []string, key string, most int, begin, end int64) (QueryResult, error) {
+// QueryTopics is like Query for several topics. The parameter most limits the number of messages of each topic. If the
+// query reaches its time limit or its size limit, the remaining topics are not searched.
+func (k *keySearch) QueryTopics(
+	ctx context.Context, topics []string, key string, most int, begin, end int64,
+) (QueryResult, error) {
 	return k.query(ctx, topics, search{key: key, most: most, begin: begin, end: end, before: math.MaxInt64})
 }
 
-// QueryTags returns the newest messages of a topic with these tags. It finds only messages that were stored with
-// tagsIndexEnable.
-func (k *keySearch) QueryTags(ctx context.Context, topic, tags string, most int, begin, end int64) (QueryResult, error) {
-	return k.query(ctx, []string{topic}, search{key: tags, tags: true, most: most, begin: begin, end: end, before: math.MaxInt64})
+// QueryTags is like Query, but finds messages by their tags. It finds only messages that were stored while
+// tagsIndexEnable was on.
+func (k *keySearch) QueryTags(
+	ctx context.Context, topic, tags string, most int, begin, end int64,
+) (QueryResult, error) {
+	q := search{key: tags, tags: true, most: most, begin: begin, end: end, before: math.MaxInt64}
+	return k.query(ctx, []string{topic}, q)
 }
 
 func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
@@ -116,7 +129,7 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 		}
 		records, err := k.recordReader.readRecord(res.Records, physical, &r, false)
 		if err != nil {
-			continue // removed meanwhile
+			continue // The message was removed after the search found it.
 		}
 		res.Records = records
 		res.Count++
@@ -130,26 +143,30 @@ type search struct {
 	ctx        context.Context
 	key        string
 	tags       bool
-	most       int // messages of a topic
+	most       int // is the maximum number of messages of one topic
 	begin, end int64
-	before     int64 // physical offset
+	before     int64 // is the physical offset below which messages are searched
 
-	found        []int64 // physical offsets
-	answer, read int     // bytes
-	size         int     // bytes of the records in found
-	scratch      []byte
+	found   []int64 // holds the physical offsets of the matching records
+	answer  int     // is the size of all matching records, including one that did not fit into the result
+	read    int     // is the number of bytes that were read from the log
+	size    int     // is the total size of the records in found
+	scratch []byte
 }
 
-// topic finds the messages of one topic. all reports whether these are all that the index has.
+// topic adds the matching messages of one topic to q.found. all reports whether the search has found every match that
+// the index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
 	before := len(q.found)
-	last := int64(-1) // the last message examined; it may be found by several keys
+	last := int64(-1) // is the last message that was examined; the index can return it again for another key
 	topicStart, _ := k.queues.topicStart(topic)
-	first := max(k.log.Min(), topicStart) // older messages are gone
-	passed, unreadable := false, false    // first; a message that may have the key
-	all, err = k.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, func() bool { return q.ctx.Err() == nil }, func(physical int64) bool {
+	first := max(k.log.Min(), topicStart) // Messages below this physical offset have expired.
+	passed := false                       // becomes true when the search reaches the expired messages
+	unreadable := false                   // becomes true if a message that may have the key cannot be read
+	inTime := func() bool { return q.ctx.Err() == nil }
+	all, err = k.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, inTime, func(physical int64) bool {
 		if physical >= q.before || physical == last || slices.Contains(q.found[before:], physical) {
 			return true
 		}
@@ -159,23 +176,28 @@ func (q *search) topic(topic string) (all bool, err error) {
 		}
 		last = physical
 		var err error
-		if q.scratch, err = k.log.ReadWithoutBody(q.scratch[:0], physical, &r); err != nil {
+		q.scratch, err = k.log.ReadWithoutBody(q.scratch[:0], physical, &r)
+		if err != nil {
 			unreadable = true
 			return physical >= k.log.Min()
 		}
 		q.read += len(q.scratch)
-		if string(r.Topic) == topic && r.StoreTimestamp >= q.begin && r.StoreTimestamp <= q.end && matches(r.Properties, q.key, q.tags) {
-			if q.answer += int(r.Size); q.answer > queryBytes && len(q.found) > 0 {
+		inPeriod := r.StoreTimestamp >= q.begin && r.StoreTimestamp <= q.end
+		if string(r.Topic) == topic && inPeriod && matches(r.Properties, q.key, q.tags) {
+			q.answer += int(r.Size)
+			if q.answer > queryBytes && len(q.found) > 0 {
 				return false
 			}
-			q.found, q.size = append(q.found, physical), q.size+int(r.Size)
+			q.found = append(q.found, physical)
+			q.size += int(r.Size)
 		}
 		return len(q.found)-before < q.most && q.read < queryReads
 	})
 	return (all || passed) && !unreadable, err
 }
 
-// matches reports whether a message has the key or, if tags, these tags.
+// matches reports whether the properties of a message contain the key. If tags is true, it compares key with the
+// message's tags instead.
 func matches(properties []byte, key string, tags bool) bool {
 	if tags {
 		value, _ := message.FindProperty(properties, message.PropTags)

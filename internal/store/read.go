@@ -16,7 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Limits of ReadRequest.MaxBytes.
+// ReadRequest.MaxBytes is raised or lowered to lie between these limits.
 const (
 	minReadBytes = 100
 	maxReadBytes = 128 << 20
@@ -25,7 +25,7 @@ const (
 // readStats counts reads since Open.
 type readStats struct {
 	gets, found, miss, transferred atomic.Int64
-	longest                        atomic.Int64 // ns
+	longest                        atomic.Int64 // is the duration of the slowest read, in nanoseconds
 }
 
 func (t *readStats) count(r *ReadResult, inspection bool, took time.Duration) {
@@ -45,8 +45,8 @@ func (t *readStats) count(r *ReadResult, inspection bool, took time.Duration) {
 	}
 }
 
-// Read reads messages of a queue and appends their records to dst. Status and next offset are those of RocketMQ's
-// DefaultMessageStore.getMessage.
+// Read reads messages of a queue and appends their records to dst. The status and the next offset in the result are the
+// same as those of RocketMQ's DefaultMessageStore.getMessage.
 func (t *tieredReader) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	began := time.Now()
 	dst, res := t.read(dst, r)
@@ -54,7 +54,8 @@ func (t *tieredReader) Read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	return dst, res
 }
 
-// checkOffset reports whether there is a message at an offset. If not, it sets status and next offset.
+// checkOffset reports whether a queue offset lies in the range from res.Min to res.Max. If it does not, checkOffset
+// sets res.Status and res.Next.
 func checkOffset(res *ReadResult, offset int64) bool {
 	switch {
 	case res.Max == 0:
@@ -71,7 +72,7 @@ func checkOffset(res *ReadResult, offset int64) bool {
 	return false
 }
 
-// unitBatch is how many units are read from the queue at a time.
+// unitBatch is the number of units (queue entries) that are read from the queue at a time.
 const unitBatch = 64
 
 // reading is the state of one read.
@@ -84,30 +85,40 @@ type reading struct {
 	res       *ReadResult
 	dst       []byte
 	maxBytes  int
-	reserved  int           // bytes in r.Memory
-	recent    int64         // records from this physical offset on count as in memory
-	skipBelow int64         // after a missing record: the log has nothing below this physical offset
-	limit     int64         // queue offset at which the read ends at the latest
-	missed    bool          // the last record was missing or damaged
-	fault     error         // a temporary failure to read the unit or record at Next
-	lostUnit  error         // why the next unit is lost
-	filtering time.Duration // time spent in the filter, if that is limited
+	reserved  int           // is the number of bytes that this read has reserved in r.Memory
+	recent    int64         // is the physical offset from which on records count as being in memory
+	skipBelow int64         // is set when a log file is missing; records below this physical offset are skipped
+	limit     int64         // is the queue offset at which the read ends at the latest
+	missed    bool          // is true if the last record was missing or damaged
+	fault     error         // is a temporary failure to read the unit or the record at res.Next
+	lostUnit  error         // is the read error because of which the next unit is lost
+	filtering time.Duration // is the time spent in the filter; it is measured only if r.FilterTime is set
 	ahead     readAhead
-	fromFile  bool   // a record was not in the tail
-	extBlock  []byte // last block of ConsumeQueueExt that was read
-	extStart  int64  // its address
+	fromFile  bool   // is true if a record had to be read from a file instead of from memory
+	extBlock  []byte // is the block of ConsumeQueueExt that was read last
+	extStart  int64  // is the address of extBlock in ConsumeQueueExt
 	head      [message.PosPhysicalOffset + 8]byte
 	units     [unitBatch * consumequeue.BatchUnitSize]byte
 }
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
 
+// readQueue reads messages of a local queue, appends their records to dst, and fills in res. The caller has set res.Min
+// and res.Max, and has checked that the requested offset lies between them.
 func (l *Local) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult) []byte {
 	limits := &l.cfg.Load().Limits
 	x := readings.Get().(*reading)
 	*x = reading{
-		extBlock: x.extBlock, local: l, cfg: limits, q: q, layout: q.Layout(), r: r, res: res, dst: dst, maxBytes: maxReadBytes,
-		recent: recentStart(l.log, limits),
+		extBlock: x.extBlock,
+		local:    l,
+		cfg:      limits,
+		q:        q,
+		layout:   q.Layout(),
+		r:        r,
+		res:      res,
+		dst:      dst,
+		maxBytes: maxReadBytes,
+		recent:   recentStart(l.log, limits),
 	}
 	if r.MaxBytes > 0 {
 		x.maxBytes = min(max(r.MaxBytes, minReadBytes), maxReadBytes)
@@ -124,7 +135,7 @@ func (l *Local) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult)
 	return dst
 }
 
-// run reads the queue from the requested offset on.
+// run reads the queue, starting at the requested offset.
 func (x *reading) run() {
 	res := x.res
 	res.Status, res.Next = NoMatchedMessage, x.r.Offset
@@ -134,16 +145,19 @@ func (x *reading) run() {
 		x.limit++
 	}
 	x.limit = min(x.limit, res.Max)
-	// Loop over unit numbers. In a simple queue they are the queue offsets.
-	first, end := x.q.UnitNumber(x.r.Offset), x.limit
+	// The loop counts units, not messages. In a simple queue, the number of a unit is its queue offset. In a batch
+	// queue, one unit can cover several queue offsets.
+	first := x.q.UnitNumber(x.r.Offset)
+	end := x.limit
 	if x.layout == consumequeue.Batch {
 		end = x.q.EndNumber()
 	}
 	files := int32(0)
-	fileEnd := int64(0) // unit number at the end of the current file
+	fileEnd := int64(0) // is the number of the first unit behind the current queue file
 	for n := first; n < end; {
 		if n >= fileEnd {
-			if files++; files > x.cfg.TravelFiles || res.Count > 0 {
+			files++
+			if files > x.cfg.TravelFiles || res.Count > 0 {
 				break
 			}
 			fileEnd = (n/per + 1) * per
@@ -179,8 +193,8 @@ func (x *reading) run() {
 	}
 }
 
-// readUnits reads the messages of encoded units, of which the first has number n. It returns how many units are done,
-// and whether the read stops there.
+// readUnits reads the messages to which the encoded units refer. n is the number of the first unit. readUnits returns
+// how many units it has processed, and whether the read must stop there.
 func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	res := x.res
 	for size := x.layout.UnitSize(); len(units) >= size; units = units[size:] {
@@ -197,7 +211,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if offset >= x.limit && res.Next == x.r.Offset {
-			res.Next = x.limit // a batch queue with a long gap
+			res.Next = x.limit // The limit lies within a long gap of a batch queue.
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
 			return done, true
@@ -214,18 +228,21 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if !x.reserve(int(u.Size)) {
-			res.Next, x.fault = max(before, offset), budget.ErrNoMemory
+			res.Next = max(before, offset)
+			x.fault = budget.ErrNoMemory
 			return done - 1, true
 		}
 		if x.leaveInPlace(u, n+int64(done-1), checkTags) {
 			x.fromFile = true
 			continue
 		}
-		if x.r.InPlace.Len() > 0 { // the next read begins with this record
+		if x.r.InPlace.Len() > 0 {
+			// A result cannot mix records in files with records in dst. So the next read begins with this record.
 			res.Next = max(before, offset)
 			return done - 1, true
 		}
-		if again := x.readRecord(u, n+int64(done-1), units, checkTags); again || x.fault != nil {
+		again := x.readRecord(u, n+int64(done-1), units, checkTags)
+		if again || x.fault != nil {
 			res.Next = max(before, offset)
 			return done - 1, false
 		}
@@ -236,17 +253,20 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve reports whether there is memory for one more record. It first takes back that of a record that has not become part of the result.
+// reserve reserves memory for one more record, and reports whether that has succeeded. It first releases the memory of
+// an earlier record that did not become part of the result.
 func (x *reading) reserve(size int) bool {
 	x.r.Memory.Shrink(x.reserved - x.res.Bytes)
-	if x.reserved = x.res.Bytes; !x.r.Memory.Grow(size) {
+	x.reserved = x.res.Bytes
+	if !x.r.Memory.Grow(size) {
 		return false
 	}
 	x.reserved += size
 	return true
 }
 
-// full reports whether the message of u exceeds a limit of a read that has so many messages and bytes.
+// full reports whether adding the message of unit u would exceed a limit of the read. count and bytes are the number
+// and the size of the messages that the result has so far. The first message always fits.
 func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	if count == 0 {
 		return false
@@ -261,8 +281,9 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	return after > int(x.cfg.DiskBytes) || count >= x.cfg.diskCount(x.r)
 }
 
-// readRecord appends the record of u to the result if it matches the filter. u has number n and is the first of units. again: see
-// repairUnit.
+// readRecord appends the record of unit u to the result if the record matches the filter. u has the number n, and is
+// the first of the encoded units. readRecord returns true if the unit must be read again, because the unit was repaired
+// or its repair has failed for now.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
@@ -283,9 +304,11 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 		return true
 	}
 	if err != nil {
-		if err = x.local.repairer.repairForClient(u.PhysicalOffset, err); err == nil {
-			x.ahead = readAhead{} // it is from before
-			if x.dst, err = log.Read(x.dst[:had], u.PhysicalOffset, int(u.Size)); err == nil {
+		err = x.local.repairer.repairForClient(u.PhysicalOffset, err)
+		if err == nil {
+			x.ahead = readAhead{} // The bytes that were read ahead are from before the repair.
+			x.dst, err = log.Read(x.dst[:had], u.PhysicalOffset, int(u.Size))
+			if err == nil {
 				err = checkRecord(x.dst[had:], u, true)
 			}
 		}
@@ -312,7 +335,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	return false
 }
 
-// longFilter is the time for one message after which a filter yields to other goroutines.
+// longFilter is the limit for the time that filtering one message takes. After a slower message, the read yields to
+// other goroutines.
 const longFilter = 50 * time.Microsecond
 
 // filtersRecords reports whether the filter has to see the properties of each record.

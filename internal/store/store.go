@@ -81,15 +81,15 @@ func (s *Store) Deleter() *Deleter { return s.deleter }
 func (s *Store) Disk() *Disk { return s.disk }
 
 // Open loads the store, recovers it after a crash and starts its background work. The caller holds the lock of the data
-// directory (see Lock) from before Open until Close has returned. When ctx ends, recovery stops and Open returns an error;
-// ctx has no effect after that.
+// directory (see Lock) from before Open until Close has returned. When ctx ends, recovery stops and Open returns an
+// error; ctx has no effect after that.
 func Open(ctx context.Context, cfg Config, d Deps) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("store settings: %w", err)
 	}
 	s := newStore(cfg, d)
 	if err := s.open(ctx); err != nil {
-		if s.stop != nil { // the background work has started
+		if s.stop != nil { // The background work has already started.
 			s.stop()
 			s.running.Wait()
 		}
@@ -127,9 +127,11 @@ func newStore(cfg Config, d Deps) *Store {
 	s.handles = segment.NewHandles(d.FS, int(cfg.Files.OpenFiles))
 	losses := &lossCheck{cfg: s.cfg, fs: d.FS, group: d.Group}
 	s.handles.DoubtLosses(losses.doubtLoss)
-	s.sets[consumequeue.Simple] = consumequeue.NewSet(s.handles, consumequeue.Simple, cfg.queueDir(), cfg.QueueFileBytes)
+	s.sets[consumequeue.Simple] = consumequeue.NewSet(s.handles, consumequeue.Simple, cfg.queueDir(),
+		cfg.QueueFileBytes)
 	s.sets[consumequeue.Simple].EnableExt(cfg.extDir(), cfg.Ext.FileBytes, cfg.Ext.Enable)
-	s.sets[consumequeue.Batch] = consumequeue.NewSet(s.handles, consumequeue.Batch, cfg.batchQueueDir(), cfg.BatchFileBytes)
+	s.sets[consumequeue.Batch] = consumequeue.NewSet(s.handles, consumequeue.Batch, cfg.batchQueueDir(),
+		cfg.BatchFileBytes)
 	return s
 }
 
@@ -159,7 +161,14 @@ func (s *Store) open(ctx context.Context) error {
 		return err
 	}
 	if cfg.Index.Enable {
-		if s.index, err = openIndexer(s.cfg.Load, s.deps.Logger, s.log, keyindex.Config{FS: s.deps.FS, Dir: cfg.indexDir(), Slots: cfg.Index.Slots, Entries: cfg.Index.Entries, Tags: cfg.Index.Tags}); err != nil {
+		s.index, err = openIndexer(s.cfg.Load, s.deps.Logger, s.log, keyindex.Config{
+			FS:      s.deps.FS,
+			Dir:     cfg.indexDir(),
+			Slots:   cfg.Index.Slots,
+			Entries: cfg.Index.Entries,
+			Tags:    cfg.Index.Tags,
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -196,7 +205,8 @@ func (s *Store) Reconfigure(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("store settings: %w", err)
 	}
-	if old := s.cfg.Swap(&cfg); old.Files.TailBytes != cfg.Files.TailBytes {
+	old := s.cfg.Swap(&cfg)
+	if old.Files.TailBytes != cfg.Files.TailBytes {
 		s.log.SetTailBytes(cfg.Files.TailBytes)
 	}
 	return nil
@@ -205,16 +215,27 @@ func (s *Store) Reconfigure(cfg Config) error {
 func (s *Store) logConfig() commitlog.Config {
 	cfg := s.config()
 	return commitlog.Config{
-		Now: s.now, Handles: s.handles, Dirs: cfg.logDirs(), OldDirs: cfg.oldLogDirs(), FileSize: cfg.LogFileBytes, Logger: s.deps.Logger,
-		Sync: cfg.Flush == SyncFlush, SyncTimeout: cfg.Flushing.SyncTimeout,
-		FlushInterval: cfg.Flushing.Interval, FlushLeast: int64(cfg.Flushing.LeastPages) * 4096, FlushThorough: cfg.Flushing.Thorough,
-		TailBytes: cfg.Files.TailBytes, PendingBytes: cfg.Files.PendingBytes, PreallocateBytes: cfg.Files.AheadBytes,
-		CopyCacheBytes: cfg.Files.SlaveCacheBytes,
-		Written:        s.deps.Written, Dispatch: s.dispatcher.dispatch,
+		Now:              s.now,
+		Handles:          s.handles,
+		Dirs:             cfg.logDirs(),
+		OldDirs:          cfg.oldLogDirs(),
+		FileSize:         cfg.LogFileBytes,
+		Logger:           s.deps.Logger,
+		Sync:             cfg.Flush == SyncFlush,
+		SyncTimeout:      cfg.Flushing.SyncTimeout,
+		FlushInterval:    cfg.Flushing.Interval,
+		FlushLeast:       int64(cfg.Flushing.LeastPages) * 4096,
+		FlushThorough:    cfg.Flushing.Thorough,
+		TailBytes:        cfg.Files.TailBytes,
+		PendingBytes:     cfg.Files.PendingBytes,
+		PreallocateBytes: cfg.Files.AheadBytes,
+		CopyCacheBytes:   cfg.Files.SlaveCacheBytes,
+		Written:          s.deps.Written,
+		Dispatch:         s.dispatcher.dispatch,
 	}
 }
 
-// run starts the background work and accepts messages from end on.
+// run starts the background work. The log then accepts messages, and appends them at the physical offset end.
 func (s *Store) run(end int64) {
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
@@ -228,8 +249,9 @@ func (s *Store) run(end int64) {
 	s.register()
 }
 
-// Close refuses further messages, commits those that were accepted, persists queues, index and checkpoint, and removes the
-// file abort. If one of these steps fails, abort remains and the next start checks more.
+// Close refuses further messages, writes the accepted messages, and saves the queues, the key index and a checkpoint.
+// It then removes the file abort, whose presence tells the next start that the stop was not clean. If one of these
+// steps fails, that file remains, and the next start recovers as after a crash.
 func (s *Store) Close() error {
 	s.repairer.close()
 	if !s.closed.CompareAndSwap(false, true) {

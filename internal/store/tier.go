@@ -15,43 +15,52 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// Tier has the first messages of some queues, also after the log files with them were removed. The store reads them from there, so its
-// readers see one queue:
+// Tier is a second storage that keeps the oldest messages of some queues, even after their log files were removed. The
+// store reads those messages from the tier, so readers see one continuous queue:
 //
 //	queue offsets   first                  next
 //	tier              |======================|
 //	log                             |=====================|
 //	                               low                   end
 //
-// The methods may be called concurrently. Those without a context do not block. Those with one return when it ends, and may also fail at
-// once, so that few goroutines wait for a slow tier. Their errors are temporary, or last until an operator has repaired the tier: no
-// message is skipped because of them.
+// The methods may be called concurrently. Methods without a context do not block. Methods with a context return when
+// the context ends. They may also fail at once, so that only a few goroutines wait for a slow tier.
+//
+// An error of a method is either temporary, or lasts until an operator has repaired the tier. Readers never skip a
+// message because of such an error.
 type Tier interface {
-	// Range returns the queue offset of the first message in the tier, and the one behind its last. They are equal if there is none. next
-	// has passed a message before the log file with it is removed.
+	// Range returns the queue offset of the first message in the tier, and the offset behind the last message. The two
+	// are equal if the tier has no message of the queue. A message is included in the range before its log file is
+	// removed.
 	Range(topic string, queueID int32) (first, next int64)
-	// Time returns the store time, in ms, of the message at an offset in the range. It may return that of a somewhat earlier message.
+	// Time returns the store time, in milliseconds, of the message at an offset within Range. It may return the time of
+	// a somewhat earlier message.
 	Time(topic string, queueID int32, offset int64) int64
-	// Read returns one or more records of a queue, from the first one that has a message at an offset or behind it. They must not be
-	// modified. If it returns none, the tier has none from there on.
+	// Read returns one or more records of a queue, starting with the first record that has a message at or behind the
+	// given offset. The caller must not modify the records. An empty result means that the tier has no message from
+	// that offset on.
 	Read(ctx context.Context, topic string, queueID int32, offset int64) (records []byte, err error)
 	// Record returns the record that was at a physical offset, or ErrNoMessage.
 	Record(ctx context.Context, physicalOffset int64) ([]byte, error)
-	// Lacks returns an error if the messages of a topic between the tier and the log are still to come. Otherwise they have expired.
+	// Lacks returns an error if the tier has yet to receive the messages of a topic that lie between the end of the
+	// tier and the start of the log. If it returns nil, such messages have expired.
 	Lacks(topic string) error
 
 	retention.Tier
 }
 
-// BeyondLog is a physical offset that no log reaches. A tier may use those from there on for messages that it has imported.
+// BeyondLog is a physical offset that no log reaches. A tier may assign offsets from BeyondLog upward to messages that
+// it has imported.
 const BeyondLog int64 = 1 << 62
 
 // tierWait is how long a reader waits for the tier. It is less than the 3 s after which clients give up.
 const tierWait = 2 * time.Second
 
-// OffsetsOf returns the queue offset of the first message in a record, and the one behind its last message.
+// OffsetsOf returns the queue offset of the first message in a record, and the offset behind its last message. Only the
+// record of an inner batch has more than one message.
 func OffsetsOf(r *message.Record) (first, next int64) {
-	first, count := r.QueueOffset, int64(1)
+	first = r.QueueOffset
+	count := int64(1)
 	if r.SysFlag&message.FlagInnerBatch != 0 {
 		if n, ok := numberOf(r.Properties, message.PropInnerNum); ok && n > 0 && n <= maxInner {
 			count = n
@@ -86,8 +95,9 @@ func archivedRange(tier Tier, topic string, queueID int32) (first, next int64) {
 	return tier.Range(topic, queueID)
 }
 
-// join returns the range of a queue that has one range in the log and one in the tier. A new replica has no queue whose messages are all in
-// the tier.
+// join returns the whole range of a queue, from its range [low, end) in the log and its range [first, next) in the
+// tier. end is 0 at a new replica if all messages of the queue are in the tier, because the replica then has no local
+// queue.
 func join(low, end, first, next int64) (int64, int64) {
 	switch {
 	case first == next:
@@ -110,35 +120,41 @@ func (t *tieredReader) read(dst []byte, r *ReadRequest) ([]byte, ReadResult) {
 	records, res := t.local.Read(dst, r)
 	first, next := archivedRange(t.tier, r.Topic, r.QueueID)
 	if res.Status == OffsetTooSmall && r.Offset >= next && t.tier != nil {
-		if res.Err = t.tier.Lacks(r.Topic); res.Err != nil {
+		res.Err = t.tier.Lacks(r.Topic)
+		if res.Err != nil {
 			res.Status, res.Next = Unreadable, r.Offset
 		}
 	}
 	if first == next {
 		return records, res
 	}
-	low, end := t.local.Range(r.Topic, r.QueueID) // again: the read has skipped the messages of a file that was removed meanwhile
-	if end > 0 && (r.Offset >= low && res.Max > 0 || r.Offset >= next) {
+	// Get the range again. If a log file was removed during the read, the read has skipped the messages of that file.
+	low, end := t.local.Range(r.Topic, r.QueueID)
+	inLog := r.Offset >= low && res.Max > 0
+	if end > 0 && (inLog || r.Offset >= next) {
 		res.Min = min(res.Min, first)
 		return records, res
 	}
 	r.Memory.Shrink(res.Bytes)
 	res = ReadResult{}
 	r.InPlace.Reset()
-	if res.Min, res.Max = join(low, end, first, next); !checkOffset(&res, r.Offset) {
+	res.Min, res.Max = join(low, end, first, next)
+	if !checkOffset(&res, r.Offset) {
 		return records[:len(dst)], res
 	}
 	records = t.readArchived(records[:len(dst)], r, &res, next)
 	return records, res
 }
 
-// readArchived reads from the tier, whose part of the queue ends at next. The records are in memory then, so those limits apply.
+// readArchived reads messages from the tier. next is the queue offset at which the tier's part of the queue ends. The
+// tier returns its records in memory, so the limits for reads from memory apply.
 func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult, next int64) []byte {
 	ctx, cancel := context.WithTimeout(context.Background(), tierWait)
 	defer cancel()
 	records, err := t.tier.Read(ctx, r.Topic, r.QueueID, r.Offset)
 	res.Status, res.Next = NoMatchedMessage, r.Offset
-	if err == nil && len(records) == 0 { // compaction has removed them, or they were lost before the upload
+	if err == nil && len(records) == 0 {
+		// Compaction has removed the messages, or they were lost before the upload.
 		res.Next = max(next, r.Offset)
 	}
 	limits := &t.cfg.Load().Limits
@@ -156,15 +172,23 @@ func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult,
 		if res.Count > 0 && (res.Count+int(to-from) > maxCount || res.Bytes+size > maxBytes) {
 			break
 		}
-		if f := r.Filter; f == nil || f.MatchTags(t.units.tagsCodeOf(&rec)) && (!f.NeedsProperties() || f.MatchProperties(rec.Properties)) {
+		f := r.Filter
+		matches := f == nil || f.MatchTags(t.units.tagsCodeOf(&rec))
+		if matches && f != nil && f.NeedsProperties() {
+			matches = f.MatchProperties(rec.Properties)
+		}
+		if matches {
 			if !r.Memory.Grow(size) {
 				err = budget.ErrNoMemory
 				break
 			}
 			dst = append(dst, records[:size]...)
-			res.Status, res.Count, res.Bytes = Found, res.Count+int(to-from), res.Bytes+size
+			res.Status = Found
+			res.Count += int(to - from)
+			res.Bytes += size
 		}
-		res.Next, records = to, records[size:]
+		res.Next = to
+		records = records[size:]
 		if r.Filter != nil && r.FilterTime > 0 && time.Since(began) >= r.FilterTime {
 			break
 		}
@@ -188,16 +212,18 @@ func (t *tieredReader) TimeOf(topic string, queueID int32, offset int64) int64 {
 	return -1
 }
 
-// View returns the record at a physical offset, or ErrNoMessage. The offset can be wrong, for example because a client has sent it.
+// View returns the record at a physical offset, or ErrNoMessage. The offset need not be valid, so it may come from a
+// client.
 func (t *tieredReader) View(physicalOffset int64) ([]byte, error) {
 	var r message.Record
 	record, err := t.recordReader.ViewRecord(nil, physicalOffset, &r)
-	if err == nil || t.tier == nil || physicalOffset >= t.log.Max() && physicalOffset < BeyondLog {
+	if err == nil || t.tier == nil || (physicalOffset >= t.log.Max() && physicalOffset < BeyondLog) {
 		return record, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), tierWait)
 	defer cancel()
-	kept, tierErr := t.tier.Record(ctx, physicalOffset) // also within the log: the topic may have a shorter retention time
+	// Ask the tier even for an offset within the log, because the topic may have a shorter local retention time.
+	kept, tierErr := t.tier.Record(ctx, physicalOffset)
 	if errors.Is(tierErr, ErrNoMessage) {
 		return nil, err
 	}

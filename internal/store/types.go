@@ -19,51 +19,52 @@ import (
 
 // Deps holds the dependencies of the store. Callbacks must not block, unless their comment says otherwise.
 type Deps struct {
-	Logger  *slog.Logger          // nil: slog.Default
-	Metrics prometheus.Registerer // nil: none
-	Topics  Topics                // nil: TopicFuncs{}
-	State   State                 // nil: NoState{}
-	Group   Group                 // nil: NoGroup{}
-	// Written is called with each part of the log that was written, in log order, before it is on disk. ReadLog returns it. May
-	// be nil.
+	Logger  *slog.Logger          // defaults to slog.Default
+	Metrics prometheus.Registerer // receives the store's metrics; it may be nil
+	Topics  Topics                // defaults to TopicFuncs{}
+	State   State                 // defaults to NoState{}
+	Group   Group                 // defaults to NoGroup{}
+	// Written is called with the range of each write to the log, in log order, before the range is synced. ReadLog can
+	// already read that range. Written may be nil.
 	Written func(begin, end int64)
-	// DelayOf returns the delay of a delay level (property DELAY). It is stored in the queues of SCHEDULE_TOPIC_XXXX.
-	// nil: 1 s.
+	// DelayOf returns the delay of a delay level (property DELAY). The store uses it to compute the due times in the
+	// queues of SCHEDULE_TOPIC_XXXX. If DelayOf is nil, every level has a delay of 1 s.
 	DelayOf func(level int) time.Duration
-	// FilterBits returns the bits for the groups whose filters match a message, for ConsumeQueueExt. It may use the
-	// memory of dst. nil, or no bits: readers have to check the message itself.
+	// FilterBits returns a bitmap of the consumer groups whose filters match a message. The store saves the bitmap in
+	// ConsumeQueueExt. The result may use the memory of dst. If FilterBits is nil or returns no bits, readers have to
+	// apply their filter to the message itself.
 	FilterBits func(dst []byte, topic string, properties []byte) []byte
-	// Recovering is called periodically with the progress of recovery in the log. May be nil.
+	// Recovering is called periodically with the progress of recovery in the log. It may be nil.
 	Recovering func(offset, end int64)
-	// Replicated: the store belongs to a replica of a group with a controller. Other replicas may not have the last records of the
-	// log. So these are not readable after Open. They wait for Confirm, or for another policy than the first one, which is
-	// Release{Wait: true, Keep: true}.
+	// Replicated is true if the store belongs to a replica of a group with a controller. Other replicas may lack the
+	// last records of the log, so these records are not readable after Open. The store starts with the policy
+	// Release{Wait: true, Keep: true}, and the records wait for Confirm or for another policy.
 	Replicated bool
-	// End, if not 0, is the physical offset where Open ends the log: what follows is removed. If Open fails, or after a crash meanwhile, the
-	// next Open needs the same value.
+	// End, if it is not 0, is the physical offset at which Open truncates the log. If Open fails or the process crashes
+	// during Open, the next Open needs the same value.
 	End int64
-	// Tier has messages that are not in the log any more, and decides with retention when log files are removed. nil: there is none.
+	// Tier holds messages that are no longer in the log, and takes part in the decision when log files are removed. It
+	// may be nil.
 	Tier Tier
-	// FS is the file system. nil: the operating system's.
+	// FS is the file system. The default is the file system of the operating system.
 	FS vfs.FS
-	// Clock determines the store times and the ages of messages. nil: the machine's clock.
+	// Clock determines the store times and the ages of messages. The default is the machine's clock.
 	Clock Clock
 }
 
-// Clock returns the time of day, and the time that has passed since some moment, which setting the time of day does not
-// change.
+// Clock returns two readings: the time of day, and a monotonic time that does not change when the time of day is set.
 type Clock = retention.Clock
 
-// ClockOf returns a Clock with the time of day of now.
+// ClockOf returns a Clock that takes the time of day from the function now.
 func ClockOf(now func() time.Time) Clock { return retention.ClockOf(now) }
 
 // Removal reports that messages of a queue can no longer be read.
 type Removal = retention.Removal
 
-// Cause is why messages were removed.
+// Cause is the reason why messages were removed.
 type Cause = retention.Cause
 
-// Causes: see package retention.
+// These are the causes of a removal. Package retention describes them.
 const (
 	CauseAge      = retention.CauseAge
 	CauseTopicAge = retention.CauseTopicAge
@@ -76,17 +77,17 @@ const (
 type Arrival struct {
 	Topic          string
 	QueueID        int32
-	Next           int64 // the new end of the queue: the offset of the (last) message + 1
+	Next           int64 // is the new end of the queue: the queue offset behind the message or batch
 	PhysicalOffset int64
 	TagsCode       int64
-	StoreTimestamp int64  // ms
-	Record         []byte // valid during the call; nil for an LMQ
+	StoreTimestamp int64  // is in milliseconds
+	Record         []byte // is valid only during the call, and is nil for a light message queue
 }
 
 // Status is the outcome of an append (RocketMQ: PutMessageStatus).
 type Status = commitlog.Status
 
-// Outcomes of an append: see package commitlog.
+// These are the outcomes of an append. Package commitlog describes them.
 const (
 	OK                  = commitlog.OK
 	FlushDiskTimeout    = commitlog.FlushDiskTimeout
@@ -112,31 +113,43 @@ type Message struct {
 	ReconsumeTimes int32
 	PreparedOffset int64
 	Body           []byte
-	Properties     []byte // encoded, empty or ending with 0x02; of a batch: added to those of each item
-	Batch          bool   // Body is a client batch (message.EachBatchItem), whose items are stored as separate messages
-	InnerBatch     bool   // with Batch, in topics of batch queues: stored as one record with these properties, INNER_NUM and INNER_BASE
-	Delayed        bool   // its delay is over, and it is appended to its real topic
-	Copy           bool   // of a message that is in the log: maxMessageSize, which may have changed since, does not apply
-	NoWait         bool   // WAIT=false: do not wait for the disk
+	// Properties holds the encoded properties. It is empty or ends with the separator 0x02. In a batch, these
+	// properties are added to those of each item.
+	Properties []byte
+	// Batch is true if Body is a batch from a client (message.EachBatchItem). Its items are stored as separate
+	// messages.
+	Batch bool
+	// InnerBatch, together with Batch, stores the batch as one record. The record gets Properties, INNER_NUM and
+	// INNER_BASE. The topic must have batch queues.
+	InnerBatch bool
+	// Delayed is true if the delay of the message is over, and the message is now appended to its real topic.
+	Delayed bool
+	// Copy is true for a copy of a message that is already in the log. maxMessageSize does not apply to a copy, because
+	// that limit may have changed since the original was stored.
+	Copy bool
+	// NoWait is true if the sender does not wait for the disk or for followers (property WAIT=false).
+	NoWait bool
 
-	// Offsets, if not nil, gets the physical offset of each record before Append returns, unless the message is refused. If the write
-	// fails later, other records get these offsets.
+	// If Offsets is not nil, Append adds the physical offset of each record to the slice before it returns, unless the
+	// message is refused. If the write fails later, these offsets are assigned to other records.
 	Offsets *[]int64
 }
 
 // Appended is the result of an append.
 type Appended = commitlog.Appended
 
-// Waiter receives the result of an append, once, on the goroutine that committed it. Its methods must not block.
+// Waiter receives the result of an append. It is notified once, on the goroutine that has committed the append. Its
+// methods must not block.
 type Waiter = commitlog.Waiter
 
-// Patient is embedded in a Waiter that must know whether its message is in the log, however long the disk hangs.
+// Patient is embedded in a Waiter that needs the final outcome of its append. Such a waiter is not notified of a
+// timeout while it is still unknown whether its message will be in the log.
 type Patient = commitlog.Patient
 
 // ReadStatus is the outcome of a read (RocketMQ: GetMessageStatus).
 type ReadStatus uint8
 
-// Outcomes of a read.
+// These are the outcomes of a read.
 const (
 	Found ReadStatus = iota
 	NoMatchedMessage
@@ -147,8 +160,8 @@ const (
 	OffsetTooSmall
 	NoMatchedLogicQueue
 	NoMessageInQueue
-	OffsetReset // not returned by the store
-	Unreadable  // a temporary failure, see ReadResult.Err
+	OffsetReset // is used by the broker, and is never returned by the store
+	Unreadable  // is a temporary failure; ReadResult.Err has the reason
 )
 
 var readStatusNames = [...]string{
@@ -165,7 +178,7 @@ var readStatusNames = [...]string{
 	Unreadable:          "UNREADABLE",
 }
 
-// String returns RocketMQ's name.
+// String returns the name that the status has in RocketMQ.
 func (s ReadStatus) String() string {
 	if int(s) < len(readStatusNames) {
 		return readStatusNames[s]
@@ -173,17 +186,18 @@ func (s ReadStatus) String() string {
 	return "UNKNOWN"
 }
 
-// Filter selects messages. nil matches all.
+// Filter selects messages. A nil Filter matches all messages.
 type Filter interface {
 	MatchTags(tagsCode int64) bool
 	MatchProperties(properties []byte) bool
 	NeedsProperties() bool
 }
 
-// ExtFilter is a Filter that can also use ConsumeQueueExt.
+// ExtFilter is a Filter that can also use the data in ConsumeQueueExt, the optional extension of a consume queue.
 type ExtFilter interface {
 	Filter
-	// MatchExt reports whether the message at a physical offset may match. If it returns false, the message is not read.
+	// MatchExt reports whether the message at a physical offset may match. If it returns false, the message is not
+	// read.
 	MatchExt(physicalOffset int64, x *ExtUnit) bool
 }
 
@@ -196,17 +210,20 @@ type ReadRequest struct {
 	QueueID  int32
 	Offset   int64
 	MaxCount int
-	Large    bool // LimitsConfig.LargeCount applies
-	MaxBytes int  // 0: only the configured limits apply
+	Large    bool // allows up to LimitsConfig.LargeCount messages in the result
+	MaxBytes int  // limits the size of the result; with 0, only the configured limits apply
 	Filter   Filter
-	// FilterTime limits the total time in Filter.MatchProperties. The read ends after the message that exceeds it. 0:
-	// no limit.
+	// FilterTime limits the total time that is spent in Filter.MatchProperties. The read ends after the message that
+	// exceeds this time. Zero means no limit.
 	FilterTime time.Duration
-	// Inspection is set if a tool reads, not a consumer. Its messages do not count as transferred.
+	// Inspection is true if the reader is a tool, not a consumer. The statistics do not count such messages as
+	// transferred.
 	Inspection bool
-	// InPlace, if not nil, must be empty. It may get large records instead of dst: then all records of the result are there.
+	// InPlace, if it is not nil, allows the read to leave large records in the log files instead of copying them to
+	// dst. It must be empty before the read. If it is not empty afterwards, it holds all records of the result.
 	InPlace *InPlace
-	// Memory, if not nil, grows by each record before that is read. Without room the read ends. If it has no message then, it is Unreadable with
+	// Memory, if it is not nil, is grown by the size of each record before the record is read. The read ends when the
+	// reservation cannot grow. If the result has no message by then, its status is Unreadable and its error is
 	// budget.ErrNoMemory.
 	Memory *budget.Reservation
 }
@@ -214,14 +231,15 @@ type ReadRequest struct {
 // ReadResult is the result of a read.
 type ReadResult struct {
 	Status         ReadStatus
-	Next, Min, Max int64 // queue offsets: where to continue, start and end of the queue
-	Count          int   // messages found, including each message of inner batches
-	Bytes          int   // size of their records
-	SuggestSlave   bool  // the reader is so far behind that a slave should serve it
-	Err            error // the reason for Unreadable; the reader should try again
+	Next, Min, Max int64 // are queue offsets: where to continue, and the start and the end of the queue
+	Count          int   // is the number of messages found, including each message of an inner batch
+	Bytes          int   // is the total size of the records found
+	SuggestSlave   bool  // is true if the reader has so much lag that a slave should serve it
+	Err            error // is the reason for the status Unreadable; the reader should try again
 }
 
-// QueueEntry is the unit of a message in its queue. Its tags code is never the address of an ExtUnit.
+// QueueEntry is the entry (unit) of a message in its queue. It always has the real tags code, even if the queue's file
+// stores the address of an ExtUnit in that field.
 type QueueEntry = consumequeue.Unit
 
 // QueueName identifies a queue.

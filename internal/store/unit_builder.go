@@ -16,7 +16,9 @@ type unitBuilder struct {
 	filterBits func(dst []byte, topic string, properties []byte) []byte // is Deps.FilterBits, and may be nil
 }
 
-// tagsCode returns the tags code for the queue: the hash of the tags or, if delayed, the store time plus delay ms.
+// tagsCode returns the tags code for the unit of a message, which is normally the hash of the message's tags. For a
+// message that waits with a delay level, it returns the delay in milliseconds instead. The tags code of such a message
+// is its store time plus that delay.
 func (ub *unitBuilder) tagsCode(topic, properties []byte) (code, delay int64, delayed bool) {
 	if string(topic) == scheduleTopic {
 		if text, ok := message.FindProperty(properties, message.PropDelay); ok {
@@ -40,19 +42,24 @@ func (ub *unitBuilder) tagsCodeOf(r *message.Record) int64 {
 	return code
 }
 
-// queueRecordOf returns what a queue stores of a record.
+// queueRecordOf returns the fields of a record that its queue stores.
 func (ub *unitBuilder) queueRecordOf(rec *message.Record) queueRecord {
 	first, next := OffsetsOf(rec)
 	return queueRecord{
-		physicalOffset: rec.PhysicalOffset, queueOffset: first, size: rec.Size, messages: int32(next - first),
-		tagsCode: ub.tagsCodeOf(rec), storeTime: rec.StoreTimestamp,
+		physicalOffset: rec.PhysicalOffset,
+		queueOffset:    first,
+		size:           rec.Size,
+		messages:       int32(next - first),
+		tagsCode:       ub.tagsCodeOf(rec),
+		storeTime:      rec.StoreTimestamp,
 	}
 }
 
-// addExt adds to r what ConsumeQueueExt stores of the record, if the queue uses it. The filter bits are in dst, which
-// it returns.
+// addExt completes r with the data for ConsumeQueueExt, if the queue uses that extension. dst is scratch memory for the
+// filter bits. addExt returns the memory to pass as dst in the next call.
 func (ub *unitBuilder) addExt(q *queue, r *queueRecord, properties, dst []byte) []byte {
-	if r.ext = q.HasExt(); !r.ext || ub.filterBits == nil {
+	r.ext = q.HasExt()
+	if !r.ext || ub.filterBits == nil {
 		return dst
 	}
 	if bits := ub.filterBits(dst[:0], q.name().Topic, properties); len(bits) > 0 {

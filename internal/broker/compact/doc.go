@@ -1,24 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package compact keeps the last message of each key of a compacted topic after the log has lost it. See
-// docs/develop/compacted-topics.md, and package compactfile for the files.
+// Package compact keeps the last message of each key of a compacted topic after retention has removed that message from
+// the log. The messages are kept in files that are called segments. See docs/develop/compacted-topics.md, and package
+// compactfile for the format.
 //
-//	key        the whole property KEYS of a message
-//	tombstone  a message with an empty body. It deletes its key
-//	copy       before retention removes messages from the log, they are appended to the segments of their queue: copy.go
-//	merge      rewrites the segments of a queue without replaced messages and tombstones: merge.go
-//	gap        queue offsets between the segments and the log, as at a new replica
-//	fetch      a replica with a gap or a damaged segment reads the queue from its master: fetch.go
+//   - The key of a message is the whole value of its property KEYS.
+//   - A tombstone is a message with an empty body. It deletes its key.
+//   - A copy appends messages to the segments of their queue, before retention removes them from the log (copy.go).
+//   - A merge rewrites the segments of a queue without the replaced messages and the tombstones (merge.go).
+//   - A gap is a range of queue offsets that is neither in the segments nor in the log. A new replica can have a gap.
+//   - A fetch reads a queue from the master. A replica fetches if it has a gap or a damaged segment (fetch.go).
+//
+// The segments and the log cover the offsets of a queue like this:
 //
 //	queue offsets   0            Clean       Next
 //	segments        |= = =  =  = =|===========|
 //	log                                    |=====================|
 //
-// Each broker of a group compacts its own log. So there are no state records, a failover has nothing to take over, and the other brokers may
-// be Java brokers or earlier releases. A message in the log never replaces one in a segment, because an election may still remove it.
+// Each broker of a group compacts its own log. So compaction replicates no state, and a new master has nothing to take
+// over. The other brokers of the group may be Java brokers or earlier releases.
 //
-// Lock order: Compactor.working, catalog.saving, catalog.mu.
+// A message that is only in the log never replaces a message in a segment, because the election of a new master may
+// still remove the newer message from the log.
 //
-// RocketMQ: CompactionStore and CompactionLog, which copy each message when it arrives.
+// The lock order is: Compactor.working, catalog.saving, catalog.mu.
+//
+// The corresponding classes of RocketMQ are CompactionStore and CompactionLog. They copy each message when it arrives.
 package compact

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package delay delivers messages with a delay level when they are due.
+// Package delay delivers messages that have a delay level when they are due.
 //
-// A level is a fixed delay. A message with a level waits in SCHEDULE_TOPIC_XXXX, in the queue of its level. Messages of one
-// level become due in the order in which they were stored, so one offset per level is all the progress there is. It is
-// stored in delayOffset.json.
+// A delay level is a fixed delay. A message with a delay level waits in the topic SCHEDULE_TOPIC_XXXX, which has one
+// queue for each level. The messages of one level become due in the order in which they were stored. So the progress of
+// delivery is only one queue offset for each level. These offsets are stored in delayOffset.json.
 //
-// RocketMQ: ScheduleMessageService.
+// The corresponding class of RocketMQ is ScheduleMessageService.
 //
 // # Delivery
 //
-// The units have the due time in place of the tags code. delay.Scheduler runs a redelivery.Follower per level. It reads the queue; a
-// redelivery.Deliverer appends the messages that are due to their real topic and waits until they are on disk. Only then does the progress
-// of the level move on.
+// In these queues, each entry holds the due time of its message in place of the hash of the tags. The Scheduler runs
+// one redelivery.Follower for each level, which reads the level's queue. A redelivery.Deliverer appends the messages
+// that are due to their real topic, and waits until they are on disk. Only then does the offset of the level advance.
 //
-// Changing messageDelayLevel does not change when waiting messages are due: the time is in their units.
+// Changing messageDelayLevel does not affect messages that are already waiting, because their due times are in their
+// queue entries.
 //
 // # Decisions
 //
-//   - A goroutine per delay level that was used delivers up to 256 messages together (broker/delay, broker/redelivery). Reason: they share
-//     syncs, and an idle broker has no such goroutine.
+//   - Each delay level gets a goroutine when it is first used, so an idle broker has no such goroutine. The goroutine
+//     delivers up to 256 messages together, so that they share one sync of the log.
 package delay

@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package redelivery appends messages again that the log already holds: delayed messages when they are due, retries, and
-// dead letters.
+// Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
+// and dead letters.
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer
 //
-// A Follower reads the entries of a queue, for example of SCHEDULE_TOPIC_XXXX, from a Position that survives restarts. A
-// Deliverer restores the messages that are due, with the function for that system topic, and appends them together. The
-// position moves when they are stored as flushDiskType requires, and is saved after Store.Sync: after a crash some messages
-// are delivered twice, but none is lost.
+// A Follower reads the entries of a queue of a system topic, such as SCHEDULE_TOPIC_XXXX. It starts at a Position,
+// which survives restarts. A Deliverer restores the original form of the messages that are due, with a function that is
+// specific to the system topic, and appends these messages together.
 //
-// Each delivered message contains the place where it waited: see Delivered.
+// The Position advances when the messages are stored as flushDiskType requires. It is saved only after the log is
+// synced. So after a crash some messages are delivered twice, but no message is lost.
 //
-// Requests detects duplicate requests, so that a message that is sent back twice has one copy. The outcome is final when the
-// client is answered.
+// Each delivered message records where it has waited: see Delivered.
 //
-// A record holds message.MaxProperties bytes of properties, and a copy has more of them than the original: where it first
-// came from and, while it waits, where it goes. Fit makes room, so that each message that was accepted can be redelivered.
+// Requests detects duplicate requests of clients, so that a message that a consumer sends back twice gets only one
+// copy. The outcome of a request is final when the client gets its response.
 //
-// RocketMQ: ScheduleMessageService, AbstractSendMessageProcessor.consumerSendMsgBack.
+// A record can hold message.MaxProperties bytes of properties. A copy needs more properties than the original, because
+// it records where the message first came from and, while it waits, where it will go. Fit makes room for these
+// properties, so that every message that the broker has accepted can be redelivered.
+//
+// The corresponding code of RocketMQ is ScheduleMessageService and AbstractSendMessageProcessor.consumerSendMsgBack.
 package redelivery

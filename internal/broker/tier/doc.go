@@ -1,22 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package tier keeps the messages of tiered topics in an archive, so that the log needs them only for a short time. See
-// docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
+// Package tier keeps the messages of tiered topics in an archive, so that the local log has to hold them only for a
+// short time. See docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
 //
-//	object   the records of one topic from a range of the log, in blocks by queue, with an index of their keys
-//	catalog  lists the objects of a broker group. It is a replicated table (package state), so replicas need no access to the archive to
-//	         know what it has
-//	place    the directory of the group in the archive. It records its owner, who alone uploads and deletes
+//   - An object holds the records of one topic from a range of the log. The records are grouped into blocks by queue,
+//     and the object has an index of their keys.
+//   - The catalog lists the objects of a broker group. It is a replicated table (package state), so a replica knows the
+//     content of the archive without accessing the archive.
+//   - The place is the directory of the broker group in the archive. The place records which cluster owns it, and only
+//     that owner uploads and deletes objects.
+//
+// An upload takes this path:
 //
 //	master   log ──> object ──upload──> archive ──read back──> record of the catalog ──committed──> catalog
 //	replica                                                                           └───────────> catalog
 //
-// An object counts when the catalog has it. A master that was replaced can upload objects, but cannot commit them, and the next master
-// deletes them. Each broker removes a log file only if the catalog on its own disk has all tiered messages of this file, and if
-// the archive does not report their objects as missing.
+// An object is in use only when the catalog lists it. A master that was replaced can still upload objects, but cannot
+// add them to the catalog. The next master deletes such objects.
 //
-// Lock order: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before cache.mu, and neither with another.
+// A broker removes a log file only if two conditions hold. The catalog on the broker's own disk must list all tiered
+// messages of that file, and the archive must not report their objects as missing.
 //
-// RocketMQ: TieredMessageStore, which has no back end for S3.
+// The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before
+// cache.mu, and neither of these two is held together with any other lock.
+//
+// The corresponding class of RocketMQ is TieredMessageStore, which has no back end for S3.
 package tier

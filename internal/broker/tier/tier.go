@@ -22,62 +22,66 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Kind is the kind of the state records of the catalog.
+// Kind identifies the state records that replicate changes of the catalog to the slaves.
 const Kind = "tier"
 
 // Deps holds the dependencies of a Tier.
 type Deps struct {
 	Logger  *slog.Logger
 	FS      vfs.FS
-	Root    string // of the store
-	Group   string // name of the broker group
+	Root    string // is the root directory of the store
+	Group   string // is the name of the broker group
 	Config  func() *Config
-	Archive *archive.Archive // nil: none is configured
+	Archive *archive.Archive // is nil if no archive is configured
 	Topics  *topic.Table
 	Log     Log
 
-	// Site identifies a cluster that is or was a mirror of the group, see owner.go. Mirrored returns the physical offset below which its log is a
-	// copy. Both are zero for other clusters.
+	// Site identifies this cluster if it is or was a mirror of another cluster; see owner.go. Mirrored returns the
+	// physical offset below which the log was copied from that other cluster. Both have their zero value in a cluster
+	// that was never a mirror.
 	Site     string
 	Mirrored func() int64
 
-	AllowJournal func() error // see statefile.TableOptions
+	AllowJournal func() error // is passed on to the catalog's file; see statefile.TableOptions
 }
 
-// Log writes the changes of the catalog for the other brokers of the group.
+// Log replicates the changes of the catalog to the other brokers of the group, through the commit log.
 type Log interface {
-	// Allow returns an error until all brokers of the group understand the changes. It may block.
+	// Allow returns an error as long as a broker of the group cannot read changes of the catalog. It may block.
 	Allow() error
-	// Record writes a change if this broker is a master with slaves. It does not block. wait blocks until the change is committed, or
-	// returns why it may not be.
+	// Record writes a change to the commit log if this broker is a master with slaves. Record does not block. The
+	// returned function blocks until the change is committed, and returns an error if that outcome is not certain.
 	Record(change []byte) (wait func() error)
-	// Save writes the files of all tables, and reports whether they contain the state records below a physical offset. It may block.
+	// Save writes the files of all tables of the broker, and reports whether these files contain the changes of all
+	// state records below the physical offset end. It may block.
 	Save(end int64) bool
 }
 
-// Tier is the tiered storage of a broker. The calls are: Open, store.Open, SetStore, the methods of a state.Table, Close. It implements
-// store.Tier.
+// Tier is the tiered storage of a broker, and implements store.Tier. The broker makes its calls in this order: Open,
+// store.Open, SetStore, the methods of a state.Table, and Close.
 type Tier struct {
 	d        Deps
-	store    atomic.Pointer[store.Store] // nil while the store is opened
+	store    atomic.Pointer[store.Store] // is nil until SetStore is called
 	catalog  atomic.Pointer[catalog]
 	cache    *cache
 	reads    reads
 	uploads  uploads
 	presence presence
-	keeping  atomic.Bool // the last call of Keeps has returned an error
+	keeping  atomic.Bool // is true if the last call of Keeps returned an error
 
+	// saving is held while the catalog is saved, and guards hasFile and noted.
 	saving  vsync.Mutex
-	file    *statefile.Table // the records of its journal are changes
-	hasFile bool             // guarded by saving
-	noted   bool             // likewise: see noteUseLocked
+	file    *statefile.Table // stores the catalog; each record of its journal is one change
+	hasFile bool             // is true if the catalog has a file on disk
+	noted   bool             // is true if noteUseLocked has written lastUse since the start
 
-	// committing is held from the record of a change until the catalog has it. A page or a file of the catalog must contain all changes whose
-	// records were written before.
+	// committing is held from the moment when the state record of a change is written until the catalog has the change.
+	// The reason is that a copy of the catalog, in a file or in a page for a slave, must contain all changes whose
+	// records were written before the copy was made.
 	committing vsync.Mutex
 
-	mu        vsync.Mutex // held while the catalog is replaced
-	uploading string      // the topic whose messages are being uploaded; "" after it was deleted
+	mu        vsync.Mutex // is held while the catalog is replaced
+	uploading string      // is the topic whose messages are being uploaded; deleting that topic sets it to ""
 }
 
 // Open reads the catalog. It does not access the archive.
@@ -86,7 +90,8 @@ func Open(d Deps) (*Tier, error) {
 	t.uploads.wake = make(chan struct{}, 1)
 	t.reads.init()
 	if err := t.load(); err != nil {
-		return nil, fmt.Errorf("read the catalog of tiered topics in %s: %w. Copy it from another broker of the group, or restore a backup", t.path(), err)
+		return nil, fmt.Errorf("read the catalog of tiered topics in %s: %w. Copy it from another broker of the "+
+			"group, or restore a backup", t.path(), err)
 	}
 	return t, nil
 }
@@ -95,7 +100,7 @@ func (t *Tier) path() string {
 	return filepath.Join(t.d.Root, filepath.FromSlash(protocol.BackupCatalogFile))
 }
 
-// SetStore is called when the store is open.
+// SetStore gives the Tier access to the store. It is called after store.Open has returned.
 func (t *Tier) SetStore(s *store.Store) { t.store.Store(s) }
 
 // Close ends the downloads and saves the catalog.
@@ -104,7 +109,8 @@ func (t *Tier) Close() error {
 	return t.save(t.file.Complete)
 }
 
-// settled returns the catalog with all changes whose records were committed before the call. It blocks.
+// settled returns the catalog with all changes whose records were committed before the call. It blocks while a change
+// is being committed.
 func (t *Tier) settled() *catalog {
 	t.committing.Lock()
 	defer t.committing.Unlock()
@@ -113,7 +119,7 @@ func (t *Tier) settled() *catalog {
 	return t.catalog.Load()
 }
 
-// Apply applies a state record.
+// Apply applies the change in a state record of the master to the catalog.
 func (t *Tier) Apply(content []byte, _ int64) error {
 	c, err := decodeChange(content)
 	if err != nil {
@@ -125,10 +131,12 @@ func (t *Tier) Apply(content []byte, _ int64) error {
 	return nil
 }
 
-// pageRuns is the number of runs in a page, which then has about 4 MiB.
+// pageRuns is the number of runs in one result of Page, which then has about 4 MiB. A run is the range of messages that
+// one object has of one queue.
 const pageRuns = 30_000
 
-// Page returns a part of the catalog for a slave, and the key with which the next part is requested.
+// Page returns a part of the catalog for a slave that copies the catalog. The slave passes next as after to get the
+// following part.
 func (t *Tier) Page(after string) (page []byte, next string) {
 	c := t.settled()
 	if c.place == "" {
@@ -138,7 +146,7 @@ func (t *Tier) Page(after string) (page []byte, next string) {
 	return part.encode(), next
 }
 
-// Restore replaces the catalog of a slave by the results of Page.
+// Restore replaces the catalog of a slave with the pages that Page has returned at the master.
 func (t *Tier) Restore(pages [][]byte) error {
 	c := new(catalog)
 	for _, page := range pages {
@@ -159,16 +167,18 @@ func (t *Tier) Restore(pages [][]byte) error {
 	return nil
 }
 
-// RemoveTopic removes a topic from the catalog. The master deletes its objects later.
+// RemoveTopic removes a topic from the catalog. The master deletes the topic's objects from the archive later.
 func (t *Tier) RemoveTopic(name string) {
 	t.mu.Lock()
-	c, interrupted := t.catalog.Load(), t.uploading == name
+	c := t.catalog.Load()
+	interrupted := t.uploading == name
 	if interrupted {
 		t.uploading = ""
 	}
-	known := c.topics[name] != nil || interrupted && c.place != ""
+	known := c.topics[name] != nil || (interrupted && c.place != "")
 	if known {
-		// The slaves remove the topic, too. But the record of an upload can follow that of the deletion.
+		// The slaves also remove the topic when they see its deletion. But the record of an upload can follow that
+		// deletion in the log, so the catalog needs a deletion record of its own.
 		deletion := &change{Place: c.place, Topics: []topicChange{{Name: name, Deleted: true}}}
 		t.d.Log.Record(deletion.encode())
 		t.changeLocked(deletion)
@@ -186,8 +196,9 @@ func (t *Tier) RemoveTopic(name string) {
 // errDeleted is returned if a topic was deleted while its messages were uploaded.
 var errDeleted = errors.New("the topic was deleted")
 
-// commit makes a change on all brokers of the group. If name is not "", it is the topic in Tier.uploading. After an error the change may
-// still reach the slaves, so it has to be repeated.
+// commit applies a change to the catalog on all brokers of the group. If name is not "", the change belongs to the
+// upload of that topic, and fails if the topic was deleted meanwhile. After an error the change may still reach the
+// slaves, so the caller has to repeat the change.
 func (t *Tier) commit(c *change, name string) error {
 	t.committing.Lock()
 	defer t.committing.Unlock()
@@ -210,7 +221,8 @@ func (t *Tier) commit(c *change, name string) error {
 	return unlessDeleted(func() { t.changeLocked(c) })
 }
 
-// Snapshot returns the file of the catalog and its objects, for a backup. The file is nil if there is no catalog.
+// Snapshot returns the content of the catalog's file and the list of its objects, for a backup. file is nil if there is
+// no catalog.
 func (t *Tier) Snapshot() (file []byte, objects []protocol.BackupArchived) {
 	c := t.catalog.Load()
 	if c.place == "" {
@@ -235,10 +247,12 @@ func (t *Tier) ReadObject(ctx context.Context, name string, at archive.Span) (da
 		}
 		return false
 	}
-	if found = listed(); !found || t.d.Archive == nil {
+	found = listed()
+	if !found || t.d.Archive == nil {
 		return nil, found, errNoURL
 	}
-	if at.Offset == 0 { // if the whole archive is missing, its objects must not be taken for damaged ones
+	// Check the archive first. If the whole archive is missing, the caller must not take its objects for damaged.
+	if at.Offset == 0 {
 		if err := t.d.Archive.Check(ctx); err != nil {
 			return nil, true, fmt.Errorf("read the tiered store: %v", err)
 		}

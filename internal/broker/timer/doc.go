@@ -1,28 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package timer delivers messages at the time that their sender requested (TIMER_DELIVER_MS, TIMER_DELAY_SEC, TIMER_DELAY_MS).
+// Package timer delivers timed messages at the time that their sender has requested (properties TIMER_DELIVER_MS,
+// TIMER_DELAY_SEC and TIMER_DELAY_MS).
 //
-// A timed message waits in the topic rmq_sys_wheel_timer. The Scheduler reads the queue of that topic and adds each message to the
-// Index, in the slot in which it is due. A slot is a second long (timerPrecisionMs). The scheduler loads each slot shortly before it
-// begins, and delivers its messages to the millisecond.
+// A timed message waits in the topic rmq_sys_wheel_timer. The Scheduler reads the queue of that topic, and adds each
+// message to the Index. The Index divides time into slots of one second (timerPrecisionMs), and keeps each message in
+// the slot in which it is due. The Scheduler loads a slot shortly before the slot begins, and delivers its messages
+// with millisecond precision.
 //
 //	queue of rmq_sys_wheel_timer ──> Index ──> slot in memory ──> topic of the message
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message that is due later than in two days (timerRollWindowSlot) is rolled: it is stored again every two days, so that old files of
-// the commit log can be removed.
+// A message that is due in more than two days (timerRollWindowSlot) is rolled: it is appended to the log again every
+// two days, so that old files of the commit log can be removed.
 //
-// RocketMQ: TimerMessageStore, TimerLog, TimerWheel, TimerCheckpoint.
+// The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
 // # Progress
 //
-// The progress is the last delivered message in the order of slot, due time and position in the index. Scheduler.Cancel stores a message
-// that cancels another one, in the same slot; these are read first when a slot is loaded. If the clock is set back, messages can be due
-// before the progress: they wait in a queue of their own. A message that cannot be read or stored is added to a later slot. For such
-// messages, and those that arrive late, the due time does not say whether they are delivered: Index.late keeps the progress for slaves, and
-// retention, in front of them.
+// Messages are delivered in the order of slot, due time and position in the index. The progress is the position of the
+// last delivered message in that order. These cases need special handling:
 //
-// Timed messages are due by Deps.Clock, which people can change. Use Scheduler.Now.
+//   - Scheduler.Cancel stores a cancellation in the same slot as the message that it cancels. When a slot is loaded,
+//     its cancellations are read first.
+//   - If the clock is set back, a new message can be due before the progress. Such messages wait in a separate queue.
+//   - A message that cannot be read or stored when it is due is added to a later slot.
+//
+// For a message that was moved to a later slot, or that arrived after its due time, the due time does not show whether
+// the message was delivered. Index.late tracks these messages. It holds back the progress that slaves and retention see
+// until these messages are delivered.
+//
+// Due times refer to Deps.Clock, which an operator can change. Code that compares with a due time must use
+// Scheduler.Now.
 package timer

@@ -1,20 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package transaction keeps the transactions that are neither committed nor rolled back.
+// Package transaction tracks the transactions that are neither committed nor rolled back yet.
 //
-// A message that is sent in a transaction is first stored as a half message, in RMQ_SYS_TRANS_HALF_TOPIC. When the transaction ends,
-// an op message in RMQ_SYS_TRANS_OP_HALF_TOPIC names the queue offset of its half message. After a commit, the final message, which
-// consumers receive, is stored directly before the op message. The group CID_RMQ_SYS_TRANS commits an offset in both topics;
-// transactions of earlier half messages are ended.
+// A message that is sent in a transaction is first stored as a half message in RMQ_SYS_TRANS_HALF_TOPIC, where
+// consumers do not see it. When the transaction ends, the broker stores an op message in RMQ_SYS_TRANS_OP_HALF_TOPIC,
+// which contains the queue offset of the half message. After a commit, the broker also stores the final message, which
+// consumers receive, directly before the op message.
 //
-// RocketMQ: TransactionalMessageServiceImpl, TransactionalMessageBridge.
+// The consumer group CID_RMQ_SYS_TRANS commits an offset in both topics. The transactions of all half messages below
+// the committed offset have ended.
+//
+// The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //
 // # Ending a transaction
 //
-// transaction.Manager keeps the half messages of pending transactions in memory; it learns of them when they become readable, before the
-// producer is answered. A commit appends the final message and an op message, which says that the transaction has ended, with one
-// Store.AppendTogether. A rollback appends only the op message. If a crash separates the two, the final message is the last record of the
-// log, and Manager.Load writes the op message. Old transactions are checked in rounds (Manager.CheckNow): a producer of the group is asked
-// for the outcome.
+// The Manager tracks the half messages of pending transactions in memory. It is told about a half message when the
+// message becomes readable, which is before the producer gets its response.
+//
+// A commit appends the final message and the op message with one call of AppendTogether on the store. A rollback
+// appends only the op message. If a crash keeps the final message but loses the op message, the final message is the
+// last record of the log. Manager.Load detects this case and writes the op message.
+//
+// Transactions that stay pending for long are checked periodically (Manager.CheckNow): the broker asks a producer of
+// the same producer group for the outcome.
 package transaction

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package pack stores the units of any number of queues in a few files. See docs/internals/formats/consumequeue.md.
+// Package pack stores the entries of any number of consume queues in a few shared files.
+// docs/internals/formats/consumequeue.md describes the format.
 //
-//	stream  the bytes of one queue
-//	page    PageSize bytes of a stream. It takes the place of a file of package segment, but needs only the space of what was written
-//	record  a new content of a page, or its removal. Records are appended, and the last record of a page counts
+//   - A stream is the sequence of bytes of one queue.
+//   - A page is a part of a stream with PageSize bytes. It takes the place of a file of package segment, but needs disk
+//     space only for the bytes that were written.
+//   - A record holds the new content of a page, or states that the page was removed. Records are only appended, and the
+//     last record of a page is the valid one.
 //
-// Memory holds only where the record of each page is. Open reads all records to find that out. Compact moves the current records of the
-// oldest file to the newest, and removes the file. Removals need not move, because no older file can have their pages.
+// Only the position of each page's valid record is kept in memory. Open reads all records to find these positions.
+// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. Records of
+// removals need not be copied, because no older file exists that could contain their pages.
 //
-// A crash takes back all changes since the last Sync, or since a file became full.
+// A crash undoes all changes since the last Sync, or since the last time that a file became full.
 //
-// Lock order: Pack.writing, Pack.removing, Pack.mu.
+// The lock order is: Pack.writing, Pack.removing, Pack.mu.
 //
-// RocketMQ stores many queues in RocksDB (RocksDBConsumeQueueStore).
+// RocketMQ stores large numbers of queues in RocksDB instead (RocksDBConsumeQueueStore).
 package pack

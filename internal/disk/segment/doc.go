@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package segment stores a long sequence of bytes in files of the same size. Each file is named by the offset of its first
-// byte.
+// Package segment stores a long sequence of bytes in files of equal size. The name of each file is the offset of its
+// first byte.
 //
-// Files is one such sequence. Files are added at its end and removed from its beginning. All files get their final size when
-// they are created; parts that were not written read as zero. A Handles limits the number of open files of all sequences
-// that share it. A file that is removed during a read stays readable for that reader.
+// The type Files is one such sequence. Files are added at the end of the sequence and removed from its beginning. Each
+// file gets its final size when it is created, and the parts that were not written read as zeros.
 //
-// RocketMQ: MappedFileQueue and MappedFile, but without memory mapping.
+// The type Handles limits the total number of open files for all sequences that share it. If a file is removed during a
+// read, that read can still finish.
+//
+// The corresponding classes of RocketMQ are MappedFileQueue and MappedFile. Unlike those, this package does not map
+// files into memory.
 package segment

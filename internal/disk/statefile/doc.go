@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package statefile stores small state (topics, groups, offsets, KV settings) in files that survive a crash at any moment.
+// Package statefile stores small state, such as topics, groups, offsets and key-value settings, in files that survive a
+// crash at any moment.
 //
-// Write replaces a file completely and keeps the previous generation as its backup, <file>.bak. Load reads the file, or the
-// backup if the file is missing or damaged.
+// Write replaces a file completely, and keeps the previous content as a backup, <file>.bak. Load reads the file. If the
+// file is missing or damaged, Load reads the backup.
 //
-// A Journal makes single changes durable without writing the complete file again. A JournaledFile combines both: changes go
-// to the journal, and a goroutine writes the file from time to time. The records carry the version of the table.
+// A Journal makes single changes durable without writing the complete file again. A JournaledFile combines a file and a
+// journal: changes go to the journal, and a goroutine writes the complete file from time to time. Each record in that
+// journal carries the version of the stored table.
 //
-// A Table is the same for a table without versions, whose owner decides when it is saved. New tables use it. Both have the same records on
-// disk, stream their snapshots, and follow one rule (policy.go): a small file is written whole, a large file when its journal is as large.
+// A Table also combines a file and a journal, but its content has no version, and its owner decides when it is saved.
+// New code should use Table. JournaledFile and Table write the same records to disk, and both write the complete file
+// as a stream. Both follow the same rule (policy.go): a small file is written completely, and a large file is written
+// only when its journal has become as large as the file.
 //
-// RocketMQ: MixAll.string2File and ConfigManager, which write the same files.
+// The corresponding code of RocketMQ is MixAll.string2File and ConfigManager, which write the same files.
 //
 // # Decisions
 //
-//   - If a file is damaged, its backup is used; without a backup the broker does not start (file.go). Reason: with an empty table, all
-//     groups would silently start from the beginning.
-//   - A file without its table is damaged (statefile.Load and its callers). Reason: every server writes the table, so {} does not mean "no
-//     groups".
+//   - If a file is damaged, its backup is used. If there is no backup either, the broker does not start (file.go). With
+//     an empty table, all consumer groups would silently start from the beginning.
+//   - A file that is valid JSON but lacks its table counts as damaged (statefile.Load and its callers). Every server
+//     writes the table even if it is empty, so the content {} cannot mean "no groups".
 package statefile

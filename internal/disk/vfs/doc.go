@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package vfs is the file system interface of all code that must survive crashes.
+// Package vfs is the file system interface for all code that must survive crashes.
 //
-// FS and File have only the operations that such code needs. OS is the operating system's implementation;
-// package faultfs has one that simulates power cuts, full disks and I/O errors in tests.
+// FS and File have only the operations that such code needs. OS implements them with the operating system. Package
+// faultfs has an implementation for tests, which simulates power cuts, full disks and I/O errors.
 //
 // Callers may assume the following, and no more:
 //
-//   - Data is visible to every later read as soon as WriteAt returns nil. It survives a power cut only after a later
-//     Datasync or Sync of the file returned nil.
-//   - After a power cut, each 512-byte sector that was not synced holds any of the versions written to it since the
-//     last sync, or the one before.
-//   - Names (create, remove, rename) survive a power cut after SyncDir of their directory. Before that, any prefix of
-//     the changes to a directory does.
-//   - After a failed sync, the data written since the last successful sync may be lost, even if a later sync succeeds.
+//   - Data is visible to every later read as soon as WriteAt returns nil. The data survives a power cut only after a
+//     later Datasync or Sync of the file has returned nil.
+//   - After a power cut, a 512-byte sector that was not synced holds either its content at the last sync, or any
+//     content that was written to it since then.
+//   - Creating, removing or renaming a file survives a power cut after SyncDir of its directory. Without SyncDir, the
+//     changes to a directory survive in order up to an arbitrary point, and the later changes are lost.
+//   - After a failed sync, the data that was written since the last successful sync may be lost, even if a later sync
+//     succeeds.
 package vfs

@@ -11,25 +11,25 @@ import (
 	"time"
 )
 
-// FS is a file system. Names are paths of the operating system. Errors are *fs.PathError or wrap a syscall.Errno, so that
-// errors.Is works with fs.ErrNotExist, syscall.ENOSPC and others.
+// FS is a file system. Names are paths of the operating system. Errors are *fs.PathError or wrap a syscall.Errno, so
+// that errors.Is works with fs.ErrNotExist, syscall.ENOSPC and others.
 type FS interface {
 	// Open opens a file. flag is os.O_RDWR or os.O_RDONLY, optionally with os.O_CREATE and os.O_EXCL.
 	Open(name string, flag int) (File, error)
 	MkdirAll(dir string) error
-	ReadDir(dir string) ([]fs.DirEntry, error) // sorted by name
+	ReadDir(dir string) ([]fs.DirEntry, error) // returns the entries sorted by name
 	Stat(name string) (fs.FileInfo, error)
 	Remove(name string) error
 	RemoveAll(name string) error
-	// Rename renames a file. It replaces the file at to, if there is one.
+	// Rename renames a file. If a file with the new name exists, Rename replaces that file.
 	Rename(from, to string) error
 	// Link adds a second name for a file. The name must not exist. Some file systems do not support it.
 	Link(from, to string) error
 
 	// SyncDir syncs a directory: afterwards, the names in it are durable.
 	SyncDir(dir string) error
-	// SyncAll syncs the file system of dir, names and contents. One call is cheaper than syncing
-	// thousands of files.
+	// SyncAll syncs all names and contents in the file system that contains dir. One call is cheaper than syncing
+	// thousands of files one by one.
 	SyncAll(dir string) error
 
 	// Usage returns how full the file system of path is.
@@ -45,19 +45,21 @@ type File interface {
 	io.WriterAt
 	io.Closer
 	Size() (int64, error)
-	// DataEnd returns the offset of the first hole. On file systems without holes it returns the size.
+	// DataEnd returns the offset of the first hole of a sparse file. On file systems without sparse files, it returns
+	// the size of the file.
 	DataEnd() (int64, error)
 	Truncate(size int64) error
-	// Allocate reserves blocks for [off, off+n) without changing the content, so that writes there do not fail on a full
-	// disk. It does nothing if the file system does not support it.
+	// Allocate reserves blocks for [off, off+n) without changing the content, so that writes there do not fail on a
+	// full disk. It does nothing if the file system does not support it.
 	Allocate(off, n int64) error
 	// Zero fills [off, off+n) with zeros and frees its blocks.
 	Zero(off, n int64) error
 	// Datasync syncs the content and the metadata needed to read it. Sync also syncs all other metadata.
 	Datasync() error
 	Sync() error
-	// DatasyncInParts is like Datasync, but writes a small part at a time, so that a sync of another file on the same disk does not have to
-	// wait for all of it. It takes longer. pause, if not nil, is called after each part with the time that it took.
+	// DatasyncInParts is like Datasync, but writes a small part of the file at a time. This takes longer, but a sync of
+	// another file on the same disk does not have to wait for the whole file. If pause is not nil, it is called after
+	// each part with the time that the part took.
 	DatasyncInParts(pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)
@@ -66,11 +68,12 @@ type File interface {
 // Usage is the space of a file system in bytes.
 type Usage struct {
 	Total     int64
-	Free      int64 // unused blocks
-	Available int64 // unused blocks that users other than root can allocate
+	Free      int64 // is the unused space
+	Available int64 // is the unused space that users other than root can allocate
 }
 
-// Usable returns the used and the available space. Like df, it does not count blocks that are reserved for root.
+// Usable returns the sum of the used and the available space. Like df, it leaves out the space that is reserved for
+// root.
 func (u Usage) Usable() int64 { return u.Total - u.Free + u.Available }
 
 // Ratio returns the used part of the usable space, from 0 to 1.
@@ -81,8 +84,8 @@ func (u Usage) Ratio() float64 {
 	return float64(u.Total-u.Free) / float64(u.Usable())
 }
 
-// DataLost reports whether a read error means that the data is lost: the disk cannot read it, or the file is shorter. After
-// other errors a later read may succeed.
+// DataLost reports whether a read error means that the data is lost, because the disk cannot read the data or the file
+// is too short. After any other error, a later read may succeed.
 func DataLost(err error) bool {
 	if errors.Is(err, io.EOF) {
 		return true
@@ -100,5 +103,6 @@ func DataLost(err error) bool {
 
 // Exhausted reports whether err is caused by a lack of disk space or file descriptors, which can end without a restart.
 func Exhausted(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) ||
+		errors.Is(err, syscall.ENFILE)
 }

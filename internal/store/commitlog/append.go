@@ -13,11 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// ErrQueueRemoved is returned by Append if the queue was removed. Look it up again.
+// ErrQueueRemoved is returned by Append if the queue was removed. The caller looks the queue up again and retries.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if the queue offset does not have as many decimal digits as the draft provides. Call
-// NextOffset again.
+// ErrDigits is returned by Append if a draft has reserved space for a queue offset in its properties, and the actual
+// offset has a different number of decimal digits. The caller calls NextOffset and builds the draft again.
 var ErrDigits = errors.New("the queue offset has another number of digits")
 
 // Digits returns the number of decimal digits of an offset.
@@ -43,7 +43,8 @@ func (l *Log) SetNextOffset(c *Counter, next int64) {
 	c.next = next
 }
 
-// RemoveQueues removes queues. Every later Append to them returns ErrQueueRemoved.
+// RemoveQueues marks the queues of the given counters as removed. Every later Append to one of these queues returns
+// ErrQueueRemoved.
 func (l *Log) RemoveQueues(counters []*Counter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,18 +53,20 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 	}
 }
 
-// Append adds drafts to the log, one after another in the same file and with consecutive offsets in the queue of c, unless they
-// have their own Counter. After a crash, the log has all of the records, or the first ones, or none. Append keeps no reference to
-// the drafts. It does not block on I/O; the records are written by the next Commit.
+// Append adds the drafts to the log as adjacent records in one file. The records get consecutive offsets in the queue
+// that c counts, except for a draft that has its own Counter. After a crash, the log has all of the records, only the
+// first few, or none. Append keeps no reference to the drafts. It does not block on I/O, because the next Commit writes
+// the records.
 //
-// If the error is nil, w is notified of the result later. Otherwise it is never called, and the status says why. If noWait
-// is true, w is notified after the write, even with sync flush.
+// If the error is nil, w is notified of the result later. Otherwise w is never called, and the status is the reason for
+// the refusal. If noWait is true, w is notified right after the write, even with sync flush.
 func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status, error) {
 	total := 0
 	for i := range drafts {
 		r := &drafts[i].Record
 		if n := len(r.Properties); n > message.MaxProperties {
-			return PropertiesTooLong, fmt.Errorf("message properties have %d bytes, the limit is %d", n, message.MaxProperties)
+			return PropertiesTooLong, fmt.Errorf("message properties have %d bytes, the limit is %d", n,
+				message.MaxProperties)
 		}
 		r.Size = int32(message.RecordSize(r))
 		if r.BodyCRC == 0 {
@@ -100,7 +103,10 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	for i := range drafts {
 		e := l.encodeLocked(&drafts[i], c, stored.UnixMilli(), dst)
 		if i == 0 {
-			e.waiter, e.noWait, e.count, e.start = w, noWait, int32(len(drafts)), now.Sub(l.epoch)
+			e.waiter = w
+			e.noWait = noWait
+			e.count = int32(len(drafts))
+			e.start = now.Sub(l.epoch)
 		}
 	}
 	g.end = l.pos
@@ -117,10 +123,12 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	return OK, nil
 }
 
-// checkOffsetsLocked checks that the queues of the draft exist, and that it has space for exactly the digits of its queue offsets.
+// checkOffsetsLocked returns an error if a queue of the draft was removed, or if the space that the draft has reserved
+// for a queue offset does not match the number of digits of that offset.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
-		if c = d.Counter; c.removed {
+		c = d.Counter
+		if c.removed {
 			return ErrQueueRemoved
 		}
 	}
@@ -141,7 +149,8 @@ func checkOffsetsLocked(d *Draft, c *Counter) error {
 	return nil
 }
 
-// assignLocked assigns the next offset in each queue.
+// assignLocked gives the record the next offset of each of its light message queues, and writes the digits of that
+// offset into the record's properties.
 func (l *LMQs) assignLocked() {
 	for i := range *l {
 		light := &(*l)[i]
@@ -151,7 +160,7 @@ func (l *LMQs) assignLocked() {
 	}
 }
 
-// undoLocked takes back the offsets of a record. It is called for the last record of each queue first.
+// undoLocked gives the queue offsets of a record back to its queues. The caller undoes the newest record first.
 func (e *Entry) undoLocked() {
 	if !e.Queued {
 		return
@@ -162,7 +171,7 @@ func (e *Entry) undoLocked() {
 	}
 }
 
-// undoLocked undoes assignLocked.
+// undoLocked gives the offsets that assignLocked has assigned back to the light message queues.
 func (l *LMQs) undoLocked() {
 	for _, light := range *l {
 		light.Counter.next = light.QueueOffset
@@ -186,8 +195,9 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns the chunk that the next total bytes of the log go to, after its used bytes. If they do not
-// fit into the rest of the file together with a blank record, it writes the blank and continues in the next file.
+// allocateRecordLocked returns the chunk of memory that receives the next total bytes of the log, behind the bytes that
+// the chunk has already. Each file must end with a blank record, which marks the rest of the file as unused. If the new
+// bytes leave no room for that record, allocateRecordLocked writes the blank record now and continues in the next file.
 func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()
@@ -205,7 +215,8 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 	return l.chunkLocked(total)
 }
 
-// chunkLocked returns the chunk for the next need bytes and makes it the last span of the pending group.
+// chunkLocked returns a chunk of memory with at least need free bytes, and makes sure that the last span of the pending
+// group refers to that chunk.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
@@ -229,7 +240,8 @@ func (l *Log) newGroupLocked() *group {
 	return g
 }
 
-// encodeLocked writes the record to the end of the log and adds its entry to the pending group.
+// encodeLocked assigns the offsets of a draft, encodes the record into dst, and adds an entry for the record to the
+// pending group. now is the store time in milliseconds.
 func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	if d.Counter != nil {
 		c = d.Counter
@@ -238,7 +250,9 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	transaction := message.Transaction(r.SysFlag)
 	queued := transaction == 0 || transaction == message.TransactionCommit
 	messages := max(d.Messages, 1)
-	r.PhysicalOffset, r.StoreTimestamp, r.QueueOffset = l.pos, now, 0
+	r.PhysicalOffset = l.pos
+	r.StoreTimestamp = now
+	r.QueueOffset = 0
 	if queued {
 		r.QueueOffset = c.next
 		c.next += int64(messages)
@@ -263,8 +277,16 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	}
 	g := l.pending
 	g.entries = append(g.entries, Entry{
-		Counter: c, Record: record, PhysicalOffset: r.PhysicalOffset, QueueOffset: r.QueueOffset, StoreTimestamp: now,
-		TagsCode: tags, LMQs: d.LMQs, Messages: messages, Queued: queued, PropertiesLen: int32(len(r.Properties)),
+		Counter:        c,
+		Record:         record,
+		PhysicalOffset: r.PhysicalOffset,
+		QueueOffset:    r.QueueOffset,
+		StoreTimestamp: now,
+		TagsCode:       tags,
+		LMQs:           d.LMQs,
+		Messages:       messages,
+		Queued:         queued,
+		PropertiesLen:  int32(len(r.Properties)),
 	})
 	return &g.entries[len(g.entries)-1]
 }
@@ -285,7 +307,7 @@ func (l *Log) takePending() *group {
 	return l.takePendingLocked()
 }
 
-// recycleGroup keeps the memory of a group for a later one.
+// recycleGroup keeps the memory of a delivered group, so that a later group can reuse it.
 func (l *Log) recycleGroup(g *group) {
 	if cap(g.entries) > keepEntries || cap(g.spans) > keepSpans {
 		return

@@ -12,11 +12,13 @@ import (
 	"time"
 )
 
-// commitRounds is how many groups a caller of Commit writes, also for others, before it passes the work to the ticker.
+// commitRounds is the maximum number of groups that one call of Commit writes, including the records of other
+// goroutines. After that, Commit leaves the remaining work to tickLoop.
 const commitRounds = 8
 
-// Commit writes the records appended so far. If another goroutine is writing, that goroutine will write them, too, and
-// Commit returns at once. With sync flush, and if messages wait for followers, it only wakes the goroutine that writes.
+// Commit writes the records that were appended so far. If another goroutine is writing, that goroutine also writes
+// these records, and Commit returns at once. With sync flush, or while messages wait for followers, Commit only wakes
+// writeLoop.
 func (l *Log) Commit() {
 	if l.waiting.Load() == 0 {
 		return
@@ -25,8 +27,9 @@ func (l *Log) Commit() {
 		wake(l.wakeWriter)
 		return
 	}
-	// If the lock is taken, its holder will write these records: it checks for pending records again after it releases the
-	// lock. Records appended after that check have their own Commit.
+	// If another goroutine holds Log.writing, that goroutine will write these records, because it checks for pending
+	// records again after it releases the lock. A record that is appended after that check is written by the Commit of
+	// its own sender.
 	for round := 0; l.waiting.Load() > 0; round++ {
 		if round == commitRounds {
 			wake(l.commitNow)
@@ -36,13 +39,14 @@ func (l *Log) Commit() {
 			return
 		}
 		if g := l.takePending(); g != nil {
-			_ = l.writeAndSettle(g) // the waiters are notified
+			_ = l.writeAndSettle(g) // writeAndSettle has reported any error to the waiters.
 		}
 		l.writing.Unlock()
 	}
 }
 
-// writeAndSettle writes a group and passes it to settled. After an error its waiters have been notified. Log.writing is held.
+// writeAndSettle writes a group and passes the group to Log.settled. If it returns an error, it has already notified
+// the waiters of the group. The caller holds Log.writing.
 func (l *Log) writeAndSettle(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -55,7 +59,7 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// deliver publishes a group to readers and notifies its waiters.
+// deliver makes the records of a group visible to readers, and notifies the waiters of the group.
 func (l *Log) deliver(g *group, status Status) {
 	l.confirmed.Store(g.end)
 	l.cfg.Dispatch(g.entries, g.end)
@@ -92,7 +96,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 { // otherwise it is a copied blank, or damaged
+	// The last entry has no store time if it is a blank record or a damaged part that was copied from a master.
+	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
 	if l.cfg.Written != nil {
@@ -101,8 +106,9 @@ func (l *Log) write(g *group) error {
 	return nil
 }
 
-// writeFailed notifies the waiters of a group that could not be written. After a temporary error it also undoes the group
-// and everything appended since. Nothing of it was acknowledged or visible.
+// writeFailed notifies the waiters of a group that could not be written. After a temporary error, it also removes the
+// group and all later records from the log in memory. That is safe, because none of these records was acknowledged or
+// visible to readers.
 func (l *Log) writeFailed(g *group, err error) {
 	if !temporary(err) {
 		l.fail(err)
@@ -126,9 +132,12 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	if before := (prepareError{}); !errors.As(err, &before) && g.end > l.kept { // below, it has written what was there
+	// The failed write may have left bytes in the file. Below Log.kept that does no harm, because the file had the same
+	// bytes there before.
+	nothingWritten := errors.As(err, new(prepareError))
+	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end
-		_ = l.removeRest() // otherwise Retry does it
+		_ = l.removeRest() // If this fails, Retry removes the bytes later.
 	}
 	l.logSuspended(err)
 	l.notifyWaiters(g, ServiceNotAvailable, suspended)
@@ -137,8 +146,8 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// removeRest removes what a failed write has left behind the end of the log. If later records were shorter, recovery would find it behind them.
-// Log.writing is held.
+// removeRest removes the bytes that a failed write has left behind the end of the log. Otherwise, if the next records
+// were shorter, recovery would find those old bytes behind them. The caller holds Log.writing.
 func (l *Log) removeRest() error {
 	if l.rest == 0 {
 		return nil
@@ -158,13 +167,14 @@ func (l *Log) logSuspended(err error) {
 	l.suspended.Failed(l.cfg.Logger, slog.LevelError, ErrSuspended.Error(), "err", err, "remedy", remedy(err))
 }
 
-// prepareError is returned if there is no file or no space for the next records. Nothing of the records was written.
+// prepareError is returned if the file or the disk space for the next records cannot be provided. No byte of the
+// records was written.
 type prepareError struct{ error }
 
 func (e prepareError) Unwrap() error { return e.error }
 
-// temporary reports whether the log can continue after a failed write. After other errors it is not known what the write
-// left on the disk.
+// temporary reports whether the log can continue after a write has failed with err. After any other error, it is
+// unknown what the write has left on the disk.
 func temporary(err error) bool {
 	var before prepareError
 	return errors.As(err, &before) || noSpace(err) || errors.Is(err, syscall.ENOMEM)
@@ -201,7 +211,7 @@ func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notified = true
 }
 
-// notifySome notifies the waiters whose entries match. The group's notifying lock is held.
+// notifySome notifies the waiters of those entries of g for which match returns true. The caller holds g.notifying.
 func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) bool) {
 	now := time.Since(l.epoch)
 	for i := range g.entries {
@@ -212,12 +222,15 @@ func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) 
 		a := &g.result
 		*a = Appended{Status: status, Err: err, GroupSize: len(g.entries)}
 		if status.Stored() {
-			a.PhysicalOffset, a.QueueOffset, a.StoreTimestamp, a.Count = e.PhysicalOffset, e.QueueOffset, e.StoreTimestamp, int(max(e.count, e.Messages))
+			a.PhysicalOffset = e.PhysicalOffset
+			a.QueueOffset = e.QueueOffset
+			a.StoreTimestamp = e.StoreTimestamp
+			a.Count = int(max(e.count, e.Messages))
 			if e.count > 1 {
 				a.PhysicalOffsets = g.physical(i, int(e.count))
 			}
 			a.Bytes = g.bytes(i, int(e.count))
-			if e.Queued { // otherwise it is a state record of the broker
+			if e.Queued { // The statistics leave out records that are in no queue, such as state records.
 				l.Stats.stored(a.Count, a.Bytes, now-e.start)
 			}
 		} else {
@@ -251,10 +264,10 @@ func (g *group) bytes(i, count int) int64 {
 	return n
 }
 
-// tickEvery is how long a record may wait if its appender never calls Commit.
+// tickEvery is the longest time that a record waits to be written if its sender never calls Commit.
 const tickEvery = 5 * time.Millisecond
 
-// tickLoop commits records that nobody else commits. It sleeps while nothing is appended.
+// tickLoop commits the records for which no other goroutine calls Commit. It sleeps while nothing is appended.
 func (l *Log) tickLoop() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -274,13 +287,13 @@ func (l *Log) tickLoop() {
 		case <-l.commitNow:
 		case <-timer.C:
 		}
-		l.ticking.Store(false) // later appends wake the loop again
+		l.ticking.Store(false) // From here on, the next Append wakes this loop again.
 		l.Commit()
 	}
 }
 
-// Drain blocks until all records appended before are as durable as configured. Those that need not wait for followers are also
-// dispatched, and their waiters notified.
+// Drain blocks until all records that were appended before the call are written, and with sync flush also synced.
+// Records that do not wait for followers are also dispatched by then, and their waiters are notified.
 func (l *Log) Drain() {
 	if l.cfg.Sync {
 		l.syncPending()
@@ -290,11 +303,11 @@ func (l *Log) Drain() {
 	l.writePending()
 }
 
-// writePending writes the records appended so far (async flush).
+// writePending writes the records that were appended so far. It is used with async flush.
 func (l *Log) writePending() {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if g := l.takePending(); g != nil {
-		_ = l.writeAndSettle(g) // the waiters are notified
+		_ = l.writeAndSettle(g) // writeAndSettle has reported any error to the waiters.
 	}
 }

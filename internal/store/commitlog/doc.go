@@ -3,62 +3,69 @@
 
 // Package commitlog implements the log that every message is appended to.
 //
-// Append encodes a record into memory and assigns its queue offset, physical offset and store time. The records appended
-// since the last write are the pending group. Commit writes the pending group with one pwrite:
+// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time. The
+// records that were appended since the last write form the pending group. Commit writes the pending group with one
+// pwrite system call. Which goroutine writes depends on the settings:
 //
 //   - With async flush, the caller of Commit writes the group. If another goroutine is already writing, that goroutine
-//     writes the next group, too.
-//   - With sync flush, one goroutine writes and syncs group after group. Records that are appended during a sync form the
-//     next group.
-//   - While messages wait for followers, that goroutine also writes with async flush. It pauses between groups if many
-//     senders wait: see package linger.
+//     also writes the next group.
+//   - With sync flush, one background goroutine writes and syncs one group after the other. The records that are
+//     appended during a sync form the next group.
+//   - While messages wait for followers, the background goroutine also does the writing with async flush. If many
+//     senders are waiting, it pauses between groups to make them larger: see package linger.
 //
-// A group that is done is released: it is passed to Dispatch, and then its waiters are notified. With sync flush, a second
-// goroutine does this while the next group is synced.
+// A group that needs to wait no longer is released: the log passes it to Config.Dispatch, and then notifies its
+// waiters. A waiter is the callback through which a sender gets the result. With sync flush, a second goroutine can
+// release a group while the next group is synced.
 //
-//	Append ──> pending group ──Commit──> written ──(sync flush: fdatasync)──> (followers: Confirm) ──> Dispatch ──> waiters
+//	Append ─> pending group ─Commit─> written ─(sync flush: fdatasync)─> (followers: Confirm) ─> Dispatch ─> waiters
 //
-// If the log is replicated, groups also wait for followers before they are released. The next groups are written meanwhile: see
-// Release. A follower adds the records of its master with AppendCopies, at the same offsets.
+// If the log is replicated, a group also waits for the followers before it is released. The next groups are written
+// meanwhile: see Release. A follower adds the records of its master with AppendCopies, at the same offsets.
 //
-// Positions only grow. With sync flush, readers see what is flushed; with async flush, what is written; with followers, what
-// Confirm was called with. The position up to which they see the log is called confirmed.
+// The positions in the log only grow. The position up to which readers see the log is called confirmed. With sync
+// flush, readers see what is synced. With async flush, they see what is written. With followers, they see the log up to
+// the offset that was passed to Confirm.
 //
-// The last appended bytes stay in memory, in chunks. This is the tail. Groups are written from it, and consumers that keep
-// up read from it.
+// The newest bytes of the log stay in memory, in chunks. This memory is called the tail. Groups are written from the
+// tail, and consumers without lag read from the tail.
 //
-// RocketMQ: CommitLog, its flush services and MappedFileQueue.
+// The corresponding classes of RocketMQ are CommitLog, its flush services and MappedFileQueue.
 //
 // # Locks
 //
-// Log.mu guards the end of the log: the position of the next record, the pending group and the counters of the queues. It is
-// held only while a record is copied. Log.writing is held while a group is written and, without followers, released.
-// releaser.releasing is held while groups that waited for followers are released. Log.reserving is held while files are
-// created. Log.syncing is held during a sync. Order: writing, releasing, syncing, reserving, mu.
+// Log.mu guards the end of the log: the position of the next record, the pending group and the offset counters of the
+// queues. It is held only while a record is copied. Log.writing is held while a group is written. Without followers, it
+// is also held while the group is released. releaser.releasing is held while groups that have waited for followers are
+// released. Log.reserving is held while files are created. Log.syncing is held during a sync.
+//
+// The lock order is: writing, releasing, syncing, reserving, mu.
 //
 // # Failures
 //
-// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. A later sync
-// that succeeds would prove nothing.
+// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. A later
+// sync that succeeds would prove nothing.
 //
-// A full disk is a temporary failure, and so is every failure before the first byte is written (no file descriptor, memory
-// or permission for the next file). The group is undone as if it had never been appended. The log accepts records again
-// when Retry succeeds.
+// A full disk is a temporary failure. So is every failure before the first byte is written, such as a lack of file
+// descriptors, memory or permission for the next file. After a temporary failure, the group is undone as if it had
+// never been appended. The log accepts records again when Retry succeeds.
 //
 // # Waiters
 //
-// Log.notifyWaiters first calls all Appended, which queue the responses, and then all Flush, which write them. So each connection needs one
-// write.
+// Log.notifyWaiters first calls Appended on all waiters of a group, which queue their responses. It then calls Flush on
+// all of them, which sends the responses. So each connection needs only one write for a group.
 //
 // # Decisions
 //
-//   - Disk space is reserved and files are created in advance (reserve.go). Reason: the write that a client waits for neither allocates
-//     space nor finds the disk full.
-//   - With sync flush, 256 KiB of zeros are written behind small groups of messages, unless they follow large ones (reserve.go). Reason:
-//     syncing blocks that were only reserved takes twice as long.
-//   - While messages wait for slaves, one goroutine writes the log, with pauses between groups until most of the senders that waited are
-//     back (Log.writeLoop, linger). Reason: each group costs a write at the master, and a frame, a write and a report for each slave.
-//   - A slave removes its log from the page cache, except for the end (Log.evictCopies). Reason: usually nobody reads it, and masters on
-//     the same machine need the memory.
-//   - Everything after the end of the log is overwritten with zeros (Log.Truncate). Reason: a later scan must not find old records there.
+//   - Disk space is reserved and files are created in advance (reserve.go). So the write that a client waits for
+//     neither allocates space nor finds the disk full.
+//   - With sync flush, 256 KiB of zeros are written behind a small group of messages, unless that group follows large
+//     groups (reserve.go). Syncing blocks that were reserved but never written takes twice as long.
+//   - While messages wait for slaves, one goroutine writes the log. It pauses between groups until most of the senders
+//     that were waiting have sent again (Log.writeLoop, package linger). Fewer groups are cheaper: each group costs a
+//     write at the master, and a network frame, a write and a report for each slave.
+//   - A slave removes its log from the page cache, except for the newest part (Log.evictCopies). Usually nobody reads a
+//     slave's log, and masters on the same machine need the memory.
+//   - Everything after the end of the log is overwritten with zeros (Log.Truncate), so that a later scan does not find
+//     old records there.
 package commitlog

@@ -16,48 +16,50 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Reasons why the log refuses records.
+// These errors are the reasons why the log refuses records.
 var (
 	ErrClosed = errors.New("the store is shut down")
-	ErrBusy   = errors.New("messages arrive faster than the log is written: too many messages wait to be written (pendingAppendBytes)")
-	// ErrSlavesBusy: see Release.Wait.
+	ErrBusy   = errors.New("messages arrive faster than the log is written: too many messages wait to be written " +
+		"(pendingAppendBytes)")
+	// ErrSlavesBusy is returned if too many messages wait for the confirmation of followers. See Release.Wait.
 	ErrSlavesBusy = errors.New("the slaves are too slow: too many messages wait for their confirmation")
-	// ErrSuspended is a temporary failure: the disk is full, or there is no file descriptor, memory or permission for a new
-	// file. Nothing was lost. Retry ends this state.
+	// ErrSuspended is a temporary failure: the disk is full, or there is no file descriptor, memory or permission for a
+	// new file. No message was lost. The log accepts records again after Log.Retry has succeeded.
 	ErrSuspended = errors.New("messages are refused until the log can be written again")
 )
 
 // Config configures a log.
 type Config struct {
 	Handles  *segment.Handles
-	Dirs     []string // directories of the files; new files go to each in turn
-	OldDirs  []string // further directories that may have files, but get no new ones
-	FileSize int64    // bytes of each file
+	Dirs     []string // are the directories of the log files; new files go to each in turn
+	OldDirs  []string // are further directories that may have log files, but get no new files
+	FileSize int64    // is the size of each file in bytes
 	Logger   *slog.Logger
 
 	// If Sync is true, waiters are notified and messages become visible after fdatasync, otherwise after the write.
 	Sync bool
 	// SyncTimeout is the time after which waiters get FlushDiskTimeout. It applies only if Sync is true.
 	SyncTimeout time.Duration
-	// If Sync is false, the log is synced every FlushInterval if at least FlushLeast bytes are not durable. After
-	// FlushThorough it is synced for any number of bytes. If many bytes are not durable, it is synced sooner.
+	// If Sync is false, the log is synced every FlushInterval, provided that at least FlushLeast bytes are not synced.
+	// When FlushThorough has passed since the last sync, the log is synced for any number of bytes. If many bytes are
+	// not synced, the log is synced before FlushInterval has passed.
 	FlushInterval time.Duration
 	FlushLeast    int64
 	FlushThorough time.Duration
 
-	TailBytes        int64 // size of the end of the log that stays in memory
-	CopyCacheBytes   int64 // size of the end of a copied log that stays in the page cache; 0: no limit
-	PendingBytes     int64 // limit of the records that wait to be written, or for followers
-	PreallocateBytes int64 // space to reserve on disk beyond the end of the log
+	TailBytes        int64 // is how many of the newest bytes of the log stay in memory
+	CopyCacheBytes   int64 // is how many of the newest bytes a follower keeps in the page cache; 0 means no limit
+	PendingBytes     int64 // limits the total size of the records that wait to be written or wait for followers
+	PreallocateBytes int64 // is the disk space that is reserved beyond the end of the log
 
-	Now func() time.Time // source of store times; nil: time.Now
+	Now func() time.Time // returns the store time of new records; the default is time.Now
 
-	// Written is called with each part of the log that was written, in log order, before it is synced. It must not block. The
-	// part can be read with ReadWritten. May be nil.
+	// Written is called with the range of each write to the log, in log order, before the range is synced. It may read
+	// the range with ReadWritten, and must not block. Written may be nil.
 	Written func(begin, end int64)
 
-	// Dispatch is called with each group that becomes visible to readers, in log order, before its waiters are notified.
-	// end is the end of the group in the log.
+	// Dispatch is called with each group that becomes visible to readers, in log order, before its waiters are
+	// notified. end is the end of the group in the log.
 	Dispatch func(entries []Entry, end int64)
 }
 
@@ -73,77 +75,87 @@ type Log struct {
 	priority syncPriority
 
 	mu           vsync.Mutex
-	pos          int64 // of the next record
+	pos          int64 // is the physical offset of the next record
 	chunk        *chunk
 	pending      *group
 	spareGroups  []*group
 	pendingBytes int64
 	started      bool
-	refusal      error // why records are refused: ErrClosed, ErrSuspended or a disk error, wrapped; or nil
-	fence        error // see Fence
+	refusal      error // is why records are refused, or nil; it wraps ErrClosed, ErrSuspended or an I/O error
+	fence        error // is the reason that Fence has set to refuse messages, or nil
 	unfenced     *Counter
-	fencedLMQs   map[string]map[string]bool // names by owner, see FenceLMQs
+	fencedLMQs   map[string]map[string]bool // holds the fenced light message queues of each owner; see FenceLMQs
 
+	// writing is held while a group is written. It guards the four physical offsets below.
 	writing   vsync.Mutex
-	zeroed    int64 // writeZeros writes nothing below; writing is held
-	evicted   int64 // evictCopies continues here; writing is held
-	kept      int64 // see Keep; writing is held
-	rest      int64 // a failed write may have left data behind the end of the log, up to here; writing is held
+	zeroed    int64 // writeZeros writes no zeros below this offset.
+	evicted   int64 // evictCopies continues to remove the log from the page cache at this offset.
+	kept      int64 // The files have records up to this offset that will be appended again; see Keep.
+	rest      int64 // A failed write may have left bytes between the end of the log and this offset.
 	reserving vsync.Mutex
 
-	first     atomic.Int64 // start of the log
-	waiting   atomic.Int32 // entries in the pending group
-	requests  atomic.Int32 // the same for its requests
-	reserved  atomic.Int64 // below this offset, files exist and their blocks are reserved
+	first     atomic.Int64 // is the physical offset at which the log starts
+	waiting   atomic.Int32 // is the number of entries in the pending group
+	requests  atomic.Int32 // is the number of requests in the pending group
+	reserved  atomic.Int64 // is the offset below which the files exist and their blocks are reserved
 	written   atomic.Int64
-	flushed   atomic.Int64 // durable
-	confirmed atomic.Int64 // readers may see the log up to here
-	delivered atomic.Int64 // groups below were dispatched and their waiters notified
+	flushed   atomic.Int64 // is the end of the synced part of the log
+	confirmed atomic.Int64 // is the end of the part that readers may see
+	delivered atomic.Int64 // is the end of the groups that were dispatched and whose waiters were notified
 	broken    atomic.Pointer[error]
-	writeFrom atomic.Int64 // start of the current write, ns since the epoch; 0: none
-	syncFrom  atomic.Int64 // the same for the current sync
-	probeFrom atomic.Int64 // the same for the current Probe
-	lastTime  atomic.Int64 // store time of the newest written record, ms
-	flushTime atomic.Int64 // store time of the newest flushed record, ms
+	writeFrom atomic.Int64 // is the start of the current write in nanoseconds since Log.epoch, or 0
+	syncFrom  atomic.Int64 // is the start of the current sync in nanoseconds since Log.epoch, or 0
+	probeFrom atomic.Int64 // is the start of the current Probe in nanoseconds since Log.epoch, or 0
+	lastTime  atomic.Int64 // is the store time of the newest written record in milliseconds
+	flushTime atomic.Int64 // is the store time of the newest synced record in milliseconds
 
-	inFlight      atomic.Pointer[group] // with Sync: the group being synced
-	undelivered   atomic.Int32          // with Sync: groups that deliverLoop has still to deliver
-	deliveries    chan delivery         // to deliverLoop; closed by Close
-	ticking       atomic.Bool           // the ticker knows that there is something to commit
-	flushing      atomic.Bool           // the flusher knows that there is something to flush
-	syncing       vsync.Mutex           // one fdatasync round at a time
-	wakeWriter    chan struct{}         // to writeLoop
-	commitNow     chan struct{}         // to the ticker: commit at once
-	wakeTicker    chan struct{}         // to the ticker
-	wakeFlusher   chan struct{}         // to the flusher
-	wakeAllocator chan struct{}         // to the allocator
+	inFlight      atomic.Pointer[group] // is the group that is being written or synced with sync flush
+	undelivered   atomic.Int32          // is the number of groups that deliverLoop has not delivered yet
+	deliveries    chan delivery         // carries synced groups to deliverLoop; Close closes the channel
+	ticking       atomic.Bool           // is true if tickLoop was already woken for the pending records
+	flushing      atomic.Bool           // is true if flushLoop was already woken for the unsynced records
+	syncing       vsync.Mutex           // is held during a sync, so that only one sync runs at a time
+	wakeWriter    chan struct{}         // wakes writeLoop
+	commitNow     chan struct{}         // makes tickLoop commit at once
+	wakeTicker    chan struct{}         // makes tickLoop commit after tickEvery
+	wakeFlusher   chan struct{}         // wakes flushLoop
+	wakeAllocator chan struct{}         // wakes allocateLoop
 	done          chan struct{}
-	suspended     faultlog.Fault // the log cannot be written now
-	prepareFailed faultlog.Fault // no file can be made ahead
+	suspended     faultlog.Fault // logs that the log cannot be written at present
+	prepareFailed faultlog.Fault // logs that the next file cannot be created in advance
 	background    sync.WaitGroup
 	delivering    sync.WaitGroup
 
 	Stats Stats
 }
 
-// Open lists the files of the log. The caller scans them for the end of the log and passes it to Start.
+// Open lists the files of the log. The caller then scans the files to find the end of the log, and passes that offset
+// to Start.
 func Open(cfg Config) (*Log, error) {
 	files, err := segment.OpenWithOld(cfg.Handles, cfg.FileSize, cfg.Dirs, cfg.OldDirs)
 	if err != nil {
 		return nil, fmt.Errorf("open the commit log: %w", err)
 	}
 	l := &Log{
-		room: roomQueue{largeTurn: make(chan struct{}, 1), turn: make(chan struct{}, 1)},
-		cfg:  cfg, files: files, epoch: time.Now(), tail: newTail(cfg.TailBytes, cfg.FileSize),
-		wakeWriter: make(chan struct{}, 1), commitNow: make(chan struct{}, 1), wakeTicker: make(chan struct{}, 1), wakeFlusher: make(chan struct{}, 1), wakeAllocator: make(chan struct{}, 1),
-		done: make(chan struct{}), deliveries: make(chan delivery, 2),
+		room:          roomQueue{largeTurn: make(chan struct{}, 1), turn: make(chan struct{}, 1)},
+		cfg:           cfg,
+		files:         files,
+		epoch:         time.Now(),
+		tail:          newTail(cfg.TailBytes, cfg.FileSize),
+		wakeWriter:    make(chan struct{}, 1),
+		commitNow:     make(chan struct{}, 1),
+		wakeTicker:    make(chan struct{}, 1),
+		wakeFlusher:   make(chan struct{}, 1),
+		wakeAllocator: make(chan struct{}, 1),
+		done:          make(chan struct{}),
+		deliveries:    make(chan delivery, 2),
 	}
 	l.releaser.direct.Store(true)
 	l.releaser.alarm = time.AfterFunc(time.Hour, l.alarmed)
 	l.releaser.alarm.Stop()
 	if first, end, ok := files.Range(); ok {
 		l.first.Store(first)
-		l.confirmed.Store(end) // everything can be read until the end is known
+		l.confirmed.Store(end) // Until Start sets the real end, recovery may read the whole files.
 	}
 	return l, nil
 }
@@ -152,7 +164,8 @@ func Open(cfg Config) (*Log, error) {
 // durable.
 func (l *Log) Start(end int64) {
 	l.mu.Lock()
-	l.pos, l.started = end, true
+	l.pos = end
+	l.started = true
 	l.mu.Unlock()
 	if l.files.Len() == 0 {
 		l.first.Store(l.files.Start(end))
@@ -172,15 +185,17 @@ func (l *Log) Start(end int64) {
 	wake(l.wakeAllocator)
 }
 
-// Keep is called before Start if the files have more records behind the end of the log, up to off, which the caller will read and append
-// again. Then no zeros are written there, and Close does not remove the files if the caller has not come that far.
+// Keep protects records that the files have between the end of the log and the physical offset off. The caller will
+// read these records and append them again. The log then writes no zeros over them, and Close does not remove their
+// files even if the caller has not finished. Keep must be called before Start.
 func (l *Log) Keep(off int64) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	l.zeroed, l.kept = off, off
+	l.zeroed = off
+	l.kept = off
 }
 
-// wake wakes a loop that reads c. It does not block.
+// wake wakes the loop that receives from c. It does not block.
 func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -227,10 +242,11 @@ func (l *Log) Close() error {
 	return l.files.SyncDirs()
 }
 
-// fail stops the log: it refuses all records until restart.
+// fail stops the log after an I/O error. The log then refuses all records until the broker restarts.
 func (l *Log) fail(err error) {
 	if l.broken.CompareAndSwap(nil, &err) {
-		l.cfg.Logger.Error("commit log refuses messages until restart: a write or sync failed, and it is not known what the disk has", "err", err)
+		l.cfg.Logger.Error("commit log refuses messages until restart: a write or sync failed, and it is not known "+
+			"what the disk has", "err", err)
 	}
 	l.mu.Lock()
 	if l.refusal == nil || errors.Is(l.refusal, ErrSuspended) {
@@ -251,7 +267,7 @@ func (l *Log) Err() error {
 	return nil
 }
 
-// Writable returns nil, or why the log refuses records now.
+// Writable returns nil if the log accepts records, and otherwise the reason why it refuses them.
 func (l *Log) Writable() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -261,13 +277,14 @@ func (l *Log) Writable() error {
 // Min returns the start of the log: the offset of the first file.
 func (l *Log) Min() int64 { return l.first.Load() }
 
-// RemoveFirst removes the first file durably. It does nothing if that is the last one.
+// RemoveFirst removes the first file of the log durably. It does nothing if the log has only one file, or if the first
+// file has records that are not readable yet.
 func (l *Log) RemoveFirst() error {
 	starts := l.files.Starts()
 	if len(starts) < 2 || starts[1] > l.confirmed.Load() {
 		return nil
 	}
-	l.first.Store(starts[1]) // no new reads there from now on
+	l.first.Store(starts[1]) // From here on, no new read starts in the first file.
 	if err := l.files.Remove(starts[0]); err != nil {
 		return fmt.Errorf("remove log file %s: %w", l.files.Path(starts[0]), err)
 	}
@@ -305,7 +322,8 @@ func (l *Log) SyncElapsed() time.Duration { return l.elapsed(&l.syncFrom) }
 // ProbeElapsed returns how long the current Probe has taken so far, or 0 if there is none.
 func (l *Log) ProbeElapsed() time.Duration { return l.elapsed(&l.probeFrom) }
 
-// Probe opens the newest file of the log and reads from it. Consumers that keep up read from memory, and would not show that this fails.
+// Probe opens the newest file of the log and reads from it, to find out whether the disk works. Reads by consumers may
+// not reveal a failing disk, because consumers without lag read from memory.
 func (l *Log) Probe() error {
 	l.probeFrom.Store(max(int64(time.Since(l.epoch)), 1))
 	defer l.probeFrom.Store(0)

@@ -12,58 +12,60 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Release determines when messages are released: they become readable, and their senders are notified. The zero value is
-// for a log without followers: messages are released when they are as durable as configured.
+// Release is the policy that determines when messages are released. To release a message means to make it readable and
+// to notify its sender. The zero value is for a log without followers: a message is released when it is written, or
+// with sync flush when it is synced.
 type Release struct {
-	// Wait: messages also wait until Log.Confirm was called with the end of their group or a higher offset. Senders of
-	// messages with NoWait are notified before.
+	// Wait makes messages also wait for followers, until Log.Confirm is called with the end of their group or a higher
+	// offset. Senders of messages with NoWait are notified without waiting.
 	Wait bool
-	// Timeout is the longest time that a group waits for Confirm. Then it is released, and its senders get
-	// FlushSlaveTimeout. 0: no limit.
+	// Timeout is the longest time that a group waits for Confirm. After that time the group is released, and its
+	// senders get FlushSlaveTimeout. Zero means no limit.
 	Timeout time.Duration
-	// Few: there are fewer followers than there should be. Senders get SlaveNotAvailable instead of OK.
+	// Few is true if there are fewer followers than required. Senders then get SlaveNotAvailable instead of OK.
 	Few bool
-	// Keep, with Wait: after Timeout the senders are notified, but the messages wait on. Close does not release them either. In a
-	// group with a controller, the next master may not have them.
+	// Keep applies together with Wait. It prevents the release of unconfirmed messages: after Timeout their senders are
+	// notified, but the messages keep waiting, and Close does not release them either. A replica group with a
+	// controller needs this, because the next master may not have these messages.
 	Keep bool
-	// Failed, with Keep: no message will be confirmed any longer. Their senders get ServiceNotAvailable with this error at once, also those
-	// of messages that are written later.
+	// Failed applies together with Keep. If it is not nil, no further message will be confirmed. The senders of waiting
+	// messages, and of messages that are written later, get ServiceNotAvailable with this error at once.
 	Failed error
 }
 
-// releaser holds the groups that are as durable as configured, but not released yet.
+// releaser holds the groups that are written, and with sync flush also synced, but not released yet.
 //
 //	write ──> (sync) ──> settled ──> groups ──Confirm, timeout──> deliver
 //	                        └─────────── direct ───────────────────┘
 //
 // Groups are added by one goroutine at a time, and leave the list in the same order.
 type releaser struct {
-	// direct: nobody waits for followers, and no group is in the list or being delivered from it. So the next group is
-	// delivered by the goroutine that wrote or synced it.
+	// direct is true if messages do not wait for followers, and no group is in the list or is being delivered from it.
+	// The goroutine that has written or synced the next group then delivers that group itself.
 	direct   atomic.Bool
-	bytes    atomic.Int64 // of the log in the list
-	requests atomic.Int32 // in the list
+	bytes    atomic.Int64 // is the total size of the groups in the list
+	requests atomic.Int32 // is the number of requests in the groups of the list
 
-	releasing vsync.Mutex // held by the goroutine that delivers groups of the list; see Log.release
+	releasing vsync.Mutex // is held by the goroutine that delivers groups from the list; see Log.release
 
 	mu        vsync.Mutex
 	policy    Release
 	closed    bool
-	confirmed int64        // Confirm was called with this offset
-	current   func() int64 // see Log.ConfirmWith; nil: not used
+	confirmed int64        // is the highest offset that Log.Confirm has received
+	current   func() int64 // is the function from Log.ConfirmWith, or nil
 	groups    []heldGroup
-	alarm     *time.Timer // calls Log.release when the first group may have waited for Timeout
+	alarm     *time.Timer // calls Log.alarmed when the first group may have waited for Timeout
 	alarmSet  bool
 }
 
-// heldGroup is a group that waits since a moment.
+// heldGroup is a group that waits for its release.
 type heldGroup struct {
 	*group
-	since time.Time
-	late  bool // its senders were notified, although it still waits
+	since time.Time // is when the group began to wait
+	late  bool      // is true if the senders were notified although the group still waits
 }
 
-// SetRelease determines when messages are released from now on, also those that wait already.
+// SetRelease sets the policy for releasing messages. The policy also applies to messages that are already waiting.
 func (l *Log) SetRelease(policy Release) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -71,15 +73,16 @@ func (l *Log) SetRelease(policy Release) {
 	if policy != (Release{}) {
 		r.direct.Store(false)
 	}
-	if r.alarmSet { // for another timeout
+	if r.alarmSet { // The alarm was set for the timeout of the old policy.
 		r.alarm.Reset(0)
 	}
 	r.mu.Unlock()
 	l.release()
 }
 
-// Confirm releases the messages below offset, because enough followers have them. Offsets that are lower than an earlier one
-// have no effect. Their senders are notified by the calling goroutine, or by one that is doing this already.
+// Confirm releases the messages below a physical offset, because enough followers have them. An offset that is lower
+// than an earlier offset has no effect. The calling goroutine notifies the senders, unless another goroutine is already
+// releasing messages and takes over that work.
 func (l *Log) Confirm(offset int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -91,7 +94,7 @@ func (l *Log) Confirm(offset int64) {
 	}
 }
 
-// ReleaseTo is like Confirm, but returns when the messages are released.
+// ReleaseTo is like Confirm, but blocks until the messages are released.
 func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
@@ -100,8 +103,9 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.releaseLocked()
 }
 
-// ConfirmWith is like Confirm with an offset that can also decrease: current is called immediately before messages are released. It must
-// not use the log. The caller repeats ConfirmWith when the offset has increased.
+// ConfirmWith is like Confirm, for a confirmed offset that can also decrease. The log calls current to get the offset
+// immediately before it releases messages. current must not use the log. The caller calls ConfirmWith again whenever
+// the offset has increased.
 func (l *Log) ConfirmWith(current func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -110,8 +114,8 @@ func (l *Log) ConfirmWith(current func() int64) {
 	l.release()
 }
 
-// waitingRequests returns the number of requests whose messages wait to be written, or for followers. Those that are being written or synced do not
-// count.
+// waitingRequests returns the number of requests whose messages wait to be written or wait for followers. It does not
+// count requests whose messages are being written or synced.
 func (l *Log) waitingRequests() int { return l.pendingRequests() + int(l.releaser.requests.Load()) }
 
 // pendingRequests returns the number of requests whose messages wait to be written.
@@ -127,7 +131,8 @@ func (r *releaser) waits() bool {
 	return r.policy.Wait
 }
 
-// settled accepts a group that is as durable as configured. It is called for one group at a time, in log order.
+// settled takes a group that is written, and with sync flush also synced. It delivers the group at once, or adds the
+// group to the list of the releaser. It is called for one group at a time, in log order.
 func (l *Log) settled(g *group) {
 	r := &l.releaser
 	if r.direct.Load() {
@@ -146,8 +151,9 @@ func (l *Log) settled(g *group) {
 	l.release()
 }
 
-// release delivers the groups that need not wait any longer. If another goroutine is doing this, it returns at once: the other
-// one checks again after it has released the lock.
+// release delivers the groups that need not wait any longer. If another goroutine is already delivering, release
+// returns at once. No group is forgotten, because that goroutine checks the list again after it unlocks
+// releaser.releasing.
 func (l *Log) release() {
 	r := &l.releaser
 	for r.ready() && r.releasing.TryLock() {
@@ -166,7 +172,8 @@ func (l *Log) releaseLocked() {
 	}
 }
 
-// ready reports whether next has something to do.
+// ready reports whether releaser.next has work: a group can be released, or the list is empty and direct delivery can
+// resume.
 func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,8 +184,8 @@ func (r *releaser) ready() bool {
 	return ok
 }
 
-// next removes and returns the first group if it need not wait any longer, with the status for its senders. The caller has
-// delivered the one before.
+// next removes the first group from the list, and returns the group with the status for its senders. It returns nil if
+// the list is empty or the first group must still wait. The caller must have delivered the previous group.
 func (r *releaser) next() (*group, Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -199,15 +206,16 @@ func (r *releaser) next() (*group, Status) {
 	return g, status
 }
 
-// firstLocked returns the status of the first group, and whether it need not wait any longer. If it has to wait, the alarm
-// is set.
+// firstLocked returns the status for the senders of the first group, and reports whether that group can be released. If
+// the group must still wait, firstLocked sets the alarm for its timeout.
 func (r *releaser) firstLocked() (Status, bool) {
-	first, stored := r.groups[0], OK
+	first := r.groups[0]
+	stored := OK
 	if r.policy.Few {
 		stored = SlaveNotAvailable
 	}
 	switch {
-	case first.end <= r.confirmed || r.current != nil && first.end <= r.current():
+	case first.end <= r.confirmed || (r.current != nil && first.end <= r.current()):
 		return stored, true
 	case r.policy.Wait && r.policy.Keep:
 		r.setAlarmLocked()
@@ -227,9 +235,10 @@ func (r *releaser) firstLocked() (Status, bool) {
 	return OK, false
 }
 
-// setAlarmLocked sets the alarm for the first group that may wait no longer than Timeout.
+// setAlarmLocked sets the alarm to the timeout of the oldest group whose senders are not notified yet.
 func (r *releaser) setAlarmLocked() {
-	if r.alarmSet || r.closed || r.policy.Timeout <= 0 && r.policy.Failed == nil {
+	waitsForever := r.policy.Timeout <= 0 && r.policy.Failed == nil
+	if r.alarmSet || r.closed || waitsForever {
 		return
 	}
 	for _, g := range r.groups {
@@ -245,7 +254,8 @@ func (r *releaser) setAlarmLocked() {
 	}
 }
 
-// alarmed is called when a group may have waited long enough.
+// alarmed is called by the alarm. It notifies the senders of the groups whose timeout has expired, and releases those
+// groups if the policy allows that.
 func (l *Log) alarmed() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -261,16 +271,17 @@ func (l *Log) alarmed() {
 	l.release()
 }
 
-// FailWaiting notifies the senders of all messages that wait for followers. The messages stay in the log, and may be released later.
+// FailWaiting notifies the senders of all messages that wait for followers. The messages stay in the log, and may be
+// released later.
 func (l *Log) FailWaiting(status Status, err error) {
 	l.notifyHeld(0, status, fmt.Errorf("%w: %w", ErrUnconfirmed, err))
 	l.release()
 }
 
-// notifyHeld notifies the senders of the groups that have waited for a time.
+// notifyHeld notifies the senders of all groups that have waited for at least age. The groups stay in the list.
 func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	r := &l.releaser
-	r.releasing.Lock() // no group is delivered meanwhile
+	r.releasing.Lock() // The lock prevents the delivery of groups meanwhile.
 	defer r.releasing.Unlock()
 	var late []*group
 	r.mu.Lock()
@@ -286,8 +297,9 @@ func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	}
 }
 
-// releaseAll releases all groups when the log is closed. Senders whose messages are not confirmed get FlushSlaveTimeout. With
-// Release.Keep, unconfirmed messages are not released, and it is not known what becomes of them.
+// releaseAll releases all groups when the log is closed. Senders of unconfirmed messages get FlushSlaveTimeout. With
+// Release.Keep, unconfirmed messages are not released and their senders get an error, because it is unknown whether the
+// next master has these messages.
 func (l *Log) releaseAll() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -300,8 +312,8 @@ func (l *Log) releaseAll() {
 	l.notifyHeld(0, ServiceNotAvailable, ErrClosed)
 }
 
-// Cut ends the log at off, the start of a record that is not released yet. It is for a follower whose master does not have the
-// records from there on. Nothing may be appended meanwhile.
+// Cut truncates the log at the physical offset off, which must be the start of a record that is not released yet. A
+// follower uses Cut to remove records that its master does not have. Nothing may be appended during the call.
 func (l *Log) Cut(off int64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -323,25 +335,28 @@ func (l *Log) Cut(off int64) error {
 	case off == l.pos:
 		return nil
 	case l.pending != nil || off < l.confirmed.Load() || off > l.pos:
-		return fmt.Errorf("%w: a log that ends at %d, and is released up to %d, cannot be cut at %d", ErrPosition, l.pos, l.confirmed.Load(), off)
+		return fmt.Errorf("%w: a log that ends at %d, and is released up to %d, cannot be cut at %d", ErrPosition,
+			l.pos, l.confirmed.Load(), off)
 	}
 	end := l.pos
-	l.kept, l.evicted = min(l.kept, off), min(l.evicted, off)
+	l.kept = min(l.kept, off)
+	l.evicted = min(l.evicted, off)
 	r.cut(off)
-	l.pos, l.chunk = off, l.tail.rewind(off)
+	l.pos = off
+	l.chunk = l.tail.rewind(off)
 	l.written.Store(off)
 	l.flushed.Store(min(l.flushed.Load(), off))
 	err := l.zeroFrom(off, end)
 	if err == nil {
 		return nil
 	}
-	l.refusal = err // the old records may still be on disk, and must not follow new ones
+	l.refusal = err // The old records may still be on disk, where recovery would find them behind new records.
 	return err
 }
 
 // zeroFrom removes the part [off, end) of the log from the files durably.
 func (l *Log) zeroFrom(off, end int64) error {
-	l.reserved.Store(min(l.reserved.Load(), off)) // zeros have no blocks
+	l.reserved.Store(min(l.reserved.Load(), off)) // Zeroing frees the disk blocks, so they must be reserved again.
 	if _, err := l.files.RemoveFrom(off); err != nil {
 		return fmt.Errorf("cut the commit log at %d: %w", off, err)
 	}
@@ -359,11 +374,12 @@ func (l *Log) zeroFrom(off, end int64) error {
 	return nil
 }
 
-// cut removes the records from off on from the list. Their queues continue with the offsets of these records. Log.mu is held.
+// cut removes the records at or above the physical offset off from the waiting groups. Their queues will assign the
+// offsets of these records again. The caller holds Log.mu.
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.confirmed = min(r.confirmed, off) // other records may follow
+	r.confirmed = min(r.confirmed, off) // The records that will replace the removed ones are not confirmed.
 	for i, g := range slices.Backward(r.groups) {
 		if g.end <= off {
 			return

@@ -12,8 +12,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/linger"
 )
 
-// writeLoop writes group after group, and syncs each with sync flush. The records that are appended meanwhile are the next group. With async flush
-// it is used only while messages wait for followers.
+// writeLoop writes one group of records after the other. With sync flush, it also syncs each group. The records that
+// are appended meanwhile form the next group. With async flush, the loop has work only while messages wait for
+// followers.
 func (l *Log) writeLoop() {
 	late := time.AfterFunc(time.Hour, l.expire)
 	late.Stop()
@@ -28,13 +29,14 @@ func (l *Log) writeLoop() {
 		}
 		for {
 			groups.Wait(l.pendingRequests, l.wakeWriter)
-			// Let connections that are ready to run append their records first. On busy cores this makes the group larger, and a
-			// sync costs as much CPU as a dozen messages. On idle cores it costs nothing.
+			// Let connections that are ready to run append their records first. On busy cores this makes the group
+			// larger, and a sync costs as much CPU as a dozen messages. On idle cores it costs nothing.
 			runtime.Gosched()
 			if l.waiting.Load() == 0 {
 				break
 			}
-			began, waiting := time.Now(), l.waitingRequests()
+			began := time.Now()
+			waiting := l.waitingRequests()
 			var took time.Duration
 			if l.cfg.Sync {
 				late.Reset(l.cfg.SyncTimeout)
@@ -43,14 +45,15 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			if l.releaser.waits() { // without followers, a pause gains nothing
+			if l.releaser.waits() { // A pause between groups helps only if there are followers.
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
 		}
 	}
 }
 
-// syncPending writes and syncs the records appended so far. It returns how long this took, without their delivery.
+// syncPending writes and syncs the records that were appended so far, and then has them delivered. It returns the
+// duration of the write and the sync.
 func (l *Log) syncPending() time.Duration {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -69,7 +72,8 @@ func (l *Log) syncPending() time.Duration {
 	return took
 }
 
-// syncGroup writes and syncs a group. After an error its waiters have been notified. Log.writing is held.
+// syncGroup writes and syncs a group. If it returns an error, it has already notified the waiters of the group. The
+// caller holds Log.writing.
 func (l *Log) syncGroup(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -79,8 +83,9 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Let the goroutines run that send the group to followers. The runtime would keep them waiting for this processor during a part of the
-		// sync, so that master and followers would sync one after the other.
+		// Yield to the goroutines that send the group to the followers. Otherwise the Go runtime would let them wait
+		// for this processor during a part of the sync, and the followers would sync after the master instead of at the
+		// same time.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -92,19 +97,19 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is a synced group to be dispatched. Without a group it is only a mark: reached is closed when all groups before
-// it are delivered.
+// delivery is an item for deliverLoop. It is either a synced group to deliver, or a marker without a group. For a
+// marker, deliverLoop closes reached when it has delivered all earlier groups.
 type delivery struct {
 	g       *group
 	reached chan struct{}
 }
 
-// largeGroup is the number of records from which notifying the senders takes longer than a sync.
+// largeGroup is the number of records in a group at which notifying the senders begins to take longer than a sync.
 const largeGroup = 256
 
-// passOn delivers a synced group. If there is more to sync, another goroutine delivers a large group, so that the disk is
-// not idle while responses are sent. A small group is delivered before the next sync, which then covers more records.
-// Log.writing is held, so groups are passed on in order.
+// passOn delivers a synced group, or hands the group to deliverLoop. A large group goes to deliverLoop if more records
+// wait for a sync, so that the disk is not idle while responses are sent. A small group is delivered before the next
+// sync, which then covers more records. The caller holds Log.writing, so groups are passed on in order.
 func (l *Log) passOn(g *group) {
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.settled(g)
@@ -127,15 +132,15 @@ func (l *Log) deliverLoop() {
 	}
 }
 
-// awaitDeliveries blocks until all groups passed on so far are delivered.
+// awaitDeliveries blocks until deliverLoop has delivered all groups that it has received so far.
 func (l *Log) awaitDeliveries() {
 	d := delivery{reached: make(chan struct{})}
 	l.deliveries <- d
 	<-d.reached
 }
 
-// SyncTo syncs the log up to off, which must have been written. After an error the log refuses records until
-// restart.
+// SyncTo syncs the log up to the physical offset off. The log must be written up to there. After an error, the log
+// refuses records until the broker restarts.
 func (l *Log) SyncTo(off int64) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -144,7 +149,8 @@ func (l *Log) SyncTo(off int64) error {
 	}
 	l.syncFrom.Store(max(int64(time.Since(l.epoch)), 1))
 	defer l.syncFrom.Store(0)
-	end, newest := l.written.Load(), l.lastTime.Load()
+	end := l.written.Load()
+	newest := l.lastTime.Load()
 	off = min(off, end)
 	for at := l.flushed.Load(); at < off; {
 		began := time.Now()
@@ -156,7 +162,7 @@ func (l *Log) SyncTo(off int64) error {
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
 		// Everything written to this file before the sync is durable, also beyond off.
 		next := l.files.Start(at) + l.cfg.FileSize
-		if next <= end { // it is full: see reserve
+		if next <= end { // The file is full, so it need not stay open. Log.reserve has pinned it.
 			l.files.Unpin(at)
 		}
 		at = min(next, end)
@@ -168,12 +174,15 @@ func (l *Log) SyncTo(off int64) error {
 	return nil
 }
 
-// errNotWritten is for senders whose record was not even written when the timeout expired.
-var errNotWritten = errors.New("the disk is too slow: the message was not written before the timeout, and may still be stored")
+// errNotWritten is the error for a sender whose record was not yet written when SyncTimeout expired.
+var errNotWritten = errors.New("the disk is too slow: the message was not written before the timeout, and may still " +
+	"be stored")
 
-// expire notifies waiters whose SyncTimeout expired, and runs again while the disk hangs. A record that was written is in
-// the log and will be delivered: its sender gets FlushDiskTimeout. A record that was not written may still be lost, so its
-// sender must not treat it as stored. It may also still be stored, so a Patient waiter is not notified.
+// expire notifies the waiters whose SyncTimeout has expired. It schedules itself again as long as the disk hangs.
+//
+// A record that was written is in the log and will be delivered, so its sender gets FlushDiskTimeout. A record that was
+// not written may still be lost, so its sender gets an error. Such a record may also still be stored. Therefore a
+// Patient waiter, which needs the final outcome, is not notified.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -216,18 +225,19 @@ func (l *Log) expire() {
 	}
 }
 
-// flushEarly is the number of bytes from which the log is synced before FlushInterval has passed, at the next of flushSteps steps. Several
-// short syncs delay senders less than a long one.
+// With async flush, flushLoop checks the log flushSteps times in each FlushInterval. If at least flushEarly bytes are
+// not synced at a check, it syncs them without waiting for the end of the interval. Several short syncs delay senders
+// less than one long sync.
 const (
 	flushEarly = 1 << 20
 	flushSteps = 5
 )
 
-// flushLoop syncs the log at intervals (async flush). It sleeps while nothing is written.
+// flushLoop syncs the log at intervals. It runs only with async flush, and sleeps while nothing is written.
 func (l *Log) flushLoop() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	last := time.Now() // of the last sync
+	lastSync := time.Now()
 	for {
 		select {
 		case <-l.done:
@@ -243,14 +253,17 @@ func (l *Log) flushLoop() {
 			}
 			end := l.written.Load()
 			size := end - l.flushed.Load()
-			if size < flushEarly && (step%flushSteps != 0 || size < l.cfg.FlushLeast && time.Since(last) < l.cfg.FlushThorough) {
+			intervalEnds := step%flushSteps == 0
+			worthSync := size >= l.cfg.FlushLeast || time.Since(lastSync) >= l.cfg.FlushThorough
+			due := size >= flushEarly || (intervalEnds && worthSync)
+			if !due {
 				continue
 			}
-			l.flushing.Store(false) // later writes wake the loop again
+			l.flushing.Store(false) // From here on, the next write wakes this loop again.
 			if l.SyncTo(end) != nil {
 				return
 			}
-			last = time.Now()
+			lastSync = time.Now()
 			break
 		}
 	}

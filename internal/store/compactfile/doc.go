@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package compactfile reads and writes the files of compacted topics, for brokers, backups and 'goddard verify'. See
-// docs/internals/formats/compacted.md, and package broker/compact for their use.
+// Package compactfile reads and writes the files of compacted topics. Brokers, backups and 'goddard verify' use it.
+// docs/internals/formats/compacted.md describes the format, and package broker/compact describes how a broker uses the
+// files.
 //
-//	segment  an immutable file with records of one queue in the order of their offsets. Its name is the hash of its content
-//	block    the part of a segment that a consumer's read loads and checks
-//	catalog  lists the segments of each queue. A segment that the catalog does not list is garbage
+//   - A segment is an immutable file with records of one queue, in the order of their queue offsets. Its name is the
+//     hash of its content.
+//   - A block is the part of a segment that one read of a consumer loads and checks.
+//   - The catalog lists the segments of each queue. A segment that the catalog does not list is garbage.
 //
-// A segment is durable before a catalog lists it, and is removed after a catalog without it is durable. So a crash leaves only garbage.
+// A segment is synced before the catalog lists it. A segment is removed only after a catalog without that segment is
+// synced. So a crash can leave unused segments behind, but never a catalog that lists a missing segment.
 package compactfile

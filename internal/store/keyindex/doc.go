@@ -3,14 +3,16 @@
 
 // Package keyindex implements the index that finds messages by their keys.
 //
-// An index file is a hash table of slots and entries. A slot contains the number of the newest entry whose key hashes to it.
-// Each entry contains the number of the previous entry in the same slot. Files are filled one after another; the last one is
-// the current one. One goroutine adds records, in log order.
+// An index file is a hash table that consists of slots and entries. A slot contains the number of the newest entry
+// whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
+// filled one after another, and the last file is called the current file. One goroutine adds records, in log order.
 //
-// Of the current file, the used pages of the slot table and the entries that are not written yet are in memory. Checkpoint
-// makes the file durable in an order that survives a power cut at any point: entries first, then the slots that refer to
-// them. So a slot on disk never refers to a missing entry. After a crash, entries above the durable count are skipped by
-// following the link to the previous entry. The same entries are then added again from the log.
+// Two parts of the current file are in memory: the used pages of the slot table, and the entries that are not written
+// yet. Checkpoint syncs the file in an order that survives a power cut at any point: first the entries, then the slots
+// that refer to them. So a slot on disk never refers to a missing entry.
 //
-// RocketMQ: IndexService, IndexFile, IndexHeader.
+// After a crash, a slot may refer to an entry that is newer than the last checkpoint. Such an entry is skipped by
+// following its link to the previous entry. The skipped entries are then added again from the log.
+//
+// The corresponding classes of RocketMQ are IndexService, IndexFile and IndexHeader.
 package keyindex

@@ -17,23 +17,23 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Removal reports that the messages [From, To) of a queue, queue offsets, can no longer be read.
+// Removal reports that the messages of a queue with the queue offsets [From, To) can no longer be read.
 type Removal struct {
 	Topic    string
 	QueueID  int32
 	From, To int64
 }
 
-// Cause is why messages were removed.
+// Cause is the reason why messages were removed.
 type Cause string
 
-// Causes.
+// These are the causes of a removal.
 const (
-	CauseAge      Cause = "fileReservedTime"  // the log file was old enough
-	CauseTopicAge Cause = "reserve.time"      // the topic has a shorter retention time than the log
-	CauseSize     Cause = "fileReservedBytes" // the store was too large
-	CauseDisk     Cause = "disk is full"      // the disk was above diskSpaceCleanForciblyRatio
-	CauseTier     Cause = "tiered.local.time" // the log file had only messages that are in the tier
+	CauseAge      Cause = "fileReservedTime"  // The log file has expired.
+	CauseTopicAge Cause = "reserve.time"      // The topic has a shorter retention time than the log.
+	CauseSize     Cause = "fileReservedBytes" // The store was larger than its limit.
+	CauseDisk     Cause = "disk is full"      // The disk usage was above diskSpaceCleanForciblyRatio.
+	CauseTier     Cause = "tiered.local.time" // All messages of the log file are in tiered storage.
 )
 
 // Options are the settings and dependencies of a Cleaner.
@@ -42,26 +42,29 @@ type Options struct {
 	Logger    *slog.Logger
 	FS        vfs.FS
 	Clock     Clock
-	Root      string          // the data directory
-	LogDirs   func() []string // directories in which log files are created
-	StatePath string          // retention.json
+	Root      string          // is the data directory
+	LogDirs   func() []string // returns the directories in which log files are created
+	StatePath string          // is the path of retention.json
 
-	// Refuse is called with the reason to refuse messages because a disk is full, and with nil when it has space.
+	// Refuse is called with an error if messages must be refused because a disk is full, and with nil if the disks have
+	// space.
 	Refuse func(error)
-	// TopicRetention returns the topics that have their own retention time. nil: there are none.
+	// TopicRetention returns the topics that have their own retention time, with that time. It may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
-	// a delayed message. Log files from there on are not removed for their age. nil: there are no such messages.
+	// a delayed message. The file with that message and all later files are not removed because of their age.
+	// Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
-	// Free asks the broker to write such messages before a physical offset again at the end of the log. It reports whether that is still
-	// in progress or has failed: then the file is not removed for any cause. nil: messages are not moved.
+	// Free asks the broker to copy its undelivered messages below a physical offset to the end of the log. It returns
+	// true if the copying is still in progress or has failed. In that case the first log file is not removed for any
+	// cause. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired. It can take some
-	// time. nil: there is no limit.
+	// MayRemoveEarly returns the physical offset up to which log files may be removed although they have not expired.
+	// The call can take some time. If MayRemoveEarly is nil, there is no such limit.
 	MayRemoveEarly func(diskFull bool) int64
-	Tier           Tier // nil: none
-	// Removed is called after messages were removed, and Cleaned at the end of a round in which that happened. Both may
-	// be nil.
+	Tier           Tier // is nil if the store has no tiered storage
+	// Removed is called after messages were removed. Cleaned is called at the end of each round that has removed
+	// messages. Both may be nil.
 	Removed func(r []Removal, why Cause)
 	Cleaned func()
 }
@@ -73,47 +76,58 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	manual atomic.Int32          // rounds left that remove expired files at any hour
-	kept   atomic.Pointer[error] // round.kept of the last round
+	manual atomic.Int32          // is the number of further rounds that remove expired files at any hour
+	kept   atomic.Pointer[error] // holds round.kept of the last round: why the first log file had to stay
 
 	clockMu vsync.Mutex // guards clock
 	clock   ageClock
 
-	times       map[int64]int64              // store times, ms, of the first records of log files, by their offsets
-	expiredEnds map[time.Duration]timeOffset // by retention time
-	state       state                        // as on disk
-	savedAt     time.Duration                // when it was written, by the steady clock; 0: not since the start
-	saveFault   faultlog.Fault
-	neededBy    Queue                    // the queue for which the first log file was kept in the last round
-	logged      map[string]time.Duration // by message, when it was logged, by the steady clock
+	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
+	times map[int64]int64
+	// expiredEnds holds, for each retention time, the position up to which the log has expired.
+	expiredEnds map[time.Duration]timeOffset
+	// state is the content of retention.json as it is on disk.
+	state state
+	// savedAt is when state was last written, by the monotonic clock. It is 0 before the first write of this run.
+	savedAt   time.Duration
+	saveFault faultlog.Fault
+	// neededBy is the queue because of which the last round has kept the first log file.
+	neededBy Queue
+	// logged holds the time at which each repeated warning was last logged, by the monotonic clock.
+	logged map[string]time.Duration
 }
 
-// New returns a Cleaner for a log and what is derived from it.
+// New returns a Cleaner for a log, and for the queues and the key index that are derived from that log.
 func New(o Options, log Log, queues Queues) *Cleaner {
 	return &Cleaner{
-		o: o, log: log, queues: queues, times: make(map[int64]int64), expiredEnds: make(map[time.Duration]timeOffset),
-		logged: make(map[string]time.Duration), state: state{TopicStarts: make(map[string]int64)},
+		o:           o,
+		log:         log,
+		queues:      queues,
+		times:       make(map[int64]int64),
+		expiredEnds: make(map[time.Duration]timeOffset),
+		logged:      make(map[string]time.Duration),
+		state:       state{TopicStarts: make(map[string]int64)},
 	}
 }
 
-// manualRounds is the number of rounds that remove expired files after CleanSoon.
+// manualRounds is the number of rounds after a call of CleanSoon that remove expired files at any hour.
 const manualRounds = 20
 
 // CleanSoon allows the next rounds to remove expired log files at any hour of the day.
 func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 
-// round is one round of cleaning.
+// round holds the state of one call of Cleaner.Clean.
 type round struct {
 	c          *Cleaner
 	cfg        *Config
-	now        time.Time // by which messages age
+	now        time.Time // is the time from which the ages of messages are computed
 	files      []fileTime
-	topicTimes map[string]time.Duration // retention times of topics that have their own
-	localTimes map[string]time.Duration // of tiered topics, see Tier.Topics
-	kept       error                    // why the tier or the broker needs the first log file, which would be removed otherwise
-	removed    bool                     // messages were removed
-	earlyEnd   *int64                   // result of MayRemoveEarly; nil: not needed yet
-	earlyCause Cause                    // for which earlyEnd applies
+	topicTimes map[string]time.Duration // holds the retention time of each topic that has its own
+	localTimes map[string]time.Duration // holds how long each tiered topic stays in the log; see Tier.Topics
+	kept       error                    // is why the first log file stays although its removal is due, or nil
+	removed    bool                     // is true if this round has removed messages
+	earlyEnd   *int64                   // caches the result of Options.MayRemoveEarly; nil before the first call
+	earlyCause Cause                    // is the cause for which earlyEnd was requested
 }
 
 // Clean does one round of cleaning. It hides expired messages of topics with their own retention time, removes log
@@ -144,7 +158,8 @@ func (c *Cleaner) removeExpiredQueueFiles(ctx context.Context) {
 	}
 }
 
-// Now updates the clock by which messages age, and returns its time.
+// Now returns the time from which the ages of messages are computed. Unlike the machine's clock, this time does not
+// follow a sudden jump forward at once. Now logs such jumps.
 func (c *Cleaner) Now() time.Time {
 	c.clockMu.Lock()
 	now, event := c.clock.update(c.o.Clock())
@@ -152,11 +167,12 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		level := slog.LevelInfo // normal after a start
+		level := slog.LevelInfo // A gap is normal after the broker was stopped for a while.
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
 		}
-		c.o.Logger.Log(context.Background(), level, "downtime or clock jump detected; retention ignores the gap for now",
+		c.o.Logger.Log(context.Background(), level,
+			"downtime or clock jump detected; retention ignores the gap for now",
 			"gap", ahead.Round(time.Second), "ignored_for", JumpAcceptedAfter)
 	case clockAccepted:
 		c.o.Logger.Info("clock jump accepted; messages age by the new time from now on", "time", now)
@@ -167,22 +183,23 @@ func (c *Cleaner) Now() time.Time {
 	return now
 }
 
-// removeLogFiles removes log files, oldest first, while there is a cause. The last file always stays.
+// removeLogFiles removes log files, oldest first, as long as round.cause finds a reason. The last file always stays.
 func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
 	var before []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		if len(starts) < 2 || starts[1] > c.log.Delivered() { // the queues show who needs the file
+		// A file must be dispatched completely, because only the queues show whether its messages are still needed.
+		if len(starts) < 2 || starts[1] > c.log.Delivered() {
 			return
 		}
 		why := r.cause(starts[1], expire)
 		if why == "" {
 			return
 		}
-		// Without a checkpoint that covers the file's messages, a crash would leave queues without any message or unit.
-		// Their offsets would start at 0 again.
+		// A checkpoint must cover the messages of the file before the file is removed. Otherwise, after a crash, a
+		// queue could have neither a record in the log nor a saved unit, and its offsets would start at 0 again.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
 			c.o.Logger.Warn("cannot remove an old log file, because the checkpoint before it failed", "err", err)
 			return
@@ -198,25 +215,28 @@ func (r *round) removeLogFiles(ctx context.Context) {
 			return
 		}
 		var event slog.Attr
-		if why == CauseDisk || why == CauseSize { // before its messages have expired
+		if why == CauseDisk || why == CauseSize { // The messages of the file had not expired yet.
 			event = events.Deletion.Attr()
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why, event)
 		delete(c.times, starts[0])
-		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg { // a limit may have been raised: the next round decides
+		// If the settings have changed, a limit may have been raised. The next round decides with the new settings.
+		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg {
 			return
 		}
 	}
 }
 
-// mayExpire reports whether this round removes expired files: because of the hour, because the disk fills up, or because of
-// CleanSoon. An operator who calls for CleanSoon trusts the machine's clock, so files expire by that.
+// mayExpire reports whether this round removes expired files. A round does so in the configured hours, when the disk is
+// filling up, and after CleanSoon. An operator who requests CleanSoon trusts the machine's clock, so in that case files
+// expire by the machine's clock.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
 	if c.manual.Load() > 0 {
 		c.manual.Add(-1)
-		r.now, r.files = day, plausibleTimes(c.fileTimes(), day.UnixMilli())
+		r.now = day
+		r.files = plausibleTimes(c.fileTimes(), day.UnixMilli())
 		return true
 	}
 	hours, _ := r.cfg.deleteHours()
@@ -224,9 +244,11 @@ func (r *round) mayExpire() bool {
 	return hours[day.Hour()] || c.usedPercent() > level
 }
 
-var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither delivered nor moved")
+var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither " +
+	"delivered nor moved")
 
-// cause returns why the first log file, which ends at next, is to be removed; "" if it stays.
+// cause returns the reason to remove the first log file, or "" if the file stays. next is the physical offset at which
+// the file ends. expire is the result of mayExpire.
 func (r *round) cause(next int64, expire bool) Cause {
 	var why Cause
 	switch {
@@ -250,7 +272,8 @@ func (r *round) cause(next int64, expire bool) Cause {
 	return r.lackOfSpace(next)
 }
 
-// lackOfSpace is like cause, for the causes that also remove messages which are not expired, or not delivered.
+// lackOfSpace returns CauseSize or CauseDisk if the first log file must be removed to gain space, and otherwise "".
+// These two causes also remove messages that have not expired or were not delivered yet.
 func (r *round) lackOfSpace(next int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()
@@ -262,7 +285,8 @@ func (r *round) lackOfSpace(next int64) Cause {
 			return r.early(next, CauseDisk)
 		}
 		if c.mayLog("other data") {
-			c.o.Logger.Warn("disk is full of other data; no messages are removed, as that would not free enough space", "used_percent", c.usedPercent())
+			c.o.Logger.Warn("disk is full of other data; no messages are removed, as that would not free enough space",
+				"used_percent", c.usedPercent())
 		}
 	}
 	return ""
@@ -274,34 +298,39 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early returns why, or "" if the first log file, which ends at next, must not be removed before it is expired.
+// early returns why if the first log file may be removed before it has expired, and otherwise "". next is the physical
+// offset at which the file ends.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
 		return why
 	}
 	if r.earlyEnd == nil || r.earlyCause != why {
-		r.earlyEnd, r.earlyCause = new(c.o.MayRemoveEarly(why == CauseDisk)), why
+		r.earlyEnd = new(c.o.MayRemoveEarly(why == CauseDisk))
+		r.earlyCause = why
 	}
 	if next <= *r.earlyEnd {
 		return why
 	}
 	if c.mayLog("kept for the group") {
-		c.o.Logger.Warn("messages are kept although there is too little space, because the master of the group still has them, or another broker can become the master: free space, or increase the limit",
+		c.o.Logger.Warn("messages are kept although there is too little space, because the master of the group "+
+			"still has them, or another broker can become the master: free space, or increase the limit",
 			"cause", why, "used_percent", c.usedPercent())
 	}
 	return ""
 }
 
-// delivered reports whether the broker has delivered all messages below next that it must deliver itself.
+// delivered reports whether the log has no message below the physical offset next that the broker itself still has to
+// deliver, such as a delayed message.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }
 
-// logInterval is how often a message is logged that would otherwise be repeated in each round.
+// logInterval is the time between two log lines for a warning that would otherwise appear in every round.
 const logInterval = 10 * time.Minute
 
-// mayLog reports whether a message may be logged again.
+// mayLog reports whether logInterval has passed since the named warning was last logged. If so, it starts a new
+// interval.
 func (c *Cleaner) mayLog(message string) bool {
 	_, steady := c.o.Clock()
 	if last, ok := c.logged[message]; ok && steady-last < logInterval {
@@ -311,7 +340,7 @@ func (c *Cleaner) mayLog(message string) bool {
 	return true
 }
 
-// queueStart is the lowest offset of a queue that could be read at some time.
+// queueStart is a queue with its lowest readable offset before a removal.
 type queueStart struct {
 	q     Queue
 	start int64
@@ -325,7 +354,8 @@ func startsOf(queues []Queue) []queueStart {
 	return list
 }
 
-// reportRemoved calls Options.Removed for the messages that can no longer be read, and updates before.
+// reportRemoved calls Options.Removed for the messages that can no longer be read. It finds them by comparing the start
+// of each queue with the start in before, and then stores the new start in before.
 func (r *round) reportRemoved(before []queueStart, why Cause) {
 	var removals []Removal
 	for i, b := range before {

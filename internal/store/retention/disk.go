@@ -17,26 +17,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// disks is how full the disks are that log and queues are on.
+// disks holds the usage of the disks that contain the log and the queues.
 type disks struct {
-	log    atomic.Pointer[vfs.Usage] // of the log's file system; if there are several, of the one with most space
+	// log is the usage of the log's file system. If the log is on several file systems, it is that of the least full.
+	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
-	fault  faultlog.Fault // a disk cannot be measured
+	fault  faultlog.Fault // logs that a disk cannot be measured
 
 	mu       vsync.Mutex
-	full     error // messages are refused because a disk is full
+	full     error // is not nil while messages are refused because a disk is full
 	growth   growth
-	warned   int           // level of the last warning, see warnLocked
-	warnedAt time.Duration // by the steady clock
+	warned   int           // is the level of the last warning; see warnLocked
+	warnedAt time.Duration // is the time of the last warning, by the monotonic clock
 }
 
-// DiskUsage returns the last measured usage of the file systems of log and queues; nil if it is not known.
+// DiskUsage returns the last measured usage of the file systems of the log and of the queues. A result is nil if that
+// file system has not been measured.
 func (c *Cleaner) DiskUsage() (log, queues *vfs.Usage) {
 	return c.disks.log.Load(), c.disks.queues.Load()
 }
 
-// MeasureDisks measures how full the disks are. Above one level it begins to refuse messages, below a lower one it ends
-// that.
+// MeasureDisks measures how full the disks are. Above diskSpaceWarningLevelRatio, it makes the store refuse messages.
+// The store accepts messages again when the usage is down to diskSpaceCleanForciblyRatio.
 func (c *Cleaner) MeasureDisks() {
 	d := &c.disks
 	var best *vfs.Usage
@@ -65,8 +67,10 @@ func (c *Cleaner) MeasureDisks() {
 	c.warnLocked(now, used)
 	switch {
 	case used > refuse && d.full == nil:
-		d.full = fmt.Errorf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used, refuse)
-		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", d.full, events.Health.Attr())
+		d.full = fmt.Errorf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used,
+			refuse)
+		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", d.full,
+			events.Health.Attr())
 	case used <= clean && d.full != nil:
 		d.full = nil
 		c.o.Logger.Info("disk has space again, messages are accepted", "used_percent", used, events.Health.Attr())
@@ -74,34 +78,39 @@ func (c *Cleaner) MeasureDisks() {
 	c.o.Refuse(c.withKept(d.full))
 }
 
-// roomMargin is the part of a disk, in percent, that RoomFor leaves for what has been written since the disk was measured.
+// roomMargin is the part of a disk, in percent, that RoomFor sets aside for data that was written after the last
+// measurement.
 const roomMargin = 2
 
-// RoomFor returns an error if a number of further bytes in the log would fill its disk so far that messages are removed before they are expired,
-// or are refused. That would also happen to the other stores on this disk.
+// RoomFor returns an error if the log cannot grow by the given number of bytes without filling its disk too far. Too
+// far means that messages would be removed before they expire, or would be refused. That would also affect other stores
+// on the same disk.
 func (c *Cleaner) RoomFor(bytes int64) error {
-	u, cfg := c.disks.log.Load(), c.o.Config()
+	u := c.disks.log.Load()
+	cfg := c.o.Config()
 	if u == nil {
 		return nil
 	}
 	_, level, refuse := cfg.DiskLevels()
 	effect := "removed before they are expired (diskSpaceCleanForciblyRatio)"
 	if !cfg.CleanForcibly || refuse < level {
-		level, effect = refuse, "refused (diskSpaceWarningLevelRatio)"
+		level = refuse
+		effect = "refused (diskSpaceWarningLevelRatio)"
 	}
 	after := UsedPercent(&vfs.Usage{Total: u.Total, Free: u.Free - bytes, Available: u.Available - bytes})
 	if after <= level-roomMargin {
 		return nil
 	}
-	return fmt.Errorf("%d MiB more would fill the disk to %d %%, and above %d %% messages are %s", bytes>>20, after, level, effect)
+	return fmt.Errorf("%d MiB more would fill the disk to %d %%, and above %d %% messages are %s", bytes>>20, after,
+		level, effect)
 }
 
-// usedPercent returns how full the fuller of the disks is.
+// usedPercent returns the usage of the log's disk or of the queues' disk, whichever is higher, in percent.
 func (c *Cleaner) usedPercent() int {
 	return max(UsedPercent(c.disks.log.Load()), UsedPercent(c.disks.queues.Load()))
 }
 
-// ratio returns the used part of a file system, 0 if it is not known.
+// ratio returns the used part of a file system, from 0 to 1. It returns 0 if u is nil.
 func ratio(u *vfs.Usage) float64 {
 	if u == nil {
 		return 0
@@ -117,8 +126,8 @@ func UsedPercent(u *vfs.Usage) int {
 	return int(math.Ceil(u.Ratio()*100 - 1e-9))
 }
 
-// stillAbove measures the disks again and reports whether one is fuller than level percent. Before, it frees the space
-// of queues and index whose messages were removed.
+// stillAbove measures the disks again, and reports whether a disk is more than level percent full. If the disk of the
+// queues is above that level, it first removes the files of queues and key index whose messages are gone.
 func (c *Cleaner) stillAbove(level int) bool {
 	if UsedPercent(c.disks.queues.Load()) > level {
 		c.removeExpiredQueueFiles(context.Background())
@@ -127,13 +136,14 @@ func (c *Cleaner) stillAbove(level int) bool {
 	return c.usedPercent() > level
 }
 
-// cleaningHelps reports whether removing log files, and what is derived from them, can bring the disks down to level
-// percent. If a disk is full of other data, messages would be removed in vain.
+// cleaningHelps reports whether removing log files, with their queue and index files, can bring the disks down to level
+// percent. If a disk is full of other data, removing messages would not help.
 func (c *Cleaner) cleaningHelps(level int) bool {
 	log, queues := c.DiskUsage()
 	files := c.log.Files()
-	gain, derived := int64(files.Len()-1)*files.FileSize(), c.queues.Bytes()
-	if log == nil || queues == nil || *log == *queues { // the same disk
+	gain := int64(files.Len()-1) * files.FileSize()
+	derived := c.queues.Bytes()
+	if log == nil || queues == nil || *log == *queues { // The log and the queues are taken to be on the same disk.
 		return reaches(log, gain+derived, level)
 	}
 	return reaches(log, gain, level) && reaches(queues, derived, level)

@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package retention removes old messages: whole files of the commit log that are older than fileReservedTime or for
-// which the disk has no space, and messages of topics that have a shorter retention time of their own. It also refuses
-// new messages while a disk is full.
+// Package retention removes old messages. It removes a whole file of the commit log when the file is older than
+// fileReservedTime, or when the disk lacks space. It also removes the messages of topics that have a shorter retention
+// time of their own. While a disk is full, it makes the store refuse new messages.
 //
-// It works in rounds (Cleaner.Clean). Messages of a topic with its own retention time are hidden first: the topic's
-// start, a physical offset, moves forward, and readers see nothing below it. The space is freed when the log file is
-// removed.
+// The work is done in rounds (Cleaner.Clean). The expired messages of a topic with its own retention time are only
+// hidden at first. Each topic has a start, which is a physical offset in the log. That start moves forward, and readers
+// see no message of the topic below it. The disk space is freed later, when the log file is removed.
 //
-// Messages age by a clock that does not follow sudden jumps of the machine's clock (see ageClock), so that a wrong
-// clock does not remove all messages.
+// The age of a message is computed with a clock that does not follow sudden jumps of the machine's clock (see
+// ageClock). So a wrong system time does not remove all messages.
 //
-// RocketMQ: DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
+// The corresponding classes of RocketMQ are DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
 //
 // # Decisions
 //
-//   - The start of a topic with its own retention time is one physical offset, not an offset per queue (topics.go). Reason: it is found
-//     once for all topics with the same time, and costs nothing per queue.
-//   - The age of a log file is the store time of the first record of the next file, not the file's modification time (log_times.go).
-//     Reason: copying a directory must neither keep nor remove messages.
-//   - On a full disk, messages are removed early only if that brings the usage below the limit (Cleaner.cleaningHelps). Reason: if other
-//     files fill the disk, removing messages would not help.
+//   - The start of a topic with its own retention time is one physical offset, not one offset for each queue
+//     (topics.go). That offset is computed once for all topics with the same retention time, and costs nothing per
+//     queue.
+//   - The age of a log file comes from the store time of the first record of the next file, not from the file's
+//     modification time (log_times.go). Copying a directory changes modification times, and must not change which
+//     messages are kept.
+//   - On a full disk, messages are removed before they expire only if that brings the usage below the limit
+//     (Cleaner.cleaningHelps). If other files fill the disk, removing messages would not help.
 package retention

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package timerfile defines the format of the files that contain which message waits until when: timerlog, timerwheel and
-// config/timercheck. They are used by broker/timer. See docs/internals/formats/timer.md.
+// Package timerfile defines the format of the files that record when each timed message is due: timerlog, timerwheel
+// and config/timercheck. Package broker/timer uses these files, and docs/internals/formats/timer.md describes them.
 //
-// RocketMQ: TimerLog, TimerWheel, TimerCheckpoint.
+// The corresponding classes of RocketMQ are TimerLog, TimerWheel and TimerCheckpoint.
 package timerfile
