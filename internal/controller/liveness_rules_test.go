@@ -361,3 +361,44 @@ func TestFollowersStayWhileTheyMakeProgress(t *testing.T) {
 		}
 	}
 }
+
+// A master that is only cut off goes on acknowledging messages until its lease ends.
+func TestLogsCountOnlyAfterTheLeaseOfASilentMaster(t *testing.T) {
+	t.Parallel()
+	e := newElection()
+	e.useLeases()
+	e.ExtendLease(e.now, e.g, 1)
+	for _, want := range []bool{false, true} {
+		e.after(lease.Granted - time.Millisecond)
+		e.beat(1, Heartbeat{})
+		e.beat(2, Heartbeat{SinceResponse: lease.Granted - time.Millisecond})
+		e.beat(3, Heartbeat{SinceResponse: lease.Granted - time.Millisecond})
+		if got := e.KnowsLogEnds(e.now, e.g); got != want {
+			t.Errorf("known is %t, want %t", got, want)
+		}
+	}
+}
+
+func TestStallEndsWithTheRequests(t *testing.T) {
+	t.Parallel()
+	for situation, event := range map[string]func(*election){
+		"the master asks no more":    func(e *election) { e.after(loneRequestWait + 1) },
+		"another master is elected":  func(e *election) { e.g.Epoch++ },
+		"this controller was paused": func(e *election) { e.Restart(e.now) },
+		"the followers are gone": func(e *election) {
+			e.kill(2, 3)
+			e.Keep(e.now, e.g, &Alter{Master: 1, Epoch: 1, InSync: []int64{1}}, true)
+		},
+	} {
+		e := newElection()
+		for range strandedAfter/HeartbeatInterval + 1 {
+			e.after(HeartbeatInterval, 1, 2, 3)
+			e.Keep(e.now, e.g, &Alter{Master: 1, Epoch: 1, InSync: []int64{1}}, true)
+		}
+		before := e.stranded(e.now, e.g)
+		event(e)
+		if after := e.stalled(e.now, e.g); !before || after != 0 {
+			t.Errorf("%s: stranded before is %t, and the stall afterwards %s", situation, before, after)
+		}
+	}
+}

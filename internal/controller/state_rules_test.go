@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -192,5 +193,75 @@ func TestImpossibleStatesAreRefused(t *testing.T) {
 		if s.check() == nil {
 			t.Errorf("%s: the state is accepted", situation)
 		}
+	}
+}
+
+func TestNoBrokerBeyondTheLimit(t *testing.T) {
+	t.Parallel()
+	for situation, event := range map[string]Event{
+		"a new broker":      {Register: &Register{Group: "g", Addr: "e:1", Instance: "e"}},
+		"a new group":       {Register: &Register{Group: "other", Addr: "e:1", Instance: "e"}},
+		"a RocketMQ broker": {ApplyID: &ApplyID{Group: "other", ID: 1}},
+	} {
+		s := settledState()
+		for g := s.Group("g"); len(g.Replicas) < maxReplicas; {
+			g.addReplica()
+		}
+		if r := s.Apply(event); r.Err == nil || len(s.Groups) > 1 {
+			t.Errorf("%s: %d groups, error %v", situation, len(s.Groups), r.Err)
+		}
+		again := &Register{Group: "g", ID: 3, Addr: "c:1", Instance: "c2", Previous: []string{"c"}}
+		if r := s.Apply(Event{Register: again}); r.Err != nil {
+			t.Errorf("a known broker cannot start again: %v", r.Err)
+		}
+	}
+}
+
+func TestRemovalsAffectOnlyTheirObject(t *testing.T) {
+	t.Parallel()
+	s := settledState()
+	other := s.addGroup("", "other")
+	other.Origin = nodeName(2)
+	g := s.Group("g")
+	g.Origin = nodeName(1)
+	g.Holders = []string{nodeName(1), nodeName(2)}
+	s.setNode(Node{ID: 1})
+	s.setNode(Node{ID: 2})
+
+	s.removeNode(1)
+	if g.Origin != "" || other.Origin == "" || !slices.Equal(g.Holders, []string{nodeName(2)}) {
+		t.Errorf("after the removal of server 1, the groups are %+v and %+v", g, other)
+	}
+	s.setNode(Node{ID: 2, Addr: "new:1"})
+	if !slices.Equal(s.Nodes, []Node{{ID: 2, Addr: "new:1"}}) || !slices.Equal(s.Removed, []uint64{1}) {
+		t.Errorf("the servers are %v, and %v are removed", s.Nodes, s.Removed)
+	}
+	s.Apply(Event{Remove: &Remove{Group: "g"}})
+	if !slices.Equal(s.Groups, []*Group{other}) {
+		t.Errorf("%d groups are left, want only the other group", len(s.Groups))
+	}
+}
+
+func TestFinishedUpgradeShutsOutOlderVersions(t *testing.T) {
+	t.Parallel()
+	up := &upgrades{view: newView(&Config{}, 1)}
+	s := up.view.state
+	required := []int{up.requiredFormat()}
+	up.beginning = true
+	required = append(required, up.requiredFormat())
+	up.finishing = 1
+	required = append(required, up.requiredFormat())
+	if want := []int{0, dataformat.Metadata, dataformat.Current}; !slices.Equal(required, want) {
+		t.Errorf("while events are proposed, servers need the formats %v, want %v", required, want)
+	}
+
+	allowedBefore := s.Allows(dataformat.Current)
+	s.finishUpgrade(dataformat.Current)
+	s.finishUpgrade(dataformat.V4)
+	if allowedBefore || !s.Allows(dataformat.Current) || s.RefuseFormat4 == 0 {
+		t.Errorf("allowed before the upgrade: %t; the state afterwards: %+v", allowedBefore, s)
+	}
+	if checkUnderstood(dataformat.Current) != nil || checkUnderstood(dataformat.Current+1) == nil {
+		t.Error("this binary must refuse exactly the formats above its own")
 	}
 }

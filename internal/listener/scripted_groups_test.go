@@ -312,3 +312,21 @@ func TestNewMasterGetsOnlyAnAcceptedHeartbeat(t *testing.T) {
 		})
 	}
 }
+
+func TestLateAnswerOfAGroupIsDropped(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		late := &scriptedBroker{code: protocol.NoPermission, delay: 2 * time.Second}
+		s := startScripted(t, &scriptedBroker{}, late)
+		w := s.connect(balancer)
+		w.want(ok, heartbeat("member"))
+		time.Sleep(5 * time.Second)
+		w.want(protocol.NoPermission, send("broker-b", "refused"))
+
+		next := &scriptedBroker{}
+		s.setMaster("broker-a", next)
+		time.Sleep(5 * time.Second)
+		if next.requests() == "" {
+			t.Error("the late refusal has ended the membership of the client")
+		}
+	})
+}

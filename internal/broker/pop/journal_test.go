@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package pop
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// scriptedLog is a Log whose first record has a planned outcome.
+type scriptedLog struct {
+	Log
+	startErr, recordErr error
+	records             int
+}
+
+func (l *scriptedLog) Start() error { return l.startErr }
+
+func (l *scriptedLog) Record([]byte) func() error {
+	l.records++
+	err := l.recordErr
+	l.recordErr = nil
+	return func() error { return err }
+}
+
+// An ack that ends no lease may be meant for the next master. Only a committed record shows that there is none.
+func TestOnlyAWorkingMasterConfirmsAnAck(t *testing.T) {
+	t.Parallel()
+	failure := &protocol.Error{Code: protocol.SystemError, Remark: "planned failure"}
+	for situation, row := range map[string]struct {
+		change    func(*Service, *scriptedLog)
+		recorded  bool
+		confirmed bool
+	}{
+		"a working master":      {func(*Service, *scriptedLog) {}, true, true},
+		"the record fails":      {func(_ *Service, l *scriptedLog) { l.recordErr = failure }, true, false},
+		"the log cannot start":  {func(_ *Service, l *scriptedLog) { l.startErr = failure }, false, false},
+		"a replica":             {func(s *Service, _ *scriptedLog) { s.leading = false }, false, false},
+		"a broker that stops":   {func(s *Service, _ *scriptedLog) { s.journal.closed = true }, false, false},
+		"too many changes wait": {func(s *Service, _ *scriptedLog) { s.table.out.buffer = make([]byte, maxUncommitted) }, true, false},
+		"the broker refuses": {func(s *Service, _ *scriptedLog) {
+			s.d.Refusal = func() *protocol.Error { return failure }
+		}, false, false},
+	} {
+		t.Run(situation, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				log := new(scriptedLog)
+				s := &Service{table: newTable(), leading: true}
+				s.d = Deps{Log: log, Refusal: func() *protocol.Error { return nil }}
+				row.change(s, log)
+				done := make(chanWaiter, 1)
+				err := s.StartBatchAck([]protocol.BatchAck{{ConsumerGroup: "g", Topic: "t", Retry: "0", Bits: []byte{1}}}, done)
+				if err == nil {
+					err = done.wait(t.Context())
+				}
+				s.journal.writer.Wait()
+				if (err == nil) != row.confirmed || (log.records > 0) != row.recorded {
+					t.Errorf("%d records, and the result %v", log.records, err)
+				}
+			})
+		})
+	}
+}
