@@ -221,6 +221,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
+	// This is the usual case. It saves the loop below, which would have the same result.
 	if len(late) < 2 {
 		return false
 	}

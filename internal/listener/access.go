@@ -16,9 +16,8 @@ func (s *session) caller(req *remoting.Command) auth.Caller {
 	origin := s.conn.Origin()
 	c := auth.Caller{Addr: origin.Addr, HasKey: origin.HasKey}
 	k := s.server.d.Gate.Guard.Begin(c, protocol.CodeName(req.Code))
-	if k.Signed(req.Fields, req.Body); k.User() == "" && origin.CertUser != "" {
-		k.Certified(origin.CertUser)
-	}
+	k.Signed(req.Fields, req.Body)
+	k.Certified(origin.CertUser) // This has no effect if the request names a user, or if CertUser is empty.
 	c.User = k.User()
 	_ = k.End() // no right was asked for
 	return c

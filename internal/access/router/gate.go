@@ -127,6 +127,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
+	// Certified also ignores the certificate of a request that has a user. The check here saves the lookup.
 	if !c.HasKey && !carried && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)

@@ -394,6 +394,7 @@ func (r *Replica) CopiedTo(n int) int64 {
 			reported = append(reported, f.reported)
 		}
 	}
+	// Few has counted the members. This second check covers a member that has joined, but has not reported yet.
 	if len(reported) < n-1 {
 		return 0
 	}
