@@ -45,7 +45,7 @@ func SaveChanges(fsys vfs.FS, path string, changes []KV) error {
 	if err := vfs.CreateDir(fsys, filepath.Dir(path)); err != nil {
 		return fmt.Errorf("save changed settings: %w", err)
 	}
-	if fsys == vfs.OS && slices.ContainsFunc(all, func(kv KV) bool { return Shown(kv.Key, kv.Value) != kv.Value }) {
+	if fsys == vfs.OS && slices.ContainsFunc(all, HasSecret) {
 		fsys = vfs.PrivateFiles
 		_ = os.Chmod(path, 0o600) // the file becomes the backup
 	}

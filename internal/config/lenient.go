@@ -98,7 +98,7 @@ func (f *Field) read(source Source, text string) (Reading, error) {
 	if err == nil {
 		return Reading{Value: text}, nil
 	}
-	stored := source == FromFile || source == FromRequest
+	stored := source.isLenient() || source == FromRequest
 	if n, bad := strconv.ParseInt(text, 10, 64); bad == nil && !strict && !f.Fixed {
 		switch {
 		case f.Max != nil && n > *f.Max && (stored || slices.Contains(newerLimits, f.Key)):
@@ -107,7 +107,7 @@ func (f *Field) read(source Source, text string) (Reading, error) {
 			return Reading{Value: strconv.FormatInt(*f.Min, 10), Note: fmt.Sprintf("%v; %d is used", err, *f.Min)}, nil
 		}
 	}
-	if source != FromFile || strict || f.Fixed && isPositive(text) {
+	if !source.isLenient() || strict || f.Fixed && isPositive(text) {
 		return Reading{}, err
 	}
 	note := err.Error()

@@ -3,7 +3,11 @@
 
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/text/redact"
+)
 
 // Limits of a text with properties. RocketMQ has fewer than 1,000 keys.
 const (
@@ -12,9 +16,11 @@ const (
 	maxSuggested  = 100 // unknown keys for which a similar key is searched
 )
 
-// Excerpt returns a message that quotes input, without its middle if it is long. The beginning and the end have the place and the remedy.
+// Excerpt prepares a message that quotes input for a log. It hides the secrets of URLs, and removes the middle of a long
+// message. The beginning and the end stay, because they name the place and the remedy.
 func Excerpt(text string) string {
 	const kept = 400 // bytes at each end
+	text = redact.Text(text)
 	if len(text) <= 2*kept+len("...") {
 		return text
 	}

@@ -4,6 +4,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,67 +14,73 @@ import (
 	"unicode"
 )
 
-// Target is a Config to fill. Keys in Except are ignored: if two roles run in one process, a key such as listenPort
-// applies to only one of them.
+// Target is a Config struct that Load fills.
 type Target struct {
-	Config any // pointer to the Config of a package, with its default values
+	Config any // a pointer to the Config of a package, which holds the default values
+	// Except lists keys that this target ignores. If two roles run in one process, a key such as listenPort must apply
+	// to only one of them.
 	Except []string
-	// Extra is set for settings of the process that belong to no role. They are printed only if they are set.
+	// Extra is true if the settings belong to the process instead of a role. Print omits those that are not set.
 	Extra bool
 }
 
 // Source is the kind of source that a value came from.
 type Source string
 
-// Sources, from the lowest priority to the highest.
+// These are the sources of settings, from the lowest priority to the highest.
 const (
 	FromDefault     Source = "default"
 	FromFile        Source = "file"
+	FromJavaOptions Source = "Java option" // overrides a file only in some cases, see JavaOptions
 	FromRequest     Source = "changed while running"
 	FromEnvironment Source = "environment"
 	FromFlag        Source = "flag"
 )
 
-// Setting is a key with its value and where it was set.
+// isLenient reports whether an invalid value from the source is only a warning, because RocketMQ starts with it.
+func (s Source) isLenient() bool { return s == FromFile || s == FromJavaOptions }
+
+// Setting is a key with its value, and the place where it was set.
 type Setting struct {
 	KV
-	Where string // "broker.conf:12", "GODDARD_BROKER_NAME", "--set"
+	Where string // for example "broker.conf:12", "GODDARD_BROKER_NAME" or "--set"
 }
 
 // Layer holds the settings of one source.
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only, if set, is the single Config that the layer applies to, including the keys in its Except.
+	// Only, if set, is the only Config that the layer applies to. Target.Except is then ignored.
 	Only any
-	// Warnings are about the source itself, such as a key that it sets twice.
+	// Warnings describe problems of the source itself, such as a key that occurs twice.
 	Warnings []string
-	// Lost has what the author of the source probably meant to set, but did not.
+	// Lost lists the settings that the author of the source probably intended, but that the source does not contain.
 	Lost []Lost
 }
 
-// Lost is a setting that a source does not make, with the cause.
+// Lost is a setting that was lost because of a mistake in its source, such as a stray backslash. Why names the mistake.
 type Lost struct {
 	Setting
 	Why string
 }
 
-// Add appends a setting, which overrides earlier ones of the same key.
+// Add appends a setting. It overrides earlier settings with the same key.
 func (l *Layer) Add(where, key, value string) {
 	l.Settings = append(l.Settings, Setting{KV{key, value}, where})
 }
 
 // Loaded is the result of loading layers.
 type Loaded struct {
-	Warnings []string // about settings that have no effect, or another one than they say; one sentence each
-	// Misread has the warnings about unknown keys, and about values that are not used as they are written.
+	// Warnings has one sentence for each setting that has no effect, or a different effect than its text suggests.
+	Warnings []string
+	// Misread holds those of the Warnings that are about unknown keys, or about values that are not used as written.
 	Misread map[KV]string
 
 	targets     []Target
 	origins     map[place]origin
 	defaults    map[place]string
 	warned      map[string]bool
-	unsupported map[string]Setting // that enable missing safety or security features, by key
+	unsupported map[string]Setting // settings that ask for a protection that Goddard lacks, by key
 }
 
 // place identifies one setting of one Config.
@@ -87,10 +94,16 @@ type origin struct {
 	where  string
 }
 
-// Load applies the layers to the targets in order and validates each target. The error joins all problems.
+// Load applies the layers to the targets in order, and then validates each target. The error lists all problems.
 func Load(targets []Target, layers ...Layer) (*Loaded, error) {
-	l := &Loaded{targets: targets, origins: map[place]origin{}, warned: map[string]bool{}, unsupported: map[string]Setting{}}
-	l.Misread, l.defaults = map[KV]string{}, map[place]string{}
+	l := &Loaded{
+		Misread:     map[KV]string{},
+		targets:     targets,
+		origins:     map[place]origin{},
+		defaults:    map[place]string{},
+		warned:      map[string]bool{},
+		unsupported: map[string]Setting{},
+	}
 	for _, t := range targets {
 		for _, kv := range List(t.Config) {
 			l.defaults[place{t.Config, kv.Key}] = kv.Value
@@ -99,7 +112,7 @@ func Load(targets []Target, layers ...Layer) (*Loaded, error) {
 	return l, l.Lay(layers...)
 }
 
-// Lay applies more layers.
+// Lay applies more layers on top of those that are already loaded, and validates the targets again.
 func (l *Loaded) Lay(layers ...Layer) error {
 	var faults []error
 	for _, layer := range layers {
@@ -109,8 +122,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A change by request must not keep a server from starting.
-			protects := layer.Source != FromRequest && !extra && l.protects(s)
+			// A setting that a request has saved must not keep the server from starting again.
+			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
 				err = l.notApplied(layer.Source, s)
@@ -126,10 +139,13 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects reports whether a key controls a safety or security feature that Goddard does not have yet, and records
-// the value with the highest priority.
-func (l *Loaded) protects(s Setting) bool {
+// protects reports whether the key of s controls a safety or security feature that Goddard does not have. If the value
+// turns that feature on, protects records s for Unsupported. A later value of the same key replaces the record.
+func (l *Loaded) protects(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
+	if k == nil && source == FromJavaOptions {
+		k = javaOnlyKeys[s.Key]
+	}
 	if k == nil || !k.protects {
 		return false
 	}
@@ -140,27 +156,32 @@ func (l *Loaded) protects(s Setting) bool {
 	return true
 }
 
-// Unsupported returns one sentence for each setting that enables a safety or security feature that Goddard does not
-// have yet, such as access control. A server should start with them only if the operator accepts that.
+// Unsupported returns one sentence for each setting that turns on a safety or security feature that Goddard does not
+// have, such as DLedger. A server should start with such settings only if the operator accepts that.
 func (l *Loaded) Unsupported() []string {
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(l.unsupported)) {
 		s := l.unsupported[key]
-		out = append(out, fmt.Sprintf("%s: %s=%s has no effect: %s", s.Where, key, Excerpt(s.Value), knownKeys()[key].note))
+		note := cmp.Or(knownKeys()[key], javaOnlyKeys[key]).note
+		out = append(out, fmt.Sprintf("%s: %s=%s has no effect: %s", s.Where, key, Excerpt(s.Value), note))
 	}
 	return out
 }
 
-// lay applies a setting to the targets that have its key. extra reports whether one of them has Target.Extra.
+// lay applies a setting to all targets that have its key. taken reports whether there was such a target, and extra
+// whether Target.Extra was set for one of them.
 func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 	for _, t := range l.targets {
-		if layer.Only != nil && layer.Only != t.Config || layer.Only == nil && slices.Contains(t.Except, s.Key) {
+		forOtherTarget := layer.Only != nil && layer.Only != t.Config
+		excepted := layer.Only == nil && slices.Contains(t.Except, s.Key)
+		if forOtherTarget || excepted {
 			continue
 		}
 		if _, known := Get(t.Config, s.Key); !known {
 			continue
 		}
-		taken, extra = true, extra || t.Extra
+		taken = true
+		extra = extra || t.Extra
 		r, err := Read(t.Config, layer.Source, s.KV)
 		if err != nil {
 			return true, extra, err
@@ -189,7 +210,7 @@ func (l *Loaded) misread(s Setting, why string) {
 	}
 }
 
-// notApplied adds a warning for a key that no target has, or returns an error if it must not be ignored.
+// notApplied handles a key that no target has. It adds a warning, or returns an error if the key must not be ignored.
 func (l *Loaded) notApplied(source Source, s Setting) error {
 	if known := knownKeys()[s.Key]; known != nil {
 		l.Warnings = append(l.Warnings, s.Where+": "+known.noEffect(s.Key))
@@ -218,7 +239,8 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets a setting to its default if one of the faults of its Config mentions it. It returns the faults that remain.
+// discard resets a setting to its default if a line of the validation error faults mentions its key. It returns the
+// validation error that remains afterwards.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {
@@ -235,7 +257,8 @@ func (l *Loaded) discard(at place, faults error) error {
 	return faults
 }
 
-// nameMisread adds the warnings about the settings that an error mentions, because they may be its cause.
+// nameMisread appends to an error the warnings about the settings that the error mentions. A value that was not read
+// as written may be the cause of the error.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)
@@ -251,8 +274,9 @@ func (l *Loaded) nameMisread(err error) error {
 	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
 }
 
-// Unused returns a warning for each setting that differs from its default, but has no effect or is capped because of the other settings. A
-// Config reports these with a method Unused() map[string]string, which returns the rest of the sentence by key.
+// Unused returns a warning for each setting that differs from its default, but that other settings make ineffective or
+// cap. A Config reports such settings with the method Unused() map[string]string. That map has the reason for each key,
+// worded to follow "KEY=VALUE" in a sentence.
 func (l *Loaded) Unused() []string {
 	var warnings []string
 	for _, t := range l.targets {
@@ -264,7 +288,8 @@ func (l *Loaded) Unused() []string {
 			at := place{t.Config, key}
 			value, _ := Get(t.Config, key)
 			if o := l.origins[at]; o.where != "" && o.source != FromDefault && value != l.defaults[at] {
-				warnings = append(warnings, fmt.Sprintf("%s: %s=%s %s", o.where, key, Excerpt(Shown(key, value)), why))
+				shown := Excerpt(Shown(key, value))
+				warnings = append(warnings, fmt.Sprintf("%s: %s=%s %s", o.where, key, shown, why))
 			}
 		}
 	}
@@ -272,18 +297,21 @@ func (l *Loaded) Unused() []string {
 	return slices.Compact(warnings)
 }
 
-// NameChangesFile adds the file with settings changed by requests to an error that mentions the key of such a
-// setting. The user would not find them in the configuration file.
+// NameChangesFile extends an error that mentions a setting which a request has changed. It appends the name of the file
+// in which that change is saved, because the user would search the configuration file in vain.
 func (l *Loaded) NameChangesFile(err error) error {
 	if err == nil {
 		return nil
 	}
 	text := err.Error()
-	words := strings.FieldsFunc(text, func(r rune) bool { return r != '.' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	words := strings.FieldsFunc(text, func(r rune) bool {
+		return r != '.' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	})
 	var changed []string
 	for p, o := range l.origins {
 		if o.source == FromRequest && !strings.Contains(text, o.where) && slices.Contains(words, p.key) {
-			changed = append(changed, fmt.Sprintf("%s was changed by a request and saved in %s: remove that line", p.key, o.where))
+			advice := fmt.Sprintf("%s was changed by a request and saved in %s: remove that line", p.key, o.where)
+			changed = append(changed, advice)
 		}
 	}
 	if len(changed) == 0 {
@@ -293,7 +321,7 @@ func (l *Loaded) NameChangesFile(err error) error {
 	return fmt.Errorf("%w; %s", err, strings.Join(changed, "; "))
 }
 
-// Source returns the source of a target's value for a key.
+// Source returns the kind of source and the place from which a target has its value for a key.
 func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 	if o, ok := l.origins[place{t.Config, key}]; ok {
 		return o.source, o.where
@@ -301,8 +329,8 @@ func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 	return FromDefault, ""
 }
 
-// Print writes the settings of a target as a sorted properties file. A comment above a line names the source of its
-// value; lines without a comment have the default value. Passwords and keys are not shown.
+// Print writes the settings of a target as a sorted properties file. A comment above a line names the source of the
+// value, and a line without a comment has the default value. Passwords, keys and the secrets in URLs are hidden.
 func (l *Loaded) Print(w io.Writer, t Target) error {
 	var out strings.Builder
 	for _, kv := range List(t.Config) {
@@ -317,7 +345,7 @@ func (l *Loaded) Print(w io.Writer, t Target) error {
 	return err
 }
 
-// keysOf returns the keys of the targets.
+// keysOf returns the set of all keys that at least one of the targets accepts.
 func keysOf(targets []Target) map[string]bool {
 	keys := map[string]bool{}
 	for _, t := range targets {

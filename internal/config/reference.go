@@ -6,7 +6,6 @@ package config
 import (
 	_ "embed"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,33 +13,6 @@ import (
 
 // StorageLimits are the settings that limit how many messages brokers store. Brokers soon delete the messages beyond a lower limit.
 var StorageLimits = []string{"fileReservedTime", "fileReservedBytes", "diskSpaceCleanForciblyRatio"}
-
-// secrets matches the keys of settings with passwords or keys, of RocketMQ and Goddard.
-var secrets = regexp.MustCompile(`(?i)password|secret|credential|authenticationUser|exporterHeader`)
-
-// Shown returns the value of a setting for logs, and for users who only may look: "***" for a password or key.
-func Shown(key, value string) string {
-	if value != "" && secrets.MatchString(key) {
-		return hidden
-	}
-	return value
-}
-
-// secretKey matches a text up to the end of the key of a secret.
-var secretKey = regexp.MustCompile(`^(?s:.*?)(?:` + secrets.String() + `)[A-Za-z]*`)
-
-// ShownText is Shown for a text that should have been KEY=VALUE, such as KEY:VALUE.
-func ShownText(text string) string {
-	if key := secretKey.FindString(text); key != "" && key != text {
-		return key + hidden
-	}
-	return text
-}
-
-const hidden = "***"
-
-// IsHidden reports whether a value is what Shown returns for a secret.
-func IsHidden(key, value string) bool { return value == hidden && secrets.MatchString(key) }
 
 // Entry describes a setting for users.
 type Entry struct {

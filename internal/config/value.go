@@ -31,7 +31,7 @@ type ValueError struct {
 }
 
 func (e *ValueError) Error() string {
-	return fmt.Sprintf("%s=%s: want %s", e.Key, Excerpt(e.Value), e.Want)
+	return fmt.Sprintf("%s=%s: want %s", e.Key, Excerpt(Shown(e.Key, e.Value)), e.Want)
 }
 
 // Set parses text and stores it in the fields of *ptr with this key. It ignores surrounding space. known is false if no

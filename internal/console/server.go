@@ -20,6 +20,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -180,9 +181,9 @@ func (c *Console) newCall(r *http.Request, u user) (*call, error) {
 	}
 	snaps, fault := c.watcher.snapshots(r.Context())
 	if x.fault = fault; admin.IsCode(fault, protocol.NoPermission) {
-		x.warnings = append(x.warnings, "the name servers "+strings.Join(c.cfg.NameServers, ", ")+" refuse this console: "+fault.Error())
+		x.warnings = append(x.warnings, redact.Text("the name servers "+strings.Join(c.cfg.NameServers, ", ")+" refuse this console: "+fault.Error()))
 	} else if fault != nil {
-		x.warnings = append(x.warnings, "the name servers "+strings.Join(c.cfg.NameServers, ", ")+" do not respond: "+fault.Error())
+		x.warnings = append(x.warnings, redact.Text("the name servers "+strings.Join(c.cfg.NameServers, ", ")+" do not respond: "+fault.Error()))
 	}
 	wanted, chosen := r.URL.Query().Get("cluster"), cookie("cluster")
 	for i, s := range snaps {

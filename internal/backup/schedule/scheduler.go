@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -92,7 +93,8 @@ func (s *Scheduler) Run(ctx context.Context, a *admin.Conn, nameServers func() [
 		failed := err != nil && ctx.Err() == nil
 		s.update(func(st *protocol.BackupSchedule) {
 			if st.Running = false; failed {
-				st.Error, st.FailedAt = fmt.Sprintf("%.1000s", err), s.cfg.Archive.Now()
+				st.Error = fmt.Sprintf("%.1000s", redact.Text(err.Error()))
+				st.FailedAt = s.cfg.Archive.Now()
 			}
 		})
 		if failed {

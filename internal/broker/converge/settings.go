@@ -35,6 +35,11 @@ func Shareable(key string) bool {
 	return !slices.Contains(ownSettings, key) && config.Shown(key, "x") == "x"
 }
 
+// mayPublish reports whether a value may be written to the shared metadata. A URL with a password may not.
+func mayPublish(key, value string) bool {
+	return Shareable(key) && !config.HasSecret(config.KV{Key: key, Value: value})
+}
+
 // SettingsDeps holds the dependencies of Settings.
 type SettingsDeps struct {
 	Logger         *slog.Logger
@@ -157,7 +162,7 @@ func (s *Settings) List() (list protocol.SharedSettings, err error) {
 	s.Lock()
 	kept, err := s.readLocked()
 	s.Unlock()
-	maps.DeleteFunc(kept, func(key, _ string) bool { return !Shareable(key) || s.d.Refused(key) })
+	maps.DeleteFunc(kept, func(key, value string) bool { return !mayPublish(key, value) || s.d.Refused(key) })
 	if !s.d.Controlled || !s.d.Store.Shared() {
 		return protocol.SharedSettings{Cluster: kept}, err
 	}
@@ -228,7 +233,7 @@ func (s *Settings) Ops(values []config.KV, reset bool) (ops []metadata.Op) {
 // Define has settings decided for all brokers, or with ownGroup for those of this broker group. It also replaces values that single brokers
 // have. Errors are those of Master.Define.
 func (s *Settings) Define(ctx context.Context, values []config.KV, ownGroup bool) (Decision, error) {
-	if !s.d.Controlled || !s.d.Store.Shared() || slices.ContainsFunc(values, func(kv config.KV) bool { return !Shareable(kv.Key) }) {
+	if !s.d.Controlled || !s.d.Store.Shared() || slices.ContainsFunc(values, func(kv config.KV) bool { return !mayPublish(kv.Key, kv.Value) }) {
 		return Decision{}, ErrLocal
 	}
 	if err := s.d.Store.Sync(ctx); err != nil {
@@ -259,9 +264,9 @@ func (s *Settings) Import(ctx context.Context, first bool) error {
 	for key, last := range s.seen {
 		kept[key] = last.Value
 	}
-	maps.DeleteFunc(kept, func(key, _ string) bool {
+	maps.DeleteFunc(kept, func(key, value string) bool {
 		_, shared := s.seen[key]
-		return !shared && (!first || slices.Contains(s.d.Pinned, key)) || !Shareable(key) || s.d.Refused(key)
+		return !shared && (!first || slices.Contains(s.d.Pinned, key)) || !mayPublish(key, value) || s.d.Refused(key)
 	})
 	s.Unlock()
 	if len(kept) == 0 {

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package diagnostics saves the events of a process, and serves the timeline of its cluster and the files of debug bundles.
+// Package diagnostics saves the events of a process, such as starts and elections. It also serves the merged events of
+// the whole cluster, and the files for debug bundles.
 //
 // # Decisions
 //
-//   - Each server keeps its own events, outside raft (history.go). Reason: the events that matter most happen while there is no leader, and
-//     servers without controllers have events too. The events of a server that is down are missing until it returns.
-//   - The server that a tool asks gathers from the others (search.go). Reason: the tool may reach only one address.
-//   - Only a process with brokers gathers (routes.go). Reason: it then acts with the rights of a server, and other processes may not know
-//     the users.
-//   - Profiles have call stacks and counts, but no arguments of calls (files.go). Reason: a bundle is passed on to others.
+//   - Each server keeps its own events, outside raft (history.go). Reason: the events that matter most happen while
+//     there is no raft leader, and servers without controllers have events too. As a result, the events of a server
+//     that is down are missing until the server returns.
+//   - The server that a tool asks collects the data from the other servers (search.go). Reason: the tool may be able to
+//     reach only one address.
+//   - Only a process with brokers collects from other servers (routes.go). Reason: the process uses the rights of a
+//     server for that, so it must check the caller first, and other processes may not know the users.
+//   - Profiles contain call stacks and counts, but not the arguments of calls (files.go). Reason: a debug bundle is
+//     passed on to other people.
 package diagnostics

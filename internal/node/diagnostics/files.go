@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"runtime"
 	"runtime/pprof"
 	"time"
@@ -92,15 +91,12 @@ func (s *Service) writeServer(w io.Writer) error {
 	}{s.d.Describe(), runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH, runtime.GOMAXPROCS(0), s.d.Unready()})
 }
 
-// userInURL matches the name and password in a URL.
-var userInURL = regexp.MustCompile(`://[^/\s]*@`)
-
 func (s *Service) writeSettings(w io.Writer) error {
 	shown := map[string]map[string]string{}
 	for role, settings := range s.d.Settings() {
 		shown[role] = map[string]string{}
 		for _, kv := range settings {
-			shown[role][kv.Key] = userInURL.ReplaceAllString(config.Shown(kv.Key, kv.Value), "://***@")
+			shown[role][kv.Key] = config.Shown(kv.Key, kv.Value)
 		}
 	}
 	return diagnosis.WriteJSON(w, shown)

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // The file is written at most once per savePause, and after a failure again after retryPause.
@@ -61,7 +62,7 @@ func OpenHistory(fsys vfs.FS, path string, now func() time.Time, log *slog.Logge
 		}
 	}
 	h := &History{Log: events.NewLog(now, earlier.Events), fsys: fsys, path: path, crashed: earlier.Running}
-	h.Logger = slog.New(h.Handler(log.Handler()))
+	h.Logger = slog.New(redact.Handler(h.Handler(log.Handler())))
 	return h
 }
 

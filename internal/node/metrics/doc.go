@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package metrics creates the Prometheus registry of the process, serves it, and sends it to OpenTelemetry collectors.
+// Package metrics creates the Prometheus registry of the process, serves the metrics over HTTP, and sends them to
+// OpenTelemetry collectors.
 //
-// Other packages register their metrics in their metrics.go, on the
-// prometheus.Registerer that they are given. This package adds the labels that all
-// metrics of a role have. The metrics of a broker have the names and labels of
-// RocketMQ (BrokerMetricsManager).
+// Other packages register their metrics in their own metrics.go, on the prometheus.Registerer that they are given. This
+// package adds the labels that all metrics of a role share. The metrics of a broker have the same names and labels as
+// in RocketMQ (BrokerMetricsManager).
 package metrics

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.44.0"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // PushConfig configures Push.
@@ -41,13 +43,20 @@ func Push(ctx context.Context, g prometheus.Gatherer, c PushConfig) error {
 	if err != nil {
 		return fmt.Errorf("metricsGrpcExporterHeader: %w", err)
 	}
-	target := c.Target
-	if !strings.Contains(target, "://") {
-		target = "https://" + target
+	target, ok := endpointOf(c.Target)
+	if !ok { // earlier releases started with such a value
+		c.Logger.Warn("no metrics are sent, because metricsGrpcExporterTarget is no URL: want https://HOST:PORT",
+			"target", redact.URL(c.Target))
+		return nil
 	}
-	exporter, err := otlpmetricgrpc.New(ctx, otlpmetricgrpc.WithEndpointURL(target), otlpmetricgrpc.WithHeaders(headers), otlpmetricgrpc.WithTimeout(c.Timeout))
+	if redact.URL(c.Target) != c.Target {
+		c.Logger.Warn("the user, password and parameters in metricsGrpcExporterTarget are not sent: "+
+			"put credentials into metricsGrpcExporterHeader", "target", redact.URL(c.Target))
+	}
+	exporter, err := otlpmetricgrpc.New(ctx,
+		otlpmetricgrpc.WithEndpointURL(target), otlpmetricgrpc.WithHeaders(headers), otlpmetricgrpc.WithTimeout(c.Timeout))
 	if err != nil {
-		return fmt.Errorf("metricsGrpcExporterTarget=%s: %w", c.Target, err)
+		return fmt.Errorf("metricsGrpcExporterTarget=%s: %w", target, err)
 	}
 	var failed faultlog.Fault
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
@@ -71,6 +80,22 @@ func Push(ctx context.Context, g prometheus.Gatherer, c PushConfig) error {
 	defer cancel()
 	_ = provider.Shutdown(last) // sends the metrics once more; a failure is logged
 	return nil
+}
+
+// endpointOf returns the scheme, host and port of a target, which is all that the exporter uses. The exporter must not
+// get the rest, because it prints a URL that it cannot parse to the standard error output.
+func endpointOf(target string) (endpoint string, ok bool) {
+	if !strings.Contains(target, "://") {
+		target = "https://" + target
+	}
+	u, err := url.Parse(target)
+	if err != nil || u.Host == "" {
+		return "", false
+	}
+	if strings.Contains(u.Path, "@") { // the password contains a slash, so the host is a part of the password
+		return "", false
+	}
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(), true
 }
 
 // maxBatch is the number of series in a request. Collectors accept 4 MiB by default, which leaves 4 KiB for each series. The longest

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -113,7 +114,7 @@ func (s *Site) Status() protocol.MirrorStatus {
 		status.Source = s.cfg.NameServers
 	}
 	if fault := s.fault.Load(); fault != nil && *fault != nil {
-		status.Fault = strings.ReplaceAll((*fault).Error(), "\n", "; ")
+		status.Fault = strings.ReplaceAll(redact.Text((*fault).Error()), "\n", "; ")
 	}
 	running := map[string]protocol.MirrorGroup{}
 	for _, b := range s.mirroredBrokers() {

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // DefaultPort is the port of name servers whose address does not contain one.
@@ -32,9 +34,16 @@ func ParseAddresses(texts ...string) (Addresses, error) {
 	var a Addresses
 	for _, text := range texts {
 		for _, entry := range strings.FieldsFunc(text, isSeparator) {
-			if err := a.add(entry); err != nil {
-				return Addresses{}, err
+			err := a.add(entry)
+			if err == nil {
+				continue
 			}
+			// A separator inside a password cuts the URL, so the invalid entry may be a piece of that password.
+			all := strings.Join(texts, ";")
+			if shown := redact.URL(all); shown != all {
+				err = fmt.Errorf("name servers %q are not valid: expected host:port, or an http or https URL", shown)
+			}
+			return Addresses{}, err
 		}
 	}
 	if len(a.Fixed)+len(a.ListURLs) == 0 {

@@ -12,12 +12,14 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -292,11 +294,12 @@ func (n *NameServers) set(addrs []string) {
 var listClient = &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
 
 func readList(ctx context.Context, list string) ([]string, error) {
+	shown := redact.URL(list)
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, list, nil)
 	if err != nil {
-		return nil, fmt.Errorf("name server list %s: %w", list, err)
+		return nil, fmt.Errorf("name server list %s: %w", shown, err)
 	}
 	var connected atomic.Bool
 	resp, err := listClient.Do(req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -308,22 +311,25 @@ func readList(ctx context.Context, list string) ([]string, error) {
 		return []string{addr}, nil
 	}
 	if err != nil {
+		if failed, ok := errors.AsType[*url.Error](err); ok {
+			failed.URL = redact.URL(failed.URL) // package http hides only the password
+		}
 		return nil, fmt.Errorf("name server list: %w", err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := textfile.ReadAll(io.LimitReader(resp.Body, listMaxBytes))
 	if err != nil {
-		return nil, fmt.Errorf("name server list %s: %w", list, err)
+		return nil, fmt.Errorf("name server list %s: %w", shown, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("name server list %s: %s", list, resp.Status)
+		return nil, fmt.Errorf("name server list %s: %s", shown, resp.Status)
 	}
 	found, err := ParseAddresses(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("name server list %s: %w", list, err)
+		return nil, fmt.Errorf("name server list %s: %w", shown, err)
 	}
 	if len(found.Fixed) == 0 {
-		return nil, fmt.Errorf("name server list %s has no addresses", list)
+		return nil, fmt.Errorf("name server list %s has no addresses", shown)
 	}
 	return found.Fixed, nil
 }

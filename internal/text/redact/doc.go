@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package redact hides the secrets in URLs before they reach a log, an error message or a debug bundle.
+//
+// The secret parts of a URL are the user name, the password, the fragment, and the values of query parameters. A
+// token in the path cannot be recognized, so it stays visible.
+//
+// The places where text leaves the process call this package: the log handler of a server (Handler), the error
+// output of commands (Writer), and config.Shown for settings. Other code needs to call it only if it shortens a URL,
+// handles a URL that may be malformed, or passes an error to a client or an application.
+package redact
