@@ -47,7 +47,7 @@ type handlers struct {
 }
 
 func (b *Broker) newHandlers(d *Deps) *handlers {
-	send := &sendHandler{sender: b.sender}
+	send := &sendHandler{gate: b.gate, sender: b.sender}
 	return &handlers{
 		send:         send,
 		back:         &sendBackHandler{sender: b.sender},

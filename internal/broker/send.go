@@ -14,6 +14,7 @@ package broker
 import (
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -44,6 +45,7 @@ func (b *Broker) Sender() *produce.Sender { return b.sender }
 
 // sendHandler serves sends of new messages.
 type sendHandler struct {
+	gate   router.Gate
 	sender *produce.Sender
 }
 
@@ -62,6 +64,7 @@ func (h *sendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if err := decodeSend(&req, x, inline); err != nil {
 		return nil, err
 	}
+	req.Addr = h.gate.BornHost(x)
 	req.MayWait = x.Large
 	w := sendWaiters.Get().(*sendWaiter)
 	w.reply = x.ReplyTo()

@@ -28,8 +28,6 @@ type View struct {
 	Numbers    map[string]int
 	Members    []string // controllers, and brokers that may not be registered
 	NameServer string   // to which a process without a name server relays
-	Isolated   bool     // the controller of this server has no contact with a leader
-	SlowLink   bool     // this server is impaired because of its network
 }
 
 // destination is the server to which a link leads at present.

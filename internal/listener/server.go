@@ -100,15 +100,8 @@ func (s *Server) Start(nameServer NameServer) error {
 	return nil
 }
 
-const (
-	sweepInterval = time.Second
-	// isolationLimit is how long an isolated server keeps a connection. Its load balancer or its list of addresses then takes the client to
-	// another server. New connections are served for the same time, because the others may have failed.
-	isolationLimit = 10 * time.Second
-	// slowLinkLimit is how long a server with a slow link keeps its connections. By then, a load balancer has noticed that the server is not
-	// ready. Clients that connect later stay, because they may have no better way, or be at the same distant site.
-	slowLinkLimit = 30 * time.Second
-)
+// rejoinInterval is the time between two checks that each client is a member at all of its broker groups.
+const rejoinInterval = time.Second
 
 // viewInterval returns the time between two calls of Deps.View.
 func (s *Server) viewInterval() time.Duration {
@@ -134,10 +127,11 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, p := range s.ports {
 		go func() { ended <- p.conns.Serve(p.socket) }()
 	}
-	views, sweeps := time.NewTicker(s.viewInterval()), time.NewTicker(sweepInterval)
+	views := time.NewTicker(s.viewInterval())
 	defer views.Stop()
-	defer sweeps.Stop()
-	for contact, fast := time.Now(), time.Now(); ; {
+	rejoins := time.NewTicker(rejoinInterval)
+	defer rejoins.Stop()
+	for {
 		select {
 		case err := <-ended:
 			if err != nil {
@@ -147,40 +141,26 @@ func (s *Server) Run(ctx context.Context) error {
 			return nil
 		case <-views.C:
 			refresh()
-		case now := <-sweeps.C:
-			view := s.directory.now.Load()
-			if !view.Isolated {
-				contact = now
-			}
-			if !view.SlowLink {
-				fast = now
-			}
-			s.sweep(oldestKept(now, contact, fast))
+		case <-rejoins.C:
+			s.eachSession((*session).rejoin)
 		}
 	}
 }
 
-// oldestKept returns the time before which connections must have been opened to be closed. contact and fast are the last times at which the
-// server was not isolated, and had no slow link.
-func oldestKept(now, contact, fast time.Time) time.Time {
-	switch {
-	case now.Sub(contact) >= isolationLimit:
-		return now.Add(-isolationLimit)
-	case now.Sub(fast) >= slowLinkLimit:
-		return fast.Add(slowLinkLimit)
-	}
-	return time.Time{}
+// Evict closes the connections that were opened before a time, so that their clients move to another server. Tunnels
+// stay open, because an operator uses them to examine this server.
+func (s *Server) Evict(openedBefore time.Time) {
+	s.eachSession(func(c *session) {
+		if c.tunnel.Load() == nil && c.conn.Opened().Before(openedBefore) {
+			_ = c.conn.Close()
+		}
+	})
 }
 
-// sweep closes the connections that were opened before a time. It makes the other clients members at new groups and at brokers that have come back.
-func (s *Server) sweep(keepFrom time.Time) {
+func (s *Server) eachSession(visit func(*session)) {
 	for _, p := range s.ports {
 		for _, value := range p.sessions.Range {
-			if c := value.(*session); c.tunnel.Load() == nil && c.conn.Opened().Before(keepFrom) {
-				_ = c.conn.Close()
-			} else {
-				c.rejoin()
-			}
+			visit(value.(*session))
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (n *node) startConsole(context.Context) error {
 func (n *node) withConsole(other http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path := r.URL.Path; {
-		case path == "/healthz", path == "/readyz", path == "/metrics", strings.HasPrefix(path, "/debug/pprof"):
+		case isHealthCheck(path), path == "/metrics", strings.HasPrefix(path, "/debug/pprof"):
 			other.ServeHTTP(w, r)
 			return
 		}

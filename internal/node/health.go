@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
@@ -15,6 +16,11 @@ import (
 // health stores, for each role of the process, why it does not serve yet.
 type health struct {
 	disk *diskWatch // may be nil
+	// clusterFaults returns why this server cannot relay to the rest of its cluster. The field may be nil.
+	clusterFaults func() []string
+
+	started  atomic.Bool // all ports accept clients
+	stopping atomic.Bool
 
 	mu    vsync.Mutex
 	roles []string
@@ -74,6 +80,44 @@ func (h *health) reasons() []string {
 	return slices.Clip(out)
 }
 
+// notServing returns why a load balancer should send no clients to this server. Unlike reasons, it ignores the state of
+// the local brokers: with a full disk or a replica that lags, the server still delivers messages, relays to the other
+// servers, and executes the commands of an operator.
+func (h *health) notServing() []string {
+	if h.stopping.Load() {
+		return []string{"stopping"}
+	}
+	if !h.started.Load() {
+		return []string{"starting"}
+	}
+	if err := h.disk.hangs(unreadyAfterHang); err != nil {
+		return []string{err.Error()}
+	}
+	if h.clusterFaults == nil {
+		return nil
+	}
+	return h.clusterFaults()
+}
+
+// clusterFaults implements health.clusterFaults. The faults include those for which startEviction closes connections,
+// so a load balancer does not send an evicted client back.
+func (n *node) clusterFaults() []string {
+	c := n.self.controller.Load()
+	if c == nil {
+		return nil
+	}
+	faults := c.Unready()
+	if c.HasSlowLink() {
+		faults = append(faults, "the link to the other servers is slow")
+	}
+	return faults
+}
+
+// isHealthCheck reports whether a path is one of the health checks.
+func isHealthCheck(path string) bool {
+	return path == "/healthz" || path == "/readyz" || path == "/servingz"
+}
+
 // serveLive answers 200, or 503 if a disk has hung for so long that the process should be started elsewhere.
 func (h *health) serveLive(w http.ResponseWriter, _ *http.Request) {
 	if err := h.disk.hangs(unhealthyAfterHang); err != nil {
@@ -85,11 +129,20 @@ func (h *health) serveLive(w http.ResponseWriter, _ *http.Request) {
 
 // serveReady answers 200 if every role serves, otherwise 503 with one line per reason.
 func (h *health) serveReady(w http.ResponseWriter, _ *http.Request) {
+	writeHealth(w, "ready", h.reasons())
+}
+
+// serveServing answers 200 if the server is useful to clients, otherwise 503 with one line per reason.
+func (h *health) serveServing(w http.ResponseWriter, _ *http.Request) {
+	writeHealth(w, "serving", h.notServing())
+}
+
+func writeHealth(w http.ResponseWriter, success string, reasons []string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if reasons := h.reasons(); len(reasons) > 0 {
+	if len(reasons) > 0 {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = fmt.Fprintln(w, strings.Join(reasons, "\n"))
 		return
 	}
-	_, _ = fmt.Fprintln(w, "ready")
+	_, _ = fmt.Fprintln(w, success)
 }

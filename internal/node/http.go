@@ -20,14 +20,16 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
-// newHTTP returns the HTTP server for /healthz, /readyz, /metrics and /debug/pprof/. Profiles contain data from memory
-// and cost CPU time, so they are served to this machine only, unless remotePprof is set.
+// newHTTP returns the HTTP server for the health checks, /metrics and /debug/pprof/. Profiles contain data from memory
+// and cost CPU time, so they are served only to this machine, unless remotePprof is set.
 func newHTTP(h *health, registry prometheus.Gatherer, remotePprof bool, logger *slog.Logger) *http.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", h.serveLive)
 	mux.HandleFunc("GET /readyz", h.serveReady)
+	mux.HandleFunc("GET /servingz", h.serveServing)
 	mux.Handle("GET /metrics", metrics.Handler(registry, logger))
 	for path, serve := range map[string]http.HandlerFunc{
 		"/debug/pprof/": pprof.Index, "/debug/pprof/cmdline": serveCommandLine, "/debug/pprof/profile": pprof.Profile,
@@ -61,8 +63,9 @@ func withoutSecrets(args []string) []string {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if key, value, ok := strings.Cut(strings.TrimPrefix(arg, "--set="), "="); ok {
-			args[i] = strings.TrimSuffix(arg, value) + config.Shown(key, value)
+			arg = strings.TrimSuffix(arg, value) + config.Shown(key, value)
 		}
+		args[i] = redact.Text(arg)
 	}
 	return args
 }

@@ -21,7 +21,7 @@ import (
 
 // ListenError is returned if a port cannot be opened.
 type ListenError struct {
-	Role string // RoleNameServer, RoleController, RoleBroker, RoleHTTP, RoleProxy
+	Role string // the part that needs the port, such as RoleBroker
 	Addr string
 	Err  error
 }
@@ -49,7 +49,7 @@ func (e ListenErrors) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-// Unwrap returns the errors of the single ports.
+// Unwrap returns the error of each port.
 func (e ListenErrors) Unwrap() []error {
 	faults := make([]error, len(e))
 	for i, fault := range e {
@@ -58,28 +58,34 @@ func (e ListenErrors) Unwrap() []error {
 	return faults
 }
 
-// ports holds the listeners of a node. All of them are opened before any role starts, so that a port in use stops the
-// start before anything on disk was changed.
+// ports holds the open ports of a node. All of them are opened before any role starts, so that a port in use stops the
+// start before anything on disk is changed.
 type ports struct {
-	nameServer, controller, http, grpc net.Listener
-	grpcFault                          error // why the optional port for gRPC is not open
-	broker                             brokerPorts
-	listeners                          []*listener.Listener
-	listenerFaults                     ListenErrors // why optional listeners are not open
+	nameServer net.Listener
+	controller net.Listener
+	http       net.Listener
+	grpc       net.Listener
+	broker     brokerPorts
+	listeners  []*listener.Listener
+
+	grpcFault      error        // why the optional port for gRPC could not be opened, or nil
+	listenerFaults ListenErrors // why optional listeners could not be opened
 }
 
-// brokerPorts are the listeners of a broker.
+// brokerPorts holds the open ports of one broker.
 type brokerPorts struct {
 	main   net.Listener
-	fast   net.Listener // nil: its port is in use
-	slaves net.Listener // nil: it can have none
+	fast   net.Listener // for old clients (RocketMQ: VIP channel); nil if the port is in use
+	slaves net.Listener // the replication port; nil only while it is not open
 
-	slavesFault error // why slaves has another port than the one after main
+	slavesFault error // why the replication port is not the one after the main port, or nil
 }
 
-// openPorts opens all ports or none. The error is a ListenErrors.
+// openPorts opens all ports, and stores their addresses in cfg. If a required port cannot be opened, openPorts closes
+// the others and returns a ListenErrors.
 func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
-	p, env := &ports{}, cfg.Env
+	p := &ports{}
+	env := cfg.Env
 	var faults ListenErrors
 	opened := func(err error) bool {
 		if fault, ok := errors.AsType[*ListenError](err); ok {
@@ -89,8 +95,10 @@ func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
 	}
 	var err error
 	if c := cfg.NameServer; c != nil {
-		if p.nameServer, err = listen(ctx, env, RoleNameServer, hostPort(c.Listen.Bind, c.Listen.Port)); opened(err) {
-			c.Listen.Bind, c.Listen.Port = bound(c.Listen.Bind, p.nameServer), portOf(p.nameServer)
+		p.nameServer, err = listen(ctx, env, RoleNameServer, hostPort(c.Listen.Bind, c.Listen.Port))
+		if opened(err) {
+			c.Listen.Bind = bound(c.Listen.Bind, p.nameServer)
+			c.Listen.Port = portOf(p.nameServer)
 		}
 	}
 	if c := cfg.Cluster; c != nil && c.Listen != "" {
@@ -108,9 +116,11 @@ func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
 			opened(err)
 		}
 	}
-	if c := cfg.Proxy; c != nil { // the last one: another part may be configured to use the optional port
+	// The gRPC port comes late, because it may be optional, and another part may be configured to use its number.
+	if c := cfg.Proxy; c != nil {
 		host, _, _ := net.SplitHostPort(c.Listen)
-		if p.grpc, err = listen(ctx, env, RoleProxy, c.Listen); err != nil && c.Optional {
+		p.grpc, err = listen(ctx, env, RoleProxy, c.Listen)
+		if err != nil && c.Optional {
 			p.grpcFault = err
 		} else if opened(err) {
 			c.Listen = hostPort(bound(host, p.grpc), portOf(p.grpc))
@@ -124,7 +134,7 @@ func openPorts(ctx context.Context, cfg *Config) (*ports, error) {
 	return p, nil
 }
 
-// openBrokerPorts opens the ports of a broker and stores them in its settings. If there is an error, it opens none.
+// openBrokerPorts opens the ports of a broker, and stores their numbers in cfg. After an error, no port is open.
 func openBrokerPorts(ctx context.Context, env environ.Env, cfg *broker.Config) (p brokerPorts, err error) {
 	c := &cfg.Identity
 	if p.main, p.fast, err = listenTwice(ctx, env, c.Bind, c.Port); err != nil {
@@ -135,15 +145,18 @@ func openBrokerPorts(ctx context.Context, env environ.Env, cfg *broker.Config) (
 		p.close()
 		return brokerPorts{}, err
 	}
-	c.Port, c.HAPort = portOf(p.main), portOf(p.slaves)
+	c.Port = portOf(p.main)
+	c.HAPort = portOf(p.slaves)
 	return p, nil
 }
 
-// fastBelow is the distance of the fast port below the main port. Clients compute the fast port themselves.
+// fastBelow is the distance between a broker's main port and its fast port (RocketMQ: VIP channel). It cannot change,
+// because clients compute the fast port themselves.
 const fastBelow = 2
 
-// listenTwice opens the broker's main port and the fast port below it. The fast listener is nil if its port is in use:
-// only clients older than 4.5 need it. With main port 0, it chooses a port for which both are free.
+// listenTwice opens the broker's main port and the fast port below it. If the fast port is in use, fast is nil and
+// there is no error, because only clients older than 4.5 need it. If port is 0, listenTwice looks for a pair of free
+// ports.
 func listenTwice(ctx context.Context, env environ.Env, host string, port int32) (main, fast net.Listener, err error) {
 	tries := 1
 	if port == 0 {
@@ -151,7 +164,7 @@ func listenTwice(ctx context.Context, env environ.Env, host string, port int32) 
 	}
 	for range tries {
 		if main != nil {
-			_ = main.Close() // had no free port below it
+			_ = main.Close() // the fast port for the previous attempt was in use
 		}
 		if main, err = listen(ctx, env, RoleBroker, hostPort(host, port)); err != nil {
 			return nil, nil, err
@@ -164,15 +177,17 @@ func listenTwice(ctx context.Context, env environ.Env, host string, port int32) 
 	return main, nil, nil
 }
 
-// listenForSlaves opens the port to which slaves connect. Without haListenPort it is the one after the main port or, if that is in
-// use, any free one: slaves get it from the name server. A slave needs it when it becomes the master.
+// listenForSlaves opens the port to which slaves connect. Without haListenPort, it uses the port after the main port.
+// If that is in use, any free port will do, because slaves learn the number from the name server. A slave opens the
+// port too, because it may become the master.
 func (p *brokerPorts) listenForSlaves(ctx context.Context, env environ.Env, cfg *broker.Config) (err error) {
 	c := &cfg.Identity
 	host := cmp.Or(c.HABind, c.Bind)
-	if p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, cmp.Or(c.HAPort, portOf(p.main)+1))); err == nil || c.HAPort != 0 {
+	p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, cmp.Or(c.HAPort, portOf(p.main)+1)))
+	if err == nil || c.HAPort != 0 {
 		return err
 	}
-	if c.Port != 0 { // otherwise nobody expects a certain port
+	if c.Port != 0 { // with a random main port, nobody expects a particular replication port
 		p.slavesFault = err
 	}
 	p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, 0))
@@ -187,7 +202,7 @@ func listen(ctx context.Context, env environ.Env, role, addr string) (net.Listen
 	return l, nil
 }
 
-// close closes the listeners that no role has taken over. It may be called twice.
+// close closes all ports that are still open. It may be called more than once.
 func (p *ports) close() {
 	p.broker.close()
 	for _, l := range p.listeners {
@@ -210,7 +225,7 @@ func portOf(l net.Listener) int32 {
 	return int32(l.Addr().(*net.TCPAddr).Port)
 }
 
-// bound returns the host as an address: as it was configured, or the address of the configured name.
+// bound returns host if it is an IP address. For a host name, it returns the IP address on which l listens.
 func bound(host string, l net.Listener) string {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return host
@@ -222,10 +237,10 @@ func hostPort(host string, port int32) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// reachable returns the address at which this process can connect to its own listener.
+// reachable returns the address at which this process can connect to its own port, which is bound to host.
 func reachable(host string, port int32) string {
 	if _, err := netip.ParseAddr(host); err != nil || isUnspecified(host) {
-		host = "127.0.0.1" // a socket bound to :: takes IPv4 too
+		host = "127.0.0.1" // a socket that is bound to :: accepts IPv4 connections too
 	}
 	return hostPort(host, port)
 }

@@ -82,9 +82,7 @@ func (n *node) newListeners(context.Context) (err error) {
 	if n.proxy != nil {
 		wire.HTTP2 = n.proxy.Adopt
 	}
-	if b := n.cfg.Broker; b != nil {
-		wire.ProxyProtocolFrom, _ = remoting.ParseAddresses(b.Clients.ProxyProtocol) // the broker reports an invalid value
-	}
+	wire.ProxyProtocolFrom = n.cfg.balancers()
 	d := listener.Deps{
 		Logger: n.log, Metrics: n.registry, Gate: n.keyedGate(), Wire: wire, View: n.ownView, Local: n.local.guests, Dial: n.dialAsServer, Sign: n.signAsServer,
 		NameServers: func() []string {
@@ -130,7 +128,7 @@ func (n *node) ownView(context.Context) (listener.View, error) {
 	if c == nil {
 		return v, nil
 	}
-	masters, known := c.Masters()
+	masters, _ := c.Masters()
 	for name := range masters {
 		if _, registered := v.Brokers[name]; !registered {
 			v.Brokers[name] = nil
@@ -139,7 +137,7 @@ func (n *node) ownView(context.Context) (listener.View, error) {
 	for _, m := range c.Members() {
 		v.Members = append(v.Members, m.Addr)
 	}
-	v.Numbers, v.Isolated, v.SlowLink = c.GroupNumbers(), !known, c.HasSlowLink()
+	v.Numbers = c.GroupNumbers()
 	return v, nil
 }
 

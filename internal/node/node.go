@@ -48,7 +48,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Names of the parts of a node in errors, on /readyz and in logs.
+// These are the names of the parts of a node, as they appear in errors, in logs and on /readyz.
 const (
 	RoleNameServer = "name server"
 	RoleBroker     = "broker"
@@ -58,109 +58,125 @@ const (
 	RoleProxy      = "gRPC endpoint"
 )
 
-// drainTime limits how long requests in progress may take after a stop was requested. Held pulls are answered at once.
-// Acknowledged messages are on disk whatever this limit is.
+// drainTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
+// because they are answered at once. Acknowledged messages are on disk whatever this limit is.
 const drainTime = 700 * time.Millisecond
 
-// furtherRetry is the time after which the broker of a further group is started again if that has failed.
+// furtherRetry is how long a server waits before it tries again to start the broker of a further group. A further
+// group is any broker group on the server except the first one.
 const furtherRetry = 5 * time.Second
 
-// Addresses holds the HOST:PORT on which each part of a node listens, "" for parts that do not run.
+// Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
 type Addresses struct {
 	NameServer  string
-	Controller  string // "": it uses the port of the name server
+	Controller  string // also "" if the controller shares the port of the name server
 	Broker      string
-	Fast        string // two below: everything but pulls, for old clients (RocketMQ: VIP channel)
+	Fast        string // the broker's port minus 2, where old clients send all requests but pulls (VIP channel)
 	HTTP        string
-	GRPC        string   // that of the name server if the own port is not available
-	Further     []string // "NAME at HOST:PORT" of the brokers of further groups
-	Groups      []string // of all brokers
-	Advertised  string   // where name servers send clients of the broker
-	NameServers []string // where the broker registers
-	TLS         string   // what the ports accept
+	GRPC        string   // the name server's address if the endpoint could not open its own port
+	Further     []string // "NAME at HOST:PORT" for each broker except that of the first group
+	Groups      []string // the names of the broker groups on this server
+	Advertised  string   // the address of the broker that name servers give to clients
+	NameServers []string // the name servers at which the broker registers
+	TLS         string   // describes whether the ports accept or require TLS
 	Listeners   []protocol.ListenerInfo
 	HTTPS       bool // the HTTP port requires TLS
-	// ConsolePassword is the password of the user admin of the console if it was generated at this start, otherwise "".
+	// ConsolePassword is the password of the console's user admin if it was generated at this start, otherwise "".
 	ConsolePassword string
 }
 
 // role is a server that a node starts and stops.
 type role interface {
-	Serve(net.Listener) error  // until Shutdown
-	Run(context.Context) error // what happens without a request
+	// Serve accepts connections on a port, and blocks until Shutdown is called.
+	Serve(net.Listener) error
+	// Run does the background work of the role, and blocks until the context ends.
+	Run(context.Context) error
+	// ChangeSettings applies settings that have changed while the role runs.
 	ChangeSettings([]config.KV) error
-	Leave()                         // sends clients elsewhere, when the settings want that, and waits for them to go
-	Shutdown(context.Context) error // answers what is in hand until the context ends, persists
+	// Leave sends clients to other servers if the settings ask for that, and waits until the clients have left.
+	Leave()
+	// Shutdown answers the requests in progress until the context ends, and saves the state of the role.
+	Shutdown(context.Context) error
 }
 
-// node is a running process.
+// node is a running server process with all of its parts.
 type node struct {
 	cfg      Config
 	log      *slog.Logger
 	ports    *ports
 	health   *health
 	registry *prometheus.Registry
-	gatherer prometheus.Gatherer             // registry, with the labels of metricsLabel
-	console  atomic.Pointer[console.Console] // nil until it has started
+	gatherer prometheus.Gatherer             // reads the registry, and adds the labels of the setting metricsLabel
+	console  atomic.Pointer[console.Console] // nil until the console has started
 
 	tls        *tlsconfig.Endpoint
-	dialRemote tlsconfig.DialFunc  // with Config.Remote
-	key        *clusterkey.Key     // see Key.Shared
-	audit      *audit.Log          // nil: none
-	process    uint64              // random; identifies the audit log at all ports
-	backups    *schedule.Scheduler // nil: none
+	dialRemote tlsconfig.DialFunc  // connects with the TLS options in Config.Remote
+	key        *clusterkey.Key     // Key.Shared reports whether a cluster key is configured
+	audit      *audit.Log          // nil if the process keeps no audit log
+	process    uint64              // a random id, by which tools recognize the same audit log at different ports
+	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
 	metadata   *metadata.Store
 	users      *auth.Directory
-	nameServer *nameserver.Server     // nil: none
-	controller *controller.Controller // nil: none
-	proxy      *proxy.Server          // nil: none
+	nameServer *nameserver.Server     // nil if the process has no name server
+	controller *controller.Controller // nil if the process has no controller
+	proxy      *proxy.Server          // nil if the process has no gRPC endpoint
 	listeners  *listener.Server
 	local      localBrokers
 	mirror     mirrorsite.Site
 	clock      *clock.Clock
 	self       self
-	members    chan struct{}                       // has an element when servers have joined or left the cluster, or its groups have changed
-	grow       chan protocol.ControllerJoinRequest // see joinRequest
-	ownID      int64                               // random, see reachesItself; with a controller its id
-	member     bool                                // the server belonged to a cluster when it started
-	unjoined   faultlog.Fault                      // a server that wants to join this one cannot do so
-	grown      atomic.Pointer[map[int32]router.HandlerFunc]
+
+	// members wakes Run when servers have joined or left the cluster, or when its broker groups have changed.
+	members chan struct{}
+	// grow passes to Run the request of another server that wants to form a cluster with this single server.
+	grow chan protocol.ControllerJoinRequest
+	// grown holds the controller's request handlers after this single server has become a cluster.
+	grown atomic.Pointer[map[int32]router.HandlerFunc]
+	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
+	ownID    int64
+	member   bool           // the server already belonged to a cluster when it started
+	unjoined faultlog.Fault // limits the log lines about a server that cannot join this one
 
 	history     *diagnostics.History
 	diagnostics *diagnostics.Service
 
-	stopFollowing func() // ends followMetadata
+	stopFollowing func() // ends the goroutine that followMetadata has started
 
-	roles                  map[string]role // that serve, by name
-	brokers                []*brokerPart   // that run. That of the first group has the settings in cfg
-	withBrokers            []*part         // stop at the same time as the brokers
-	restored               string          // see restoredGroup
-	brokerPort, slavesPort int32           // of the first broker, as configured
-	undeleted              faultlog.Fault  // the store of a group that has left this server
-	removalTimer           *time.Timer     // see wasRemoved
-	stops                  []func() error  // of what was started, in order
-	drain                  time.Duration   // what is left of drainTime
-	running                sync.WaitGroup  // goroutines of the parts
+	roles        map[string]role // the running roles, by name
+	brokers      []*brokerPart   // the running brokers; the broker of the first group uses the settings in cfg
+	withBrokers  []*part         // other parts that must stop at the same time as the brokers
+	restored     string          // the name of the first group if it comes from a backup; see restoredGroup
+	brokerPort   int32           // the configured main port of the first broker
+	slavesPort   int32           // the configured replication port of the first broker
+	undeleted    faultlog.Fault  // limits the log lines about a store that cannot be deleted
+	removalTimer *time.Timer     // makes Run call wasRemoved again
+	stops        []func() error  // one function for each started part; stop calls them in reverse order
+	drain        time.Duration   // the part of drainTime that the stop has not used yet
+	running      sync.WaitGroup  // counts the goroutines of all parts
 
 	mu     vsync.Mutex   // guards faults
-	faults []error       // of the parts, in the order in which they ended
-	failed chan struct{} // closed with the first of them
+	faults []error       // the errors of the parts, in the order in which they occurred
+	failed chan struct{} // closed when the first part fails
 }
 
-// With fewer than MinFiles file descriptors, a server can lack them for the connections to the other servers.
+// MinFiles is the lowest limit of open files with which a server starts. With a lower limit, clients could use up the
+// file descriptors that the server needs to reach the other servers. RaiseFileLimit is the advice for the operator.
 const (
 	MinFiles       = 1000
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 
-// Run starts the roles of cfg and stops them when ctx ends or one of them fails. It stores the ports that it opened in
-// cfg. It returns after everything has stopped. The error is nil if ctx ended and all state was written.
+// Run starts the roles of cfg, and stops them when ctx ends or a role fails. It stores the ports that it has opened in
+// the configurations of the roles. Run returns after everything has stopped. The error is nil if ctx has ended and all
+// state was saved.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if limit := vfs.OpenFileLimit(); limit < MinFiles {
-		return fmt.Errorf("this process may open %d files, and needs at least %d: %s", limit, MinFiles, RaiseFileLimit)
+		return fmt.Errorf("this process may open %d files, and needs at least %d: %s",
+			limit, MinFiles, RaiseFileLimit)
 	}
-	if cfg.Broker != nil { // before the name server and the controller use their files
+	// Refuse the data of a newer release now, before the name server and the controller use their files.
+	if cfg.Broker != nil {
 		if _, err := dataformat.Read(cfg.Env.FS(), cfg.Broker.Store.Root); errors.Is(err, dataformat.ErrNewer) {
 			return err
 		}
@@ -198,42 +214,63 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	n.startHTTP()
 	n.startExporter(ctx)
 	n.startPush()
-	for _, start := range []func(context.Context) error{n.newListeners, n.startNameServer, n.startController, n.startClock, n.startBrokers, n.startProxy, n.startListeners, n.startConsole, n.startBackups} {
+	steps := []func(context.Context) error{
+		n.newListeners,
+		n.startNameServer,
+		n.startController,
+		n.startClock,
+		n.startBrokers,
+		n.startProxy,
+		n.startListeners,
+		n.startConsole,
+		n.startBackups,
+	}
+	for _, start := range steps {
 		err := start(ctx)
 		if stopped := ctx.Err(); stopped != nil && (err == nil || errors.Is(err, stopped)) {
-			return nil // stopped before it had started
+			return nil // the node was stopped during its start, which is no error
 		}
 		if err != nil {
 			return err
 		}
 		select {
 		case <-n.failed:
-			return nil // stop returns the errors
+			return nil // the deferred call of stop returns the errors
 		default:
 		}
 	}
+	n.startEviction(n.controller)
+	n.health.started.Store(true)
 	n.history.Started(cfg.Version)
 	if cfg.Started != nil {
 		cfg.Started(n.addresses())
 	}
 	n.startAccess()
+	n.followChanges(ctx)
+	return nil // the deferred call of stop returns the errors
+}
+
+// followChanges applies changes of the settings and of the cluster. It returns when the node must stop: ctx has ended,
+// a part has failed, or the server was removed from its cluster.
+func (n *node) followChanges(ctx context.Context) {
 	var unopened faultlog.Fault
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-n.failed:
-			return nil // stop returns the errors
-		case c := <-cfg.Changes:
+			return
+		case c := <-n.cfg.Changes:
 			n.change(c)
 		case <-n.members:
 			n.changeMembers()
 			if err := n.followAssignment(ctx); err != nil {
-				unopened.Failed(n.log, slog.LevelError, "cannot start the broker of a further group, retrying", "err", err)
+				unopened.Failed(n.log, slog.LevelError,
+					"cannot start the broker of a further group, retrying", "err", err)
 				time.AfterFunc(furtherRetry, n.clusterChanged)
 			}
 			if n.wasRemoved(ctx) {
-				return nil
+				return
 			}
 		case q := <-n.grow:
 			n.becomeCluster(ctx, q)
@@ -269,16 +306,29 @@ func newNode(cfg Config) *node {
 	if cfg.Memory == nil {
 		cfg.Memory = budget.New(0)
 	}
-	n := &node{cfg: cfg, log: cfg.Logger, failed: make(chan struct{}), members: make(chan struct{}, 1), grow: make(chan protocol.ControllerJoinRequest, 1), process: rand.Uint64(), ownID: rand.Int64N(1<<62) + 1, roles: map[string]role{}, drain: drainTime, registry: metrics.NewRegistry(cfg.Version, cfg.Revision)}
+	n := &node{
+		cfg:      cfg,
+		log:      cfg.Logger,
+		registry: metrics.NewRegistry(cfg.Version, cfg.Revision),
+		process:  rand.Uint64(),
+		members:  make(chan struct{}, 1),
+		grow:     make(chan protocol.ControllerJoinRequest, 1),
+		ownID:    rand.Int64N(1<<62) + 1,
+		roles:    map[string]role{},
+		drain:    drainTime,
+		failed:   make(chan struct{}),
+	}
 	if b := cfg.Broker; b != nil {
-		n.brokerPort, n.slavesPort = b.Identity.Port, b.Identity.HAPort
+		n.brokerPort = b.Identity.Port
+		n.slavesPort = b.Identity.HAPort
 	}
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
 	n.clock = clock.New(cfg.Env.Wall.Now)
 	n.history = diagnostics.OpenHistory(cfg.Env.PrivateFS(), cfg.EventsFile, n.now, n.log)
-	n.log, n.cfg.Logger = n.history.Logger, n.history.Logger
+	n.log = n.history.Logger
+	n.cfg.Logger = n.log
 	n.registry.MustRegister(usage.Metrics(cfg.Memory))
 	n.gatherer = n.registry
 	if b := cfg.Broker; b != nil {
@@ -302,6 +352,7 @@ func newNode(cfg Config) *node {
 	}
 	n.health = newHealth(names...)
 	n.health.disk = n.newDiskWatch()
+	n.health.clusterFaults = n.clusterFaults
 	return n
 }
 
@@ -313,7 +364,8 @@ func (n *node) startHTTP() {
 				missing = "the console, " + missing
 				n.health.remove(RoleConsole)
 			}
-			n.log.Warn(missing+" are not served, because their port is in use: --http-listen chooses another one", "addr", n.cfg.HTTP)
+			n.log.Warn(missing+" are not served, because their port is in use: --http-listen chooses another one",
+				"addr", n.cfg.HTTP)
 		}
 		return
 	}
@@ -325,24 +377,33 @@ func (n *node) startHTTP() {
 	n.serveHTTP(RoleHTTP, server, n.httpListener())
 }
 
-// startPush sends metrics to an OpenTelemetry collector, if the settings of the broker want that.
+// startPush starts sending metrics to an OpenTelemetry collector, if the settings of the broker ask for that.
 func (n *node) startPush() {
 	if n.cfg.Broker == nil || n.cfg.Broker.Metrics.Exporter != "OTLP_GRPC" {
 		return
 	}
 	c := n.cfg.Broker.Metrics
-	// Machines can have the same name, and containers the same address. Without either, the rest still tells most servers apart.
+	// The instance name combines the host name and the address, because machines can share a name and containers can
+	// share an address. Errors are ignored: if one part is missing, the other still tells most servers apart.
 	host, _ := os.Hostname()
 	addr, _, _ := broker.Advertised(n.cfg.Broker.Identity)
 	instance := host + "/" + addr
 	ctx, cancel := context.WithCancel(context.Background())
 	n.serve("metrics", func() error {
 		return metrics.Push(ctx, n.gatherer, metrics.PushConfig{
-			Target: c.Target, Headers: c.Headers, Interval: c.Interval, Timeout: c.Timeout, Logger: n.log,
-			Instance: instance, Version: n.cfg.Version,
+			Target:   c.Target,
+			Headers:  c.Headers,
+			Instance: instance,
+			Version:  n.cfg.Version,
+			Interval: c.Interval,
+			Timeout:  c.Timeout,
+			Logger:   n.log,
 		})
 	})
-	n.stops = append(n.stops, func() error { cancel(); return nil })
+	n.stops = append(n.stops, func() error {
+		cancel()
+		return nil
+	})
 }
 
 func (n *node) startNameServer(context.Context) (err error) {
@@ -358,11 +419,30 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.cfg.NameServer == nil {
 		return nil
 	}
-	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{FS: n.cfg.Env.FS(), Logger: n.log, Metadata: n.metadata, Metrics: metrics.ForNameServer(n.registry), Key: n.key, Gate: n.gate(), Memory: n.cfg.Memory, Routes: slices.Concat(routes, n.auditRoutes(), n.listeners.Routes(), n.identityRoutes(), n.diagnostics.Routes(), n.mirror.Routes()), HTTP2: n.adoptGRPC()})
+	routes = slices.Concat(
+		routes,
+		n.auditRoutes(),
+		n.listeners.Routes(),
+		n.identityRoutes(),
+		n.diagnostics.Routes(),
+		n.mirror.Routes(),
+	)
+	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{
+		FS:       n.cfg.Env.FS(),
+		Logger:   n.log,
+		Metadata: n.metadata,
+		Metrics:  metrics.ForNameServer(n.registry),
+		Key:      n.key,
+		Gate:     n.gate(),
+		Memory:   n.cfg.Memory,
+		Routes:   routes,
+		HTTP2:    n.adoptGRPC(),
+	})
 	if err != nil {
 		return fmt.Errorf("start the name server: %w", err)
 	}
-	if n.nameServer = s; n.controller != nil {
+	n.nameServer = s
+	if n.controller != nil {
 		s.SetMasters(n.controller.Masters)
 	}
 	n.start(RoleNameServer, s, n.ports.nameServer)
@@ -370,7 +450,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	return nil
 }
 
-// start serves a role on its listeners, until the node stops.
+// start runs a role on its ports, and registers it to be stopped when the node stops.
 func (n *node) start(name string, r role, listeners ...net.Listener) {
 	p := n.run(name, r, listeners...)
 	n.stops = append(n.stops, func() error { return n.stopParts(p) })
@@ -380,12 +460,13 @@ func (n *node) start(name string, r role, listeners ...net.Listener) {
 type part struct {
 	role
 	name   string
-	cancel context.CancelFunc // ends Run
-	// dropped is set when the role stops while the node continues. Its errors are then only logged.
+	cancel context.CancelFunc // ends the role's Run method
+	// dropped is true if the role is being stopped while the node keeps running. Its errors are then only logged.
 	dropped atomic.Bool
 }
 
-// run serves a role on its listeners.
+// run starts the goroutines of a role: one for its background work, and one for each port. The caller must stop the
+// returned part.
 func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	n.roles[name] = r
 	ctx, cancel := context.WithCancel(context.Background())
@@ -433,7 +514,7 @@ func (n *node) stopParts(parts ...*part) error {
 	return errors.Join(errs...)
 }
 
-// serve runs a part in a goroutine. If it fails, the node stops.
+// serve calls a function on a new goroutine. If the function returns an error, the node stops.
 func (n *node) serve(name string, part func() error) {
 	n.running.Go(func() {
 		if err := part(); err != nil {
@@ -442,19 +523,22 @@ func (n *node) serve(name string, part func() error) {
 	})
 }
 
-// fault stores and logs the error of a part.
+// fault stores and logs the error of a part. The first error makes the node stop.
 func (n *node) fault(err error) {
 	n.log.Error("a part of the server failed", "err", err, events.Server.Attr())
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.faults = append(n.faults, err); len(n.faults) == 1 {
+	n.faults = append(n.faults, err)
+	if len(n.faults) == 1 {
 		close(n.failed)
 	}
 }
 
-// stop stops the started parts in reverse order: a broker unregisters from a name server that still listens, and health
-// is served until the end. The error joins all errors of the parts, including earlier ones.
+// stop stops the started parts in reverse order. So a broker can unregister from a name server that still listens, and
+// health checks are answered until the end. The result joins the errors of all parts, including those from before the
+// stop.
 func (n *node) stop() error {
+	n.health.stopping.Store(true)
 	for i := len(n.stops) - 1; i >= 0; i-- {
 		if err := n.stops[i](); err != nil {
 			n.fault(err)
@@ -484,12 +568,14 @@ func (n *node) addresses() Addresses {
 		a.NameServers = c.Names.Addrs
 		for _, b := range n.brokers {
 			own := b.Config().Identity
-			a.Groups, a.Advertised = append(a.Groups, b.group), cmp.Or(a.Advertised, own.ClientAddr())
+			a.Groups = append(a.Groups, b.group)
+			a.Advertised = cmp.Or(a.Advertised, own.ClientAddr())
 			if b.own != nil {
 				a.Further = append(a.Further, own.Name+" at "+hostPort(own.Bind, own.Port))
 				continue
 			}
-			if a.Broker = hostPort(own.Bind, own.Port); n.ports.broker.fast != nil {
+			a.Broker = hostPort(own.Bind, own.Port)
+			if n.ports.broker.fast != nil {
 				a.Fast = hostPort(own.Bind, portOf(n.ports.broker.fast))
 			}
 		}

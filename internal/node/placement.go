@@ -3,7 +3,8 @@
 
 package node
 
-// Which brokers a server of a cluster runs. Its controller says so, see controller.Assignment.
+// This file starts and stops the brokers of a server in a cluster. The server's controller decides which broker groups
+// run here; see controller.Assignment.
 
 import (
 	"cmp"
@@ -24,20 +25,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Limits of a cluster with placement.
+// These are the limits of a cluster in which the controllers place the broker groups on the servers.
 const (
 	MaxReplicas = controller.MaxPlacedReplicas
 	MaxRack     = controller.MaxRack
 )
 
-// MostPlacedGroups returns the highest number of groups with a number of replicas each.
+// MostPlacedGroups returns how many broker groups a cluster can have if each group has the given number of replicas.
 func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(replicas) }
 
-// removalPoll is the time between two questions of a server without brokers whether the cluster has removed it.
+// removalPoll is how often a server that has no brokers left asks whether the cluster has removed it.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers returns the instances of the brokers whose stores are on disk, see replication.Saved. The keys are the names of further
-// groups, and "" for the first store.
+// storedBrokers returns the instance ids of the brokers whose stores are on this disk; see replication.Saved. The key
+// is the name of the broker group, or "" for the server's first store, whose directory does not have a group name.
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -46,7 +47,7 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 		}
 	}
 	add("", b.Store.Root)
-	entries, _ := fsys.ReadDir(filepath.Dir(b.Store.Root)) // a new server has none
+	entries, _ := fsys.ReadDir(filepath.Dir(b.Store.Root)) // on a new server, the directory does not exist yet
 	for _, e := range entries {
 		if group, found := strings.CutPrefix(e.Name(), filepath.Base(b.Store.Root)+"-"); found && group != "" {
 			add(group, b.Store.Root+"-"+group)
@@ -55,7 +56,8 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport returns what the controller tells the others about this server. group is the name of its first group, if that is known.
+// serverReport returns the description of this server that its controller sends to the other controllers. group is the
+// name of the server's first broker group, or "" if that name is not known.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -69,7 +71,8 @@ func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
 
-// waitForAssignment blocks until the cluster has decided which groups this server has. ok is false if the node stops.
+// waitForAssignment blocks until the cluster has decided which broker groups this server runs. ok is false if the node
+// stops before that.
 func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, ok bool) {
 	for a = n.controller.Assignment(); a.Pending; a = n.controller.Assignment() {
 		n.health.set(RoleBroker, "waiting for the controllers to place the groups")
@@ -79,19 +82,22 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.members:
-			defer n.clusterChanged() // for Run
+			defer n.clusterChanged() // Run must see the notification that was consumed here
 		}
 	}
 	if want := n.cfg.Cluster.Replicas; want != 0 && want != a.Replicas {
-		n.log.Info(fmt.Sprintf("--replicas applies to a new cluster only: 'goddard cluster rebalance --replicas %d' changes this one", want))
+		n.log.Info(fmt.Sprintf("--replicas applies to a new cluster only: "+
+			"'goddard cluster rebalance --replicas %d' changes this one", want))
 	}
 	if want := n.cfg.Cluster.Groups; a.Replicas > 0 && want > a.All {
-		n.log.Info(fmt.Sprintf("with --replicas, --groups applies to a new cluster only: 'goddard cluster rebalance --groups %d' adds groups to this one", want))
+		n.log.Info(fmt.Sprintf("with --replicas, --groups applies to a new cluster only: "+
+			"'goddard cluster rebalance --groups %d' adds groups to this one", want))
 	}
 	return a, true
 }
 
-// followAssignment stops the brokers that have left this server, deletes their stores, and starts those that do not run yet.
+// followAssignment stops the brokers whose groups have left this server, and deletes their stores. It then starts a
+// broker for each assigned group that has none yet.
 func (n *node) followAssignment(ctx context.Context) error {
 	if !n.assigned() {
 		return nil
@@ -103,12 +109,14 @@ func (n *node) followAssignment(ctx context.Context) error {
 	undeleted := n.dropBrokers(a)
 	var errs []error
 	for _, g := range a.Groups {
-		if undeleted[g.Name] == nil && !slices.ContainsFunc(n.brokers, func(b *brokerPart) bool { return b.group == g.Name }) {
+		running := slices.ContainsFunc(n.brokers, func(b *brokerPart) bool { return b.group == g.Name })
+		if undeleted[g.Name] == nil && !running {
 			errs = append(errs, n.startFurther(ctx, g))
 		}
 	}
 	for group, err := range undeleted {
-		n.undeleted.Failed(n.log, slog.LevelError, "cannot delete the store of a group that has left this server, retrying", "group", group, "err", err)
+		n.undeleted.Failed(n.log, slog.LevelError,
+			"cannot delete the store of a group that has left this server, retrying", "group", group, "err", err)
 	}
 	if len(undeleted) > 0 {
 		time.AfterFunc(furtherRetry, n.clusterChanged)
@@ -116,33 +124,39 @@ func (n *node) followAssignment(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropBrokers stops the brokers that are not in an assignment, and deletes the stores that it has released. It returns why some remain, by group.
+// dropBrokers stops the brokers that are not in the assignment, and deletes the stores that the assignment lists as
+// released. It returns an error for each group whose store could not be deleted.
 func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	first := cmp.Or(n.restored, n.cfg.Broker.Identity.Name)
 	released := func() (groups []string) {
 		if len(a.Released) == 0 {
 			return nil
 		}
+		isReleased := func(instance string) bool { return slices.Contains(a.Released, instance) }
 		for group, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
-			if slices.ContainsFunc(instances, func(instance string) bool { return slices.Contains(a.Released, instance) }) {
+			if slices.ContainsFunc(instances, isReleased) {
 				groups = append(groups, cmp.Or(group, first))
 			}
 		}
 		return groups
 	}
-	// A group may have left and returned since the last call. Then its broker begins again, with an empty store.
+	// A group may have left this server and returned since the last call. Its old store is released all the same, so
+	// its broker is stopped here, and starts again with an empty store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
+		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
 		if slices.Contains(left, b.group) {
 			n.stopBroker(b)
-		} else if !slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group }) {
+		} else if !assigned {
 			n.stopBroker(b)
-			n.log.Info("a group is no longer on this server. Its store is kept, and can be deleted", "group", b.group, "store", b.Config().Store.Root)
+			n.log.Info("a group is no longer on this server. Its store is kept, and can be deleted",
+				"group", b.group, "store", b.Config().Store.Root)
 		}
 	}
 	undeleted := map[string]error{}
-	for _, group := range released() { // again: a broker may have registered as a new one before it stopped
-		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // only the ports depend on the number
+	// Read the stores again: before it stopped, a broker may have registered as a new instance, which is not released.
+	for _, group := range released() {
+		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // the group number 0 affects only the ports
 		if err == nil {
 			err = brokerrole.Discard(n.cfg.Env.FS(), &loaded.Broker.Store)
 		}
@@ -156,18 +170,19 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		for _, e := range entries {
 			kept = append(kept, e.Name())
 		}
-		n.log.Info("a group has moved to other servers, and its store here is deleted", "group", group, "store", root, "kept", kept)
+		n.log.Info("a group has moved to other servers, and its store here is deleted",
+			"group", group, "store", root, "kept", kept)
 	}
 	return undeleted
 }
 
-// stopBroker stops one broker while the server continues.
+// stopBroker stops one broker while the rest of the server keeps running.
 func (n *node) stopBroker(b *brokerPart) {
 	n.brokers = slices.DeleteFunc(n.brokers, func(other *brokerPart) bool { return other == b })
 	n.local.remove(b.Server)
 	n.health.remove(b.part.name)
 	delete(n.roles, b.part.name)
-	b.part.dropped.Store(true) // with a full disk, it cannot save its state
+	b.part.dropped.Store(true) // a broker with a full disk cannot save its state; that must not stop the server
 	b.Leave()
 	drain, cancel := context.WithTimeout(context.Background(), drainTime)
 	defer cancel()
@@ -178,7 +193,8 @@ func (n *node) stopBroker(b *brokerPart) {
 	b.DropMetrics()
 }
 
-// readiness returns the check of a broker for health. While its group moves to this server, no client needs it.
+// readiness returns the /readyz check of a broker. A broker that is still copying its group to this server counts as
+// ready, because no client needs that broker yet.
 func (n *node) readiness(b *brokerPart) func() []string {
 	c := n.controller
 	return func() []string {
@@ -191,7 +207,7 @@ func (n *node) readiness(b *brokerPart) func() []string {
 	}
 }
 
-// copying returns broker.Deps.Copying for a group.
+// copying returns the function that reports whether a group is being copied to this server, for broker.Deps.Copying.
 func (n *node) copying(group string) func() (moving bool, rate int64) {
 	c := n.controller
 	if c == nil {
@@ -200,7 +216,8 @@ func (n *node) copying(group string) func() (moving bool, rate int64) {
 	return func() (bool, int64) { return c.Copying(group) }
 }
 
-// wasRemoved reports whether 'goddard cluster remove' has emptied and removed this server. In between, it arranges for another call.
+// wasRemoved reports whether 'goddard cluster remove' has removed this server. If the server has no brokers left but is
+// not removed yet, wasRemoved sets a timer so that Run calls it again.
 func (n *node) wasRemoved(ctx context.Context) bool {
 	if !n.assigned() || len(n.brokers) > 0 {
 		return false
@@ -209,7 +226,8 @@ func (n *node) wasRemoved(ctx context.Context) bool {
 		return false
 	}
 	if n.controller.WasRemoved(ctx) {
-		n.log.Info("this server was removed from the cluster, and stops. To let it join again, start it with an empty data directory")
+		n.log.Info("this server was removed from the cluster, and stops. " +
+			"To let it join again, start it with an empty data directory")
 		return true
 	}
 	if n.removalTimer == nil {

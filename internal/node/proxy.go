@@ -27,25 +27,35 @@ type ProxyConfig struct {
 	CertFile, KeyFile string // "": a certificate is generated
 	KeyPassword       string
 	NameServers       []string       // of the cluster, if this process has no broker
+	ProxyProtocol     []string       // load balancers that may send PROXY headers, if this process has no broker
 	Checks            *proxy.Checks  // nil: the defaults
 	Timings           *proxy.Timings // nil: the defaults
 }
 
 // ProxySettings are the settings from which a ProxyConfig is made. They have the keys of RocketMQ's proxy.
 type ProxySettings struct {
-	Port        int32  `rmq:"grpcServerPort,min=0,max=65535,fixed"`
-	TestMode    bool   `rmq:"tlsTestModeEnable,fixed"`
-	CertFile    string `rmq:"tlsCertPath,fixed"`
-	KeyFile     string `rmq:"tlsKeyPath,fixed"`
-	KeyPassword string `rmq:"tlsKeyPassword,fixed"`
-	Checks      proxy.Checks
-	Timings     proxy.Timings
+	Port          int32    `rmq:"grpcServerPort,min=0,max=65535,fixed"`
+	TestMode      bool     `rmq:"tlsTestModeEnable,fixed"`
+	CertFile      string   `rmq:"tlsCertPath,fixed"`
+	KeyFile       string   `rmq:"tlsKeyPath,fixed"`
+	KeyPassword   string   `rmq:"tlsKeyPassword,fixed"`
+	ProxyProtocol []string `rmq:"proxyProtocolTrustedAddresses,fixed"`
+	Checks        proxy.Checks
+	Timings       proxy.Timings
 }
 
 // DefaultProxySettings returns the default settings of the gRPC endpoint.
 func DefaultProxySettings() *ProxySettings {
 	c := proxy.DefaultConfig()
 	return &ProxySettings{Port: 8081, TestMode: true, Checks: c.Checks, Timings: c.Timings}
+}
+
+// Validate returns an error if the list of load balancers is invalid.
+func (s *ProxySettings) Validate() error {
+	if _, err := remoting.ParseAddresses(s.ProxyProtocol); err != nil {
+		return fmt.Errorf("%s: %w", remoting.ProxyProtocolKey, err)
+	}
+	return nil
 }
 
 // Unused returns why settings have no effect, by key.
@@ -71,6 +81,7 @@ func (n *node) newProxy() (err error) {
 	}
 	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialAsServer, Guard: n.users.Guard()}
 	deps.Quotas, deps.Now, deps.Memory = n.quotas, n.now, n.cfg.Memory
+	cfg.Balancers = n.cfg.balancers()
 	if c.Checks != nil {
 		cfg.Checks = *c.Checks
 	}

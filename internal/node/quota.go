@@ -12,14 +12,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 )
 
-// openQuotas reads the quotas, which the brokers and the gRPC endpoint of the process share.
+// openQuotas creates the quota limiter, which the brokers and the gRPC endpoint of the process share.
 func (n *node) openQuotas() {
 	n.quotas = quota.NewLimiter(n.metadata, n.log)
 	n.registry.MustRegister(n.quotas)
 	n.background("quotas", n.quotas.Run)
 }
 
-// decorate adds the quotas and the audit log to a route.
+// decorate wraps the handler of a request code, so that quotas apply to it and the audit log records it.
 func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 	r = quotaroute.Limit(n.quotas, gate, n.mirror.RestrictNameServer(r))
 	if n.audit == nil {
@@ -28,7 +28,14 @@ func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 	return auditroute.Record(n.audit, gate, r)
 }
 
-// brokerRoutes returns the routes that a broker serves for its process.
+// brokerRoutes returns the request handlers that belong to the whole process, but that a broker serves on its port.
 func (n *node) brokerRoutes() []router.Route {
-	return slices.Concat(quotaroute.Routes(n.quotas, n.cfg.Access != nil), append(n.auditRoutes(), n.backupRoute()), n.mirror.Routes(), n.identityRoutes(), n.diagnostics.Routes())
+	return slices.Concat(
+		quotaroute.Routes(n.quotas, n.cfg.Access != nil),
+		n.auditRoutes(),
+		[]router.Route{n.backupRoute()},
+		n.mirror.Routes(),
+		n.identityRoutes(),
+		n.diagnostics.Routes(),
+	)
 }

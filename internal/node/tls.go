@@ -62,7 +62,9 @@ func (n *node) dialAsClient(ctx context.Context, addr string) (net.Conn, error) 
 
 // serveHTTP serves HTTP and HTTPS on one port, until the node stops.
 func (n *node) serveHTTP(name string, server *http.Server, l net.Listener) {
-	l, server.ConnContext = metered.NewEndpoint(n.cfg.Memory, "http", n.log).Listener(l), metered.ConnContext
+	l = &admittingListener{Listener: l, balancers: n.cfg.balancers(), log: n.log}
+	l = metered.NewEndpoint(n.cfg.Memory, "http", n.log).Listener(l)
+	server.ConnContext = metered.ConnContext
 	if config := n.tls.HTTPConfig(); config != nil {
 		l = httpsListener{l, config}
 		server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
@@ -70,6 +72,7 @@ func (n *node) serveHTTP(name string, server *http.Server, l net.Listener) {
 		}
 		server.Handler = requireHTTPS(server.Handler, n.tls)
 	}
+	useClientAddress(server)
 	n.serve(name, func() error {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			return err
@@ -91,7 +94,7 @@ func requireHTTPS(next http.Handler, endpoint *tlsconfig.Endpoint) http.Handler 
 		case secured != nil:
 			r = r.WithContext(r.Context()) // a copy
 			r.TLS = new(secured.ConnectionState())
-		case r.URL.Path == "/healthz", r.URL.Path == "/readyz", endpoint.AcceptPlain(r.RemoteAddr) == nil:
+		case isHealthCheck(r.URL.Path), endpoint.AcceptPlain(r.RemoteAddr) == nil:
 		case r.Method == http.MethodGet && r.Header.Get("Authorization") == "":
 			w.Header().Set("Location", "https://"+r.Host+r.URL.RequestURI())
 			http.Error(w, "This server requires TLS: use https://.", http.StatusTemporaryRedirect)

@@ -3,7 +3,8 @@
 
 package proxy
 
-// Access control. Each call is checked here, before its handler runs. The requests to brokers then have the rights of a server.
+// This file implements access control. Each call is checked here before its handler runs. The handler then sends its
+// requests to the brokers with the rights of a server.
 
 import (
 	"cmp"
@@ -29,9 +30,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// callRights are the rights that a call needs.
+// callRights describes the rights that one gRPC method needs.
 type callRights struct {
-	text    string // for the documentation
+	text    string // the rights in words, for the generated manual
 	require func(k *auth.Check, req any)
 }
 
@@ -43,7 +44,7 @@ func needGroup(k *auth.Check, group *pb.Resource) {
 	k.Need(auth.Sub, auth.Group, []byte(group.GetName()))
 }
 
-// The forms in which requests name their resources.
+// These interfaces are the ways in which requests name their topic, group or queue.
 type (
 	withTopic interface{ GetTopic() *pb.Resource }
 	withGroup interface{ GetGroup() *pb.Resource }
@@ -74,7 +75,8 @@ var ofMember = callRights{"Sub on the group; a producer needs no right", func(k 
 	}
 }}
 
-// rightsOfCalls has the rights by the name of the method. Other methods need the rights of a server.
+// rightsOfCalls maps the name of a method to the rights that it needs. A method that is not listed needs the rights of
+// a server.
 var rightsOfCalls = map[string]callRights{
 	"QueryRoute":                      onTopic(auth.Pub|auth.Sub, "Pub or Sub on the topic"),
 	"RecallMessage":                   onTopic(auth.Pub, "Pub on the topic"),
@@ -96,26 +98,29 @@ var rightsOfCalls = map[string]callRights{
 			needTopic(k, auth.Pub, m.GetTopic())
 		}
 	}},
-	"Telemetry": {"Pub on the topics of a producer; Sub on the topics and the group of a consumer", func(k *auth.Check, req any) {
-		settings := req.(*pb.TelemetryCommand).GetSettings()
-		for _, topic := range settings.GetPublishing().GetTopics() {
-			needTopic(k, auth.Pub, topic)
-		}
-		if s := settings.GetSubscription(); s != nil {
-			needGroup(k, s.GetGroup())
-			for _, entry := range s.GetSubscriptions() {
-				needTopic(k, auth.Sub, entry.GetTopic())
-			}
-		}
-	}},
+	"Telemetry": {"Pub on the topics of a producer; Sub on the topics and the group of a consumer", needSettings},
 }
 
-// methods returns the calls of the service.
+// needSettings requires the rights for the topics and the group that a client names in its telemetry settings.
+func needSettings(k *auth.Check, req any) {
+	settings := req.(*pb.TelemetryCommand).GetSettings()
+	for _, topic := range settings.GetPublishing().GetTopics() {
+		needTopic(k, auth.Pub, topic)
+	}
+	if s := settings.GetSubscription(); s != nil {
+		needGroup(k, s.GetGroup())
+		for _, entry := range s.GetSubscriptions() {
+			needTopic(k, auth.Sub, entry.GetTopic())
+		}
+	}
+}
+
+// methods returns the descriptors of all methods of the gRPC service.
 func methods() protoreflect.MethodDescriptors {
 	return (*pb.QueryRouteRequest)(nil).ProtoReflect().Descriptor().ParentFile().Services().Get(0).Methods()
 }
 
-// Needs describes the rights that the calls need, by their names, for the documentation.
+// Needs returns a description of the required rights for each method name. The manual is generated from it.
 func Needs() map[string]string {
 	needs := map[string]string{}
 	for i := range methods().Len() {
@@ -125,19 +130,20 @@ func Needs() map[string]string {
 	return needs
 }
 
-// userKey is the key of the authenticated user in the context of a call.
+// userKey is the context key under which a call stores the name of its authenticated user.
 type userKey struct{}
 
-// userOf returns the user who makes a call, or "".
+// userOf returns the authenticated user of a call, or "" if there is none.
 func userOf(ctx context.Context) string {
 	user, _ := ctx.Value(userKey{}).(string)
 	return user
 }
 
-// cancelKey is the key of the context.CancelFunc that interrupts a telemetry stream.
+// cancelKey is the context key of the context.CancelFunc that interrupts a telemetry stream.
 type cancelKey struct{}
 
-// beginCheck begins the check of a call with the credentials in its headers and its certificate.
+// beginCheck starts the access check of a call. The check knows the client's address, the signature in the call's
+// headers, and the user in the client's certificate.
 func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 	k := s.guard.Begin(auth.Caller{Addr: connectionOf(ctx).remote}, name)
 	k.SignedCall(headerOf(ctx, "authorization"), headerOf(ctx, "x-mq-date-time"))
@@ -145,7 +151,8 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 	return k
 }
 
-// authenticate refuses an unknown caller before its request is read. In log-only mode, admit reports that caller later.
+// authenticate refuses an unknown caller before the request is read. If access control only logs refusals,
+// authenticate does nothing, and admit logs the caller later.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil
@@ -163,7 +170,8 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 	return nil
 }
 
-// admit checks one request of a call, and returns the user. With a nil req it only authenticates. lasting may be nil.
+// admit checks the rights for one request of a call, and returns the user. If req is nil, admit only authenticates the
+// caller. If lasting is not nil, the guard closes it when one of the checked rights is revoked.
 func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
@@ -184,15 +192,17 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// The session has the handles and the telemetry stream of its client.
-	if session := s.sessions.find(headerOf(ctx, headerClientID)); session != nil && session.client().user != user && !s.guard.LogOnly() {
+	// A session holds the receipt handles and the telemetry stream of its client, so no other user may use its id.
+	session := s.sessions.find(headerOf(ctx, headerClientID))
+	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
 	}
 	connectionOf(ctx).SetUser(user)
 	return user, nil
 }
 
-// unauthorized returns a refusal of the guard with the code that RocketMQ's proxy uses, also for a missing right.
+// unauthorized converts an error of the guard to the code UNAUTHORIZED. RocketMQ's proxy uses that code both for an
+// unknown user and for a missing right.
 func unauthorized(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &refusal{pb.Code_UNAUTHORIZED, e.Remark}
@@ -200,35 +210,39 @@ func unauthorized(err error) error {
 	return err
 }
 
-// refusedResponse returns the response of a method that has only a status.
+// refusedResponse returns a response of the method's type in which only the status is set, from err.
 func refusedResponse(method string, err error) proto.Message {
 	output := methods().ByName(protoreflect.Name(path.Base(method))).Output()
-	kind, _ := protoregistry.GlobalTypes.FindMessageByName(output.FullName()) // the generated code has registered it
+	kind, _ := protoregistry.GlobalTypes.FindMessageByName(output.FullName()) // cannot fail for a generated type
 	resp := kind.New()
 	resp.Set(output.Fields().ByName("status"), protoreflect.ValueOfMessage(statusOf(err).ProtoReflect()))
 	return resp.Interface()
 }
 
-// guardUnary is the interceptor of calls with one request and one response.
-func (s *service) guardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+// guardUnary is the interceptor that checks the rights of a call with one request and one response.
+func (s *service) guardUnary(
+	ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+) (any, error) {
 	user, err := s.admit(ctx, info.FullMethod, req, nil)
 	if err == nil {
 		return handle(context.WithValue(ctx, userKey{}, user), req)
 	}
-	if change, ok := req.(*pb.ChangeInvisibleDurationRequest); ok { // clients store the handle of the response also after a failure
+	// Clients replace their receipt handle with the one in this response even after a failure, so repeat the old one.
+	if change, ok := req.(*pb.ChangeInvisibleDurationRequest); ok {
 		return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: change.ReceiptHandle}, nil
 	}
 	return refusedResponse(info.FullMethod, err), nil
 }
 
-// guardedStream checks each request of a stream. It is the auth.Conn that ends when a right of the call ends.
+// guardedStream checks the rights for each request of a stream. It implements auth.Conn, so the guard can close the
+// stream when a right that the stream uses is revoked.
 type guardedStream struct {
 	grpc.ServerStream
 	service *service
 	method  string
 	ctx     context.Context
 	cancel  context.CancelFunc
-	refused error // used by the goroutine of the call only
+	refused error // why the last request was refused; only the goroutine of the call uses it
 	revoked atomic.Bool
 }
 
@@ -261,11 +275,14 @@ func (g *guardedStream) SendMsg(resp any) error {
 	return g.ServerStream.SendMsg(resp)
 }
 
-// guardStream is the interceptor of streams.
-func (s *service) guardStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+// guardStream is the interceptor that checks the rights of a streaming call.
+func (s *service) guardStream(
+	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
+) error {
 	g := &guardedStream{ServerStream: stream, service: s, method: info.FullMethod}
 	user, err := s.admit(stream.Context(), g.method, nil, nil)
-	if g.refused = err; err == nil {
+	g.refused = err
+	if err == nil {
 		g.ctx, g.cancel = context.WithCancel(context.WithValue(stream.Context(), userKey{}, user))
 		defer s.guard.Forget(g)
 		defer g.cancel()
@@ -274,18 +291,22 @@ func (s *service) guardStream(service any, stream grpc.ServerStream, info *grpc.
 	switch {
 	case g.refused == nil:
 		return err
-	case info.IsClientStream: // clients ignore the status in a telemetry command
+	case info.IsClientStream: // clients ignore a status inside a telemetry command, so fail the whole stream
 		return status.Error(codes.PermissionDenied, statusOf(g.refused).Message)
 	}
 	s.requests.Reader(stream.Context(), connectionOf(stream.Context()).Conn, intake.Stream).Discard()
-	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4) // the Go client repeats a failed receive after 20 ms
+	// Delay the refusal, because the Go client repeats a failed receive after only 20 ms.
+	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4)
 	return stream.SendMsg(refusedResponse(g.method, g.refused))
 }
 
 func (c caller) forGuard() auth.Caller { return auth.Caller{Addr: c.addr, User: c.user} }
 
-// checkStored checks the right to the message at a physical offset that a client has sent. missing is the error if there is no message.
-func (s *service) checkStored(ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, missing error) error {
+// checkStored checks that the caller may use the message at a physical offset. The client has sent that offset, so the
+// message may belong to any topic. If the broker has no message there, checkStored returns the error missing.
+func (s *service) checkStored(
+	ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, missing error,
+) error {
 	if s.guard.May(from.forGuard(), actions, auth.Topic, "") {
 		return nil
 	}

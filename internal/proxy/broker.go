@@ -14,21 +14,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Broker is the master of a broker group, in this process or in another one. It has the requests that each message needs; all
-// others go over the remoting protocol.
+// Broker is the master of a broker group, in this process or in another one. The interface has only the requests that
+// are needed for every message. All other requests use the remoting protocol, even for a master in this process.
 //
-// The methods block and may be called concurrently. from is the address of the client. A refusal is a *protocol.Error, with the
-// code ServiceNotAvailable if the broker stops or is not the master.
+// The methods block, and may be called concurrently. The parameter from is the address of the client. If the broker
+// refuses a request, the error is a *protocol.Error. Its code is ServiceNotAvailable if the broker is stopping or is
+// not the master.
 type Broker interface {
-	// Send stores one message. With a refusal, the response may have MaybeStored set.
-	Send(ctx context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte) (protocol.SendResponse, error)
-	// Pop takes messages, or none if the poll time ends. If ctx ends, it returns when it is certain which messages it has taken.
+	// Send stores one message. If the error is a refusal, MaybeStored in the response reports whether the message may
+	// have been stored nevertheless.
+	Send(
+		ctx context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte,
+	) (protocol.SendResponse, error)
+	// Pop leases messages to the client. It returns no messages if none arrives within the poll time. If ctx ends, Pop
+	// still waits until it is certain which messages it has leased, so that the caller can release them.
 	Pop(ctx context.Context, from netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error)
+	// Ack acknowledges a leased message.
 	Ack(ctx context.Context, from netip.AddrPort, req *protocol.AckHeader) error
-	ChangeInvisible(ctx context.Context, from netip.AddrPort, req *protocol.ChangeInvisibleHeader) (protocol.ChangeInvisibleResponse, error)
+	// ChangeInvisible changes the time for which a leased message stays invisible to other consumers.
+	ChangeInvisible(
+		ctx context.Context, from netip.AddrPort, req *protocol.ChangeInvisibleHeader,
+	) (protocol.ChangeInvisibleResponse, error)
 }
 
-// repeatable reports whether a request that has failed can be repeated at the next master.
+// repeatable reports whether a request that has failed with err can be repeated at the group's next master.
 func repeatable(err error) bool {
 	code := protocol.CodeOf(err)
 	return code == protocol.GoAway || code == protocol.ServiceNotAvailable || errors.Is(err, remoting.ErrNotSent)
@@ -38,52 +47,60 @@ func repeatable(err error) bool {
 type caller struct {
 	id   string
 	addr netip.AddrPort
-	user string // "": not authenticated
+	user string // "" if the client is not authenticated
 }
 
-// delivery identifies a message in flight.
+// delivery identifies a message that was delivered to a consumer and is not acknowledged yet.
 type delivery struct {
-	group, topic string // topic is that of the subscription, also for a retried message
+	group string
+	topic string // the topic that the consumer has subscribed to, even if the message comes from the retry topic
 	handle
 	dead bool // the message was copied to the dead-letter topic
 }
 
 func (d *delivery) ackHeader() protocol.AckHeader {
 	return protocol.AckHeader{
-		ConsumerGroup: d.group, Topic: d.StoredTopic(d.group, d.topic), QueueID: d.QueueID,
-		ExtraInfo: d.ReceiptHandle.String(), Offset: d.Offset, LiteTopic: d.liteTopic, Failed: d.dead,
+		ConsumerGroup: d.group,
+		Topic:         d.StoredTopic(d.group, d.topic),
+		QueueID:       d.QueueID,
+		ExtraInfo:     d.ReceiptHandle.String(),
+		Offset:        d.Offset,
+		LiteTopic:     d.liteTopic,
+		Failed:        d.dead,
 	}
 }
 
-// popped is a message that a pop has taken.
+// popped is a message that Broker.Pop has leased.
 type popped struct {
-	record message.Record // ReconsumeTimes is the number of earlier deliveries
+	record message.Record // its field ReconsumeTimes is the number of earlier deliveries
 	handle handle
 }
 
-// batch is the result of a pop.
+// batch is the decoded result of Broker.Pop.
 type batch struct {
 	taken []popped
-	bytes int // of the stored messages
+	bytes int // the total size of the messages as they are stored
 	need  int // see protocol.PopResponse.NeedBytes
 }
 
-// poppedOf decodes the result of a pop.
+// poppedOf decodes the result of Broker.Pop. If err is not nil, poppedOf returns that error.
 func poppedOf(r *protocol.PopResult, err error) (batch, error) {
 	if err != nil {
 		return batch{}, err
 	}
-	list, body := make([]popped, len(r.Messages)), r.Body
+	list := make([]popped, len(r.Messages))
+	body := r.Body
 	for i, m := range r.Messages {
 		p := &list[i]
 		size, err := message.DecodeRecord(body, &p.record, false)
 		if err != nil {
 			return batch{}, fmt.Errorf("decode a message of the broker: %w", err)
 		}
-		body, p.handle.ReceiptHandle = body[size:], m.Handle
+		body = body[size:]
+		p.handle.ReceiptHandle = m.Handle
 		if m.Redeliveries > 0 {
 			p.record.ReconsumeTimes = m.Redeliveries
 		}
 	}
-	return batch{list, len(r.Body), int(r.NeedBytes)}, nil
+	return batch{taken: list, bytes: len(r.Body), need: int(r.NeedBytes)}, nil
 }

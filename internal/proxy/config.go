@@ -7,6 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,8 +25,10 @@ type Config struct {
 	NameServers route.Addresses
 	// MaxBodyBytes is the limit of the brokers at the start. The default limit of a request leaves room for two such bodies.
 	MaxBodyBytes int32
-	Checks       Checks
-	Timings      Timings
+	// Balancers has the addresses of the load balancers that may send PROXY headers to the endpoint's own port.
+	Balancers []netip.Prefix
+	Checks    Checks
+	Timings   Timings
 }
 
 // Checks holds what the endpoint requires of requests, in addition to the limits of the brokers. MaxDelay, BodyBytes and RequestBytes

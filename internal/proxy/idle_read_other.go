@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"github.com/goddard-mq/goddard/internal/budget/metered"
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 )
 
-func withoutIdleBuffer(c *metered.Conn) net.Conn { return c }
+func withoutIdleBuffer(c *metered.Conn, _ *admission.Conn) net.Conn { return c }

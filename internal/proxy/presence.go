@@ -17,39 +17,52 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// presence tells the masters which clients this proxy has. The proxy is a member of one producer group for each topic that its
-// clients send to, so that brokers ask it about open transactions. Goddard's brokers also list each client as a member of its group.
+// presence tells the masters which clients are connected to this proxy.
+//
+// For each topic that its clients send to, the proxy joins a producer group with the topic's name, so that brokers can
+// ask the proxy about open transactions. Goddard's brokers also list each client as a member of the client's own group.
 type presence struct {
-	id       string // of the proxy, as a client of brokers
+	id       string // the client id under which the proxy connects to brokers
 	cluster  *cluster
 	sessions *sessions
 	log      *slog.Logger
 	wake     chan struct{}
 	failing  faultlog.Fault
 
-	told map[string]*announcement // by address of the broker; only run uses it
+	told map[string]*announcement // what each broker was last told, by broker address; only run uses the map
 }
 
-// announcement is what one broker is told.
+// announcement holds the topics and clients that the proxy reports to one broker.
 type announcement struct {
 	broker    *remote
-	topics    []string             // sorted
-	consumers map[string]*consumer // by client id
-	producers map[string]producer  // by client id
-	conn      *remoting.Conn       // on which it was sent; nil: it was not. A broker forgets it when the connection ends
-	sent      time.Time
+	topics    []string             // the topics that clients send to, sorted
+	consumers map[string]*consumer // the key is the client id
+	producers map[string]producer  // the key is the client id
+
+	// conn is the connection on which the announcement was sent, or nil if it was not sent. The broker forgets the
+	// announcement when that connection ends.
+	conn *remoting.Conn
+	sent time.Time // when the broker last got everything, and not only the changes
 }
 
 const (
-	announceAgain = 30 * time.Second       // brokers remove clients after 120 s without a heartbeat
-	announcePause = 100 * time.Millisecond // between two rounds, in which changes accumulate
+	// announceAgain is how often everything is sent again. Brokers remove a client after 120 s without a heartbeat.
+	announceAgain = 30 * time.Second
+	// announcePause is the minimum time between two rounds of announcements, so that one round covers many changes.
+	announcePause = 100 * time.Millisecond
 )
 
 func newPresence(c *cluster, all *sessions, log *slog.Logger) *presence {
-	return &presence{id: "grpc@" + rand.Text()[:12], cluster: c, sessions: all, log: log, wake: make(chan struct{}, 1)}
+	return &presence{
+		id:       "grpc@" + rand.Text()[:12],
+		cluster:  c,
+		sessions: all,
+		log:      log,
+		wake:     make(chan struct{}, 1),
+	}
 }
 
-// changed makes run tell the brokers soon.
+// changed wakes the goroutine in run, so that the brokers soon learn of a change. It does not block.
 func (p *presence) changed() {
 	select {
 	case p.wake <- struct{}{}:
@@ -57,7 +70,7 @@ func (p *presence) changed() {
 	}
 }
 
-// run tells the brokers after each change and at intervals, until ctx ends.
+// run sends announcements to the brokers after each change, and also once per interval, until ctx ends.
 func (p *presence) run(ctx context.Context, interval time.Duration) {
 	for {
 		select {
@@ -72,19 +85,23 @@ func (p *presence) run(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// wanted returns what each broker should know now.
+// wanted returns the announcement that each broker should have now, by broker address.
 func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 	wanted := map[string]*announcement{}
 	at := func(b *remote) *announcement {
 		if wanted[b.addr] == nil {
-			wanted[b.addr] = &announcement{broker: b, consumers: map[string]*consumer{}, producers: map[string]producer{}}
+			wanted[b.addr] = &announcement{
+				broker:    b,
+				consumers: map[string]*consumer{},
+				producers: map[string]producer{},
+			}
 		}
 		return wanted[b.addr]
 	}
 	for _, old := range p.told {
 		at(old.broker)
 	}
-	found := map[string][]*announcement{} // by topic
+	found := map[string][]*announcement{} // caches the results of mastersOf, by topic
 	mastersOf := func(topic string) []*announcement {
 		list, ok := found[topic]
 		if ok {
@@ -132,7 +149,9 @@ func (p *presence) announceAll(ctx context.Context) {
 	inParallel(len(list), func(i int) {
 		a := list[i]
 		if err := p.announce(ctx, p.told[a.broker.addr], a); err != nil && ctx.Err() == nil && !a.empty() {
-			p.failing.Failed(p.log, slog.LevelWarn, "cannot tell a broker about gRPC clients, retrying; it cannot check their transactions meanwhile", "addr", a.broker.addr, "err", err)
+			p.failing.Failed(p.log, slog.LevelWarn,
+				"cannot tell a broker about gRPC clients, retrying; it cannot check their transactions meanwhile",
+				"addr", a.broker.addr, "err", err)
 		}
 	})
 	for _, a := range list {
@@ -143,7 +162,8 @@ func (p *presence) announceAll(ctx context.Context) {
 	p.told = wanted
 }
 
-// announce sends the differences between old, which may be nil, and a. At intervals it sends everything.
+// announce sends a broker the differences between its previous announcement old, which may be nil, and the new
+// announcement a. On a new connection, and after announceAgain, it sends everything.
 func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 	conn, err := a.broker.connect(ctx)
 	if err != nil {
@@ -162,7 +182,8 @@ func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 			return err
 		}
 	}
-	if err := announceClients(ctx, old, a, all); err != nil && protocol.CodeOf(err) != protocol.RequestCodeNotSupported {
+	err = announceClients(ctx, old, a, all)
+	if err != nil && protocol.CodeOf(err) != protocol.RequestCodeNotSupported {
 		return err
 	}
 	a.conn = conn
@@ -174,7 +195,8 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 		if _, stays := slices.BinarySearch(a.topics, topic); stays {
 			continue
 		}
-		if err := a.broker.ask(ctx, protocol.UnregisterClient, protocol.UnregisterClientHeader{ClientID: p.id, ProducerGroup: topic}, nil); err != nil {
+		leave := protocol.UnregisterClientHeader{ClientID: p.id, ProducerGroup: topic}
+		if err := a.broker.ask(ctx, protocol.UnregisterClient, leave, nil); err != nil {
 			return err
 		}
 	}
@@ -190,7 +212,8 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 	return nil
 }
 
-// consumersPerRequest is so small that a request with the largest settings fits into a frame.
+// consumersPerRequest is the number of clients that one request describes. It is small, so that the request fits into a
+// frame even if each client has the largest allowed settings.
 const consumersPerRequest = 8
 
 func announceClients(ctx context.Context, old, a *announcement, all bool) error {
@@ -207,13 +230,22 @@ func announceClients(ctx context.Context, old, a *announcement, all bool) error 
 	}
 	for id, c := range a.producers {
 		if all || !slices.Equal(old.producers[id].topics, c.topics) {
-			changes = append(changes, protocol.RelayedConsumer{ClientID: id, Addr: c.client.addr.String(), Language: c.language.String(), Topics: c.topics})
+			changes = append(changes, protocol.RelayedConsumer{
+				ClientID: id,
+				Addr:     c.client.addr.String(),
+				Language: c.language.String(),
+				Topics:   c.topics,
+			})
 		}
 	}
 	for id, c := range a.consumers {
 		if all || old.consumers[id] != c {
 			changes = append(changes, protocol.RelayedConsumer{
-				ClientID: id, Addr: c.client.addr.String(), Language: c.language.String(), Group: c.group, Subscriptions: c.subscriptions,
+				ClientID:      id,
+				Addr:          c.client.addr.String(),
+				Language:      c.language.String(),
+				Group:         c.group,
+				Subscriptions: c.subscriptions,
 			})
 		}
 	}

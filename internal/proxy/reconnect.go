@@ -3,9 +3,10 @@
 
 package proxy
 
-// A push consumer keeps its messages when its server restarts, or when it connects to another one. Renewals store the client id with the
-// lease at the broker. Each server regularly names its push consumers to the brokers, which renew those leases of these clients that
-// nobody else has renewed.
+// This file lets a push consumer keep its messages when its server restarts, or when it connects to another server.
+//
+// Each renewal stores the client id in the lease at the broker. Each server regularly sends the ids of its push
+// consumers to the brokers. A broker then renews those leases of these clients that no other server has renewed.
 
 import (
 	"context"
@@ -16,10 +17,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime is how long a server that stops tries to store the holders of its messages.
+// handOverTime is how long a stopping server tries to tell the brokers which client holds which message.
 const handOverTime = 2 * time.Second
 
-// noteRenewing records that a client reads a topic as a push consumer. Settings do not suffice: some clients do not repeat them for minutes.
+// noteRenewing records that a client reads a topic as a push consumer. The client's telemetry settings are not enough
+// to know that, because some clients take minutes to send their settings to a new server.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -28,7 +30,7 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// pushConsumers returns the ids of the push consumers that have made a call since a time.
+// pushConsumers returns, for each group and topic, the ids of the push consumers that have made a call after since.
 func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
@@ -43,8 +45,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	return ids
 }
 
-// renewInherited has the leases renewed that the clients of this server have got through an earlier one. A running server renews a lease
-// when half of its time is left, so a lease with a third left has no server. The next round repeats what fails.
+// renewInherited asks the brokers to renew the leases that this server's clients got through another server, or before
+// a restart. A running server renews a lease when half of its time is left. So if only a third is left, no server
+// takes care of that lease. Errors are ignored, because the next round tries again.
 func (s *service) renewInherited(ctx context.Context) {
 	renewal := s.cfg.Timings.Renewal
 	ctx, cancel := context.WithTimeout(ctx, renewal/12)
@@ -62,19 +65,25 @@ func (s *service) renewInherited(ctx context.Context) {
 			if master == nil {
 				return
 			}
-			if profile, err := s.cluster.profiles.get(ctx, master.addr, unusedAfter); err != nil || !profile.checksLeases {
-				return // a Java broker stores no holders
+			profile, err := s.cluster.profiles.get(ctx, master.addr, unusedAfter)
+			if err != nil || !profile.checksLeases {
+				return // a Java broker does not store which client holds a message
 			}
 			for ids := range slices.Chunk(clients[k], maxEntries) {
 				_ = master.tell(ctx, protocol.RenewHeldMessages, &protocol.RenewHeldBody{
-					Group: k.group, Clients: ids, Within: (renewal / 3).Milliseconds(), InvisibleTime: renewal.Milliseconds(), MaxAge: maxRenewal.Milliseconds(),
+					Group:         k.group,
+					Clients:       ids,
+					Within:        (renewal / 3).Milliseconds(),
+					InvisibleTime: renewal.Milliseconds(),
+					MaxAge:        maxRenewal.Milliseconds(),
 				})
 			}
 		})
 	})
 }
 
-// handOver renews all messages of push consumers for the last time, so that their clients have a whole invisible time to reconnect.
+// handOver renews all messages of push consumers one last time before the server stops. Their clients then have a full
+// invisible time to connect to another server.
 func (s *service) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTime)
 	defer cancel()

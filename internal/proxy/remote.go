@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -17,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// remote is a broker of Goddard or RocketMQ that is reached over the remoting protocol.
+// remote is a Goddard or RocketMQ broker that the proxy reaches over the remoting protocol.
 type remote struct {
 	client     *remoting.Client
 	bulk       *bulk
@@ -27,12 +28,15 @@ type remote struct {
 
 var _ Broker = (*remote)(nil)
 
-// call sends a request and returns the response if it is a success.
+// call sends a request and waits for the response. If the response is not a success, call returns it together with a
+// *protocol.Error.
 func (r *remote) call(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
 	return r.callWithin(ctx, brokerTimeout, req)
 }
 
-func (r *remote) callWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+func (r *remote) callWithin(
+	ctx context.Context, timeout time.Duration, req *remoting.Command,
+) (*remoting.Command, error) {
 	conn, err := r.connect(ctx)
 	if err != nil {
 		return nil, err
@@ -49,7 +53,8 @@ func (r *remote) callWithin(ctx context.Context, timeout time.Duration, req *rem
 	return resp, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 }
 
-// connectTimeout leaves a call time to use another broker if the machine of this one does not respond.
+// connectTimeout limits the wait for a new connection. It is short, so that a call still has time to try another broker
+// if the machine of this broker does not respond.
 const connectTimeout = time.Second
 
 func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
@@ -65,7 +70,8 @@ func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
 	return conn, nil
 }
 
-// ask sends a request with a header that has tags, and decodes the header of the response into answer, unless that is nil.
+// ask sends a request whose header is the struct fields; see package header. If answer is not nil, ask decodes the
+// header of the response into it.
 func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
 	if err != nil || answer == nil {
@@ -74,7 +80,7 @@ func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error 
 	return header.Decode(resp.Fields, answer)
 }
 
-// askJSON is like ask for a response with a JSON body.
+// askJSON is like ask, but decodes the JSON body of the response into answer.
 func (r *remote) askJSON(ctx context.Context, code int32, fields, answer any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
 	if err != nil {
@@ -83,15 +89,19 @@ func (r *remote) askJSON(ctx context.Context, code int32, fields, answer any) er
 	return javajson.Unmarshal(resp.Body, answer)
 }
 
-// tell sends a request with a JSON body.
+// tell sends a request with a JSON body, and waits until the broker has confirmed it.
 func (r *remote) tell(ctx context.Context, code int32, body any) error {
 	_, err := r.call(ctx, &remoting.Command{Code: code, Body: javajson.Marshal(body, javajson.Standard)})
 	return err
 }
 
-func (r *remote) Send(ctx context.Context, _ netip.AddrPort, req *protocol.SendRequest, body []byte) (h protocol.SendResponse, err error) {
+func (r *remote) Send(
+	ctx context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte,
+) (h protocol.SendResponse, err error) {
 	var resp *remoting.Command
-	if send := (&remoting.Command{Code: protocol.SendMessageV2, Header: req, Body: body}); len(body) < bulkBytes {
+	send := &remoting.Command{Code: protocol.SendMessageV2, Header: req, Body: body}
+	router.SetBornHost(send, from)
+	if len(body) < bulkBytes {
 		resp, err = r.call(ctx, send)
 	} else {
 		resp, err = r.bulk.call(ctx, *r, send)
@@ -102,7 +112,8 @@ func (r *remote) Send(ctx context.Context, _ netip.AddrPort, req *protocol.SendR
 	return h, err
 }
 
-// Pop does not return when ctx ends: the protocol cannot withdraw a request, and the caller must release what it takes.
+// Pop implements Broker. It ignores the context, because the protocol cannot cancel a request: the broker may lease
+// messages in any case, and the caller must learn of them to release them.
 func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	result, records, err := r.poll(protocol.PopMessage, req, req.PollTime)
 	if err != nil {
@@ -120,9 +131,13 @@ func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeade
 	return result, nil
 }
 
-// poll sends a request that waits for messages. It returns the header and the body of the response, and the decoded body.
-func (r *remote) poll(code int32, fields any, pollMs int64) (result *protocol.PopResult, records []message.Record, err error) {
-	resp, err := r.callWithin(r.stopping, millis(pollMs)+brokerTimeout, &remoting.Command{Code: code, Header: header.Of(fields)})
+// poll sends a request that waits up to pollMs milliseconds for messages. result has the header and the body of the
+// response, and records has the messages that were decoded from that body.
+func (r *remote) poll(
+	code int32, fields any, pollMs int64,
+) (result *protocol.PopResult, records []message.Record, err error) {
+	req := &remoting.Command{Code: code, Header: header.Of(fields)}
+	resp, err := r.callWithin(r.stopping, millis(pollMs)+brokerTimeout, req)
 	if code := protocol.CodeOf(err); code == protocol.PollingTimeout || code == protocol.PullNotFound {
 		var more struct {
 			NeedBytes int32 `header:"needBytes"`
@@ -134,7 +149,8 @@ func (r *remote) poll(code int32, fields any, pollMs int64) (result *protocol.Po
 		return nil, nil, err
 	}
 	result = &protocol.PopResult{Body: resp.Body}
-	if err = header.Decode(resp.Fields, &result.PopResponse); err == nil {
+	err = header.Decode(resp.Fields, &result.PopResponse)
+	if err == nil {
 		records, err = message.DecodeAll(resp.Body)
 	}
 	if err != nil {
@@ -147,7 +163,9 @@ func (r *remote) Ack(ctx context.Context, _ netip.AddrPort, req *protocol.AckHea
 	return r.ask(ctx, protocol.AckMessage, req, nil)
 }
 
-func (r *remote) ChangeInvisible(ctx context.Context, _ netip.AddrPort, req *protocol.ChangeInvisibleHeader) (resp protocol.ChangeInvisibleResponse, err error) {
+func (r *remote) ChangeInvisible(
+	ctx context.Context, _ netip.AddrPort, req *protocol.ChangeInvisibleHeader,
+) (resp protocol.ChangeInvisibleResponse, err error) {
 	err = r.ask(ctx, protocol.ChangeMessageInvisibleTime, req, &resp)
 	return resp, err
 }

@@ -11,20 +11,24 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// renewal is a delivery to a push consumer. The client knows only its first handle. That stays valid at Goddard's brokers, whereas a Java
-// broker replaces the handle with each renewal.
+// renewal is a message that a push consumer holds, and that the proxy keeps invisible for that consumer.
+//
+// The client knows only the first receipt handle. At Goddard's brokers that handle stays valid. A Java broker returns a
+// new handle for each renewal, so the proxy stores the current one in delivery.
 type renewal struct {
 	delivered time.Time
 	broker    string
 	ordered   bool
 
-	mu       sync.Mutex // held during a request to the broker, so that an ack waits for the new handle
+	// mu guards the fields below. It is held during a request to the broker, so that an ack waits for the new handle.
+	mu       sync.Mutex
 	delivery delivery
-	taken    bool
+	taken    bool // handles.take has removed this renewal, so it must not be renewed
 	stored   bool // the broker has been told which client holds the message
 }
 
-// handles holds the renewals of one client, by the handle that the client knows. The zero value is empty.
+// handles holds the renewals of one client. The key is the receipt handle that the client knows. The zero value is an
+// empty set.
 type handles struct {
 	mu      sync.Mutex
 	renewed map[string]*renewal
@@ -40,7 +44,7 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume adds a renewal that was taken.
+// resume adds a renewal under the receipt handle text. The renewal may be new, or one that take has returned.
 func (h *handles) resume(text string, r *renewal) {
 	r.mu.Lock()
 	r.taken = false
@@ -53,7 +57,8 @@ func (h *handles) resume(text string, r *renewal) {
 	h.renewed[text] = r
 }
 
-// take ends the renewal of a handle, and returns its delivery. If there is no renewal, it returns given and nil.
+// take stops renewing the receipt handle text, and returns its current delivery and its renewal. If the handle is not
+// being renewed, take returns the argument given and nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -68,14 +73,14 @@ func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	return r.delivery, r
 }
 
-// dueRenewal is an entry of handles.
+// dueRenewal is a renewal together with its session and the receipt handle that the client knows.
 type dueRenewal struct {
 	session *session
 	text    string
 	*renewal
 }
 
-// deliveredBefore returns the renewals of a session that began before a time.
+// deliveredBefore returns the session's renewals whose messages were delivered at or before t.
 func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 	s.handles.mu.Lock()
 	defer s.handles.mu.Unlock()
@@ -87,11 +92,13 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 	return list
 }
 
-// renewAll renews the handles that expire soon. It removes the clients that have stopped making calls, and releases their messages.
+// renewAll renews the handles that expire soon. It also removes the sessions of clients that have stopped making calls,
+// and releases their messages.
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// The client may have moved to another server, and still work on its messages. Ordered ones return when nobody renews them.
+		// The client may have moved to another server and still be working on its messages. Releasing an ordered
+		// message could then break the order, so only stop renewing it. It becomes visible if no server renews it.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -104,9 +111,10 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered calls renew for the messages that some clients have got before a time.
+// renewDelivered calls renew for each message that was delivered to one of the clients at or before the given time.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
-	byBroker := map[string][]dueRenewal{} // a broker that does not respond must not delay the renewals at others
+	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
+	byBroker := map[string][]dueRenewal{}
 	for _, session := range clients {
 		for _, r := range session.deliveredBefore(before) {
 			byBroker[r.broker] = append(byBroker[r.broker], r)
@@ -116,7 +124,9 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	for _, due := range byBroker {
 		running.Go(func() {
 			inParallel(len(due), func(i int) {
-				if r := due[i]; !s.renew(ctx, r.session.client(), r.renewal, within) {
+				r := due[i]
+				stillHeld := s.renew(ctx, r.session.client(), r.renewal, within)
+				if !stillHeld {
 					r.session.handles.take(r.text, delivery{})
 				}
 			})
@@ -125,13 +135,17 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	running.Wait()
 }
 
-// renew extends the invisible time of a delivery if it ends within a time. The first renewal of an ordered message does not wait for that,
-// because it stores the holder, without which a crash of this server would break the order. renew returns false if the delivery has ended.
+// renew extends the invisible time of a message if no more than the duration within is left. It returns false if the
+// client no longer holds the message.
+//
+// The first renewal of an ordered message happens at once, because it tells the broker which client holds the message.
+// Without that, a crash of this server would break the order.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
-	if r.taken || left > within && (r.stored || !r.ordered) || ctx.Err() != nil {
+	due := left <= within || (r.ordered && !r.stored)
+	if r.taken || !due || ctx.Err() != nil {
 		return true
 	}
 	if time.Since(r.delivered) > maxRenewal {
@@ -141,17 +155,18 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, within tim
 	change.Holder = from.id
 	handle, err := s.changeInvisible(context.WithoutCancel(ctx), from, r.delivery, change)
 	if err == nil {
-		r.delivery.handle, r.stored = handle, true
+		r.delivery.handle = handle
+		r.stored = true
 	}
 	return !isHandleError(asHandleError(err))
 }
 
-// renewalChange returns the request for a renewal, without its delivery.
+// renewalChange returns the request for a renewal. The fields that identify the message are not set.
 func (s *service) renewalChange() protocol.ChangeInvisibleHeader {
 	return protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Renewal.Milliseconds(), KeepHandle: true}
 }
 
-// releaseAll releases the messages of a client that has gone, in the background.
+// releaseAll makes all messages of a client that has left visible again. It works in the background.
 func (s *service) releaseAll(session *session) {
 	all := session.deliveredBefore(time.Now())
 	if len(all) == 0 {
@@ -160,7 +175,8 @@ func (s *service) releaseAll(session *session) {
 	s.tasks.start(func(ctx context.Context) {
 		var deliveries []delivery
 		for _, r := range all {
-			if d, renewed := session.handles.take(r.text, delivery{}); renewed != nil {
+			d, renewed := session.handles.take(r.text, delivery{})
+			if renewed != nil {
 				deliveries = append(deliveries, d)
 			}
 		}
@@ -168,12 +184,13 @@ func (s *service) releaseAll(session *session) {
 	})
 }
 
-// release makes messages visible again soon. If that fails, they return after their invisible time. For undelivered
-// messages, the attempt does not count.
+// release makes messages visible again soon. If that fails, they become visible when their invisible time ends. If
+// undelivered is true, the client never got the messages, and the broker does not count the delivery attempt.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
+	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
 	inParallel(len(deliveries), func(i int) {
 		if s.tasks.ctx.Err() == nil {
-			_, _ = s.changeInvisible(ctx, from, deliveries[i], protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered})
+			_, _ = s.changeInvisible(ctx, from, deliveries[i], change)
 		}
 	})
 }

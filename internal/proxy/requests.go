@@ -3,8 +3,8 @@
 
 package proxy
 
-// The way of a request to its handler: authentication by the headers of the call, reading within the memory budget, the check of
-// rights, and quotas.
+// This file has the steps that a request passes before its handler runs: authentication by the headers of the call,
+// reading within the memory budget, the check of rights, and quotas.
 
 import (
 	"context"
@@ -23,14 +23,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 )
 
-// description returns the service with handlers that read their requests through package intake. The interceptors of a grpc.Server
-// would run only after a request is decoded, and for the health service too.
+// description returns the gRPC service description, with handlers that authenticate, read and check each
+// request. These steps are not interceptors of the grpc.Server, because those run only after a request is
+// decoded, and apply to health checks too.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
-	desc.Methods, desc.Streams = slices.Clone(desc.Methods), slices.Clone(desc.Streams)
+	desc.Methods = slices.Clone(desc.Methods)
+	desc.Streams = slices.Clone(desc.Streams)
 	for i, m := range desc.Methods {
 		method := "/" + desc.ServiceName + "/" + m.MethodName
-		desc.Methods[i].Handler = func(_ any, ctx context.Context, _ func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+		desc.Methods[i].Handler = func(
+			_ any, ctx context.Context, _ func(any) error, _ grpc.UnaryServerInterceptor,
+		) (any, error) {
 			return c.unary(method, func() (any, error) { return s.serveUnary(ctx, method, m.Handler) })
 		}
 	}
@@ -42,24 +46,31 @@ func (s *service) description(c *calls) *grpc.ServiceDesc {
 		steps = append(steps, s.limits.stream)
 	}
 	for i, m := range desc.Streams {
-		info := &grpc.StreamServerInfo{FullMethod: "/" + desc.ServiceName + "/" + m.StreamName, IsClientStream: m.ClientStreams, IsServerStream: true}
+		info := &grpc.StreamServerInfo{
+			FullMethod:     "/" + desc.ServiceName + "/" + m.StreamName,
+			IsClientStream: m.ClientStreams,
+			IsServerStream: true,
+		}
 		for _, step := range slices.Backward(steps) {
 			next := desc.Streams[i].Handler
-			desc.Streams[i].Handler = func(service any, stream grpc.ServerStream) error { return step(service, stream, info, next) }
+			desc.Streams[i].Handler = func(service any, stream grpc.ServerStream) error {
+				return step(service, stream, info, next)
+			}
 		}
 	}
 	return &desc
 }
 
-// readerKey is the key of the *intake.Reader in the context of a call with one response.
+// readerKey is the context key under which a unary call stores its *intake.Reader.
 type readerKey struct{}
 
-// reserve charges memory to the request of a call with one response, until the call ends.
+// reserve reserves size more bytes of memory for the request of a unary call. They are released when the call ends.
 func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }
 
-// intakeRefusal converts the errors of package intake that have a code in RocketMQ's protocol.
+// intakeRefusal converts an error of package intake to a refusal with RocketMQ's status code, if there is such a code.
+// It returns other errors unchanged.
 func intakeRefusal(err error) error {
 	switch {
 	case errors.Is(err, intake.ErrBusy):
@@ -87,7 +98,8 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		checkRights = s.guardUnary
 	}
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
-		// The refusal of a change must repeat the receipt handle of the request, see guardUnary.
+		// A small ChangeInvisibleDuration request is decoded before its caller is authenticated, because a refusal must
+		// repeat the receipt handle in the request. guardUnary checks the caller afterwards.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err
@@ -102,7 +114,7 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 	return resp, err
 }
 
-// awaitRequest blocks until the only request of a call begins.
+// awaitRequest blocks until the first bytes of the request have arrived, in a call that has exactly one request.
 func awaitRequest(reader *intake.Reader) error {
 	err := reader.Next()
 	if errors.Is(err, io.EOF) {
@@ -111,7 +123,7 @@ func awaitRequest(reader *intake.Reader) error {
 	return err
 }
 
-// decodeOnly decodes the only request of a call.
+// decodeOnly decodes the request of a call that has exactly one request, and checks that no other request follows.
 func decodeOnly(ctx context.Context, reader *intake.Reader, req any) error {
 	if err := reader.Decode(ctx, req.(proto.Message)); err != nil {
 		return intakeRefusal(err)
@@ -124,7 +136,8 @@ type readingStream struct {
 	grpc.ServerStream
 	reader    *intake.Reader
 	telemetry bool
-	limit     time.Duration // for the arrival of a telemetry command that has begun, and so holds memory
+	// limit is how long the rest of a telemetry command may take to arrive. An incomplete command holds memory.
+	limit time.Duration
 }
 
 func (r *readingStream) RecvMsg(req any) error {
@@ -137,14 +150,24 @@ func (r *readingStream) RecvMsg(req any) error {
 	if err := r.reader.Next(); err != nil {
 		return err
 	}
-	defer time.AfterFunc(r.limit, r.Context().Value(cancelKey{}).(context.CancelFunc)).Stop()
+	interrupt := r.Context().Value(cancelKey{}).(context.CancelFunc)
+	timeout := time.AfterFunc(r.limit, interrupt)
+	defer timeout.Stop()
 	return intakeRefusal(r.reader.Decode(r.Context(), req.(proto.Message)))
 }
 
-func (s *service) readStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+// readStream is the interceptor that makes a streaming call read its requests through package intake.
+func (s *service) readStream(
+	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
+) error {
 	reader := s.requests.Reader(stream.Context(), connectionOf(stream.Context()).Conn, intake.Stream)
 	defer reader.Release()
-	err := handle(service, &readingStream{stream, reader, info.IsClientStream, s.cfg.Timings.Call})
+	err := handle(service, &readingStream{
+		ServerStream: stream,
+		reader:       reader,
+		telemetry:    info.IsClientStream,
+		limit:        s.cfg.Timings.Call,
+	})
 	switch _, refused := errors.AsType[*refusal](err); {
 	case !refused:
 		return err

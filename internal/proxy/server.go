@@ -18,30 +18,30 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
-	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// Server serves gRPC clients.
+// Server is the gRPC endpoint. It serves the clients of RocketMQ 5.
 type Server struct {
 	grpc    *grpc.Server
 	service *service
 	health  *health.Server
 	adopted *adoptedConns
+	conns   *openConns
 	log     *slog.Logger
 
 	handOver sync.Once
 }
 
-// service implements the calls. Each family of calls has its own file.
+// service implements the gRPC methods. Each family of methods has its own file.
 type service struct {
 	pb.UnimplementedMessagingServiceServer
 	cfg       Config
-	now       func() time.Time // the time of day
-	guard     *auth.Guard      // nil: access control is off
+	now       func() time.Time // returns the time of day
+	guard     *auth.Guard      // nil if access control is off
 	limits    limits
 	requests  *intake.Limits
 	watches   watches
@@ -53,27 +53,39 @@ type service struct {
 	responses responses
 }
 
-// streamWorkers is the number of goroutines that keep their grown stacks from call to call. Further calls get new goroutines.
+// streamWorkers is the number of goroutines that package grpc reuses for calls, which saves growing a new stack for
+// each call. If all of them are busy, a call gets a new goroutine.
 const streamWorkers = 128
 
-// windowBytes is the flow control window of a connection. A fixed window saves the pings that would measure the connection.
+// windowBytes is the HTTP/2 flow control window of a connection. With a fixed window, package grpc sends no pings to
+// estimate the bandwidth.
 const windowBytes = 4 << 20
 
-// New returns a server. It connects to nothing before the first call. The caller must call Shutdown.
+// New returns a server. The server connects to brokers and name servers only when a call needs them. The caller must
+// call Shutdown.
 func New(cfg Config, d Deps) (*Server, error) {
 	log := d.Logger
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	transport, err := newTransport(d.TLS, metered.NewEndpoint(d.Memory, "grpc", log), log)
+	transport, err := newTransport(cfg.Balancers, d, log)
 	if err != nil {
 		return nil, err
 	}
 	if d.Now == nil {
 		d.Now = time.Now
 	}
-	s := &service{cfg: cfg, now: d.Now, guard: d.Guard, tasks: newTasks(), sessions: newSessions(), responses: newResponses()}
-	s.sessions.guard, s.limits, s.requests = d.Guard, limits{d.Quotas, d.Guard}, cfg.requestLimits(d.Memory)
+	s := &service{
+		cfg:       cfg,
+		now:       d.Now,
+		guard:     d.Guard,
+		limits:    limits{limiter: d.Quotas, guard: d.Guard},
+		requests:  cfg.requestLimits(d.Memory),
+		tasks:     newTasks(),
+		sessions:  newSessions(),
+		responses: newResponses(),
+	}
+	s.sessions.guard = d.Guard
 	s.cluster = newCluster(cfg.NameServers, d, s.tasks, brokerRequests{s.sessions, &s.questions}, log)
 	s.presence = newPresence(s.cluster, s.sessions, log)
 	calls := &calls{stopping: s.tasks.ctx, limit: cfg.Timings.Call, log: log, responses: s.responses}
@@ -86,26 +98,40 @@ func New(cfg Config, d Deps) (*Server, error) {
 		grpc.Creds(transport),
 		grpc.ForceServerCodecV2(outlet.Codec()),
 		grpc.ConnectionTimeout(10 * time.Second),
-		grpc.MaxRecvMsgSize(maxHealthBytes), // other requests are read by package intake
+		grpc.MaxRecvMsgSize(maxHealthBytes), // applies only to health checks; package intake reads all other requests
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.MaxConcurrentStreams(maxStreams),
 		grpc.StaticStreamWindowSize(intake.WindowBytes),
 		grpc.StaticConnWindowSize(windowBytes),
-		grpc.ReadBufferSize(16 << 10), // each connection with TLS keeps one
+		grpc.ReadBufferSize(16 << 10), // small, because each TLS connection keeps such a buffer
 		grpc.NumStreamWorkers(streamWorkers),
-		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 2 * time.Minute, Time: time.Minute, Timeout: time.Minute}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{
+			MaxConnectionIdle: 2 * time.Minute,
+			Time:              time.Minute,
+			Timeout:           time.Minute,
+		}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
+			MinTime:             5 * time.Second,
+			PermitWithoutStream: true,
+		}),
 		grpc.InTapHandle(calls.begin),
 		grpc.StreamInterceptor(calls.stream),
 	}
-	server := &Server{grpc: grpc.NewServer(options...), service: s, health: health.NewServer(), adopted: newAdoptedConns(), log: log}
+	server := &Server{
+		grpc:    grpc.NewServer(options...),
+		service: s,
+		health:  health.NewServer(),
+		adopted: newAdoptedConns(),
+		conns:   transport.open,
+		log:     log,
+	}
 	server.grpc.RegisterService(s.description(calls), s)
 	server.health.SetServingStatus(pb.MessagingService_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
 	healthpb.RegisterHealthServer(server.grpc, server.health)
 	return server, nil
 }
 
-// Serve accepts connections on l until Shutdown, and closes l.
+// Serve accepts connections on l, and blocks until Shutdown is called. It closes l.
 func (s *Server) Serve(l net.Listener) error { return s.serve(remoting.KeepReserve(l, s.log)) }
 
 func (s *Server) serve(l net.Listener) error {
@@ -115,10 +141,15 @@ func (s *Server) serve(l net.Listener) error {
 	return nil
 }
 
-// Adopt serves a connection that another server has accepted. It blocks until Run has started, or closes conn after Shutdown.
+// Adopt serves a connection that was accepted on a shared port, such as a listener. It blocks until Run has started.
+// After Shutdown, Adopt closes conn instead.
 func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 
-// Run renews handles, tells brokers about clients and serves adopted connections. It returns after Shutdown.
+// Evict closes the connections that were opened before a time, so that their clients move to another server.
+func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
+
+// Run does the background work: it renews receipt handles, tells the brokers about clients, and serves the connections
+// from Adopt. It returns after Shutdown.
 func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(s.service.tasks.ctx, cancel)()
@@ -134,7 +165,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.serve(s.adopted)
 }
 
-// maintain does the periodic work on sessions and caches until ctx ends.
+// maintain periodically renews receipt handles and removes unused cache entries, until ctx ends.
 func (s *service) maintain(ctx context.Context) {
 	for sleep.For(ctx, s.cfg.Timings.Renewal/12) {
 		now := time.Now()
@@ -144,9 +175,11 @@ func (s *service) maintain(ctx context.Context) {
 	}
 }
 
-// Shutdown ends telemetry streams and waiting receives, and answers the other calls in progress until ctx ends. Messages in flight
-// stay invisible, so that their clients can acknowledge them at another server. If ctx ends, calls may still wait for a broker of
-// this process; another call of Shutdown waits for them.
+// Shutdown ends the telemetry streams and the receives that wait for messages. It then answers the other calls in
+// progress, until ctx ends. Messages that were delivered but not acknowledged stay invisible, so that their clients can
+// acknowledge them at another server.
+//
+// If ctx ends first, some calls may still wait for a broker in this process. A second call of Shutdown waits for them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	stopped := make(chan error, 1)
 	go func() {
@@ -154,14 +187,14 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.service.tasks.stop()
 		s.grpc.GracefulStop()
 		s.handOver.Do(func() { s.service.handOver(ctx) })
-		_ = s.adopted.Close() // if Run was not called
+		_ = s.adopted.Close() // GracefulStop has closed it only if Run was called
 		stopped <- s.service.cluster.close()
 	}()
 	select {
 	case err := <-stopped:
 		return err
 	case <-ctx.Done():
-		go s.grpc.Stop() // it may wait for calls, too
+		go s.grpc.Stop() // on its own goroutine, because Stop may also wait for calls
 		return ctx.Err()
 	}
 }

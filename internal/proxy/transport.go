@@ -17,54 +17,81 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
-// transport accepts TLS and plain text on the same port: Java and Go clients use TLS by default, Python and Node clients do not.
+// transport admits the connections of gRPC clients, at the endpoint's own port and at shared ports. It accepts both TLS
+// and plain text: Java and Go clients use TLS by default, but Python and Node clients do not.
 type transport struct {
-	endpoint *tlsconfig.Endpoint
-	tls      *tls.Config
-	memory   *metered.Endpoint
-	log      *slog.Logger
-	refused  *faultlog.Fault
+	endpoint  *tlsconfig.Endpoint
+	tls       *tls.Config
+	balancers []netip.Prefix // may send PROXY headers
+	memory    *metered.Endpoint
+	open      *openConns
+	log       *slog.Logger
+	refused   *faultlog.Fault
 }
 
 var _ credentials.TransportCredentials = transport{}
 
-func newTransport(endpoint *tlsconfig.Endpoint, memory *metered.Endpoint, log *slog.Logger) (_ transport, err error) {
+func newTransport(balancers []netip.Prefix, d Deps, log *slog.Logger) (_ transport, err error) {
+	endpoint := d.TLS
 	if endpoint == nil {
 		if endpoint, err = tlsconfig.Open(tlsconfig.Config{}); err != nil {
 			return transport{}, err
 		}
 	}
-	return transport{endpoint: endpoint, tls: endpoint.GRPCConfig(), memory: memory, log: log, refused: new(faultlog.Fault)}, nil
+	return transport{
+		endpoint:  endpoint,
+		tls:       endpoint.GRPCConfig(),
+		balancers: balancers,
+		memory:    metered.NewEndpoint(d.Memory, "grpc", log),
+		open:      newOpenConns(),
+		log:       log,
+		refused:   new(faultlog.Fault),
+	}, nil
 }
 
-// ServerHandshake starts TLS if the client does. Package grpc has set a deadline.
+// ServerHandshake finds the address of the client, and starts TLS if the client does. Package grpc has set a deadline.
 func (t transport) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	info := &connection{}
-	if addr, ok := raw.RemoteAddr().(*net.TCPAddr); ok {
-		info.remote = netip.AddrPortFrom(addr.AddrPort().Addr().Unmap(), addr.AddrPort().Port())
+	client, adopted := raw.(*admission.Conn)
+	if !adopted {
+		client = admission.Accept(raw, t.balancers)
 	}
-	conn, isTLS, err := remoting.DetectTLS(raw)
-	if err != nil {
+	if err := client.Begin(); err != nil {
+		if admission.IsRefusal(err) { // other errors come from port scans and TCP health checks
+			t.logRefusal(client, err)
+		}
 		return nil, nil, err
 	}
-	info.Conn = t.memory.Accept(conn)
-	if isTLS {
+	info := &connection{
+		Conn:   t.memory.Accept(t.open.add(client)),
+		remote: admission.AddrPortOf(client.RemoteAddr()),
+	}
+	var conn net.Conn
+	var err error
+	if remoting.LooksLikeTLS(client.Buffered()) {
 		secure := tls.Server(info.Conn, t.tls)
-		conn, err = secure, secure.Handshake()
+		conn = secure
+		err = secure.Handshake()
 		info.user = t.endpoint.User(secure.ConnectionState().PeerCertificates)
 	} else {
-		conn, err = withoutIdleBuffer(info.Conn), t.endpoint.AcceptPlain(raw.RemoteAddr().String())
+		conn = withoutIdleBuffer(info.Conn, client)
+		err = t.endpoint.AcceptPlain(client.RemoteAddr().String())
 	}
 	if err != nil {
 		_ = info.Close()
-		t.refused.Failed(t.log, slog.LevelWarn, "connection of a gRPC client closed", "addr", raw.RemoteAddr().String(), "err", err)
+		t.logRefusal(client, err)
 		return nil, nil, err
 	}
 	return conn, info, nil
+}
+
+func (t transport) logRefusal(client net.Conn, reason error) {
+	t.refused.Failed(t.log, slog.LevelWarn, "connection of a gRPC client closed",
+		"addr", client.RemoteAddr().String(), "err", reason)
 }
 
 func (transport) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -80,8 +107,8 @@ func (transport) OverrideServerName(string) error           { return nil }
 // connection holds what the calls of one connection share.
 type connection struct {
 	*metered.Conn
-	remote netip.AddrPort
-	user   string // to whom the certificate of the client belongs; "": nobody
+	remote netip.AddrPort // address of the client, also behind a load balancer that sends PROXY headers
+	user   string         // user that the client's certificate names, or ""
 }
 
 // AuthType implements credentials.AuthInfo.

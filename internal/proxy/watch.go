@@ -16,27 +16,33 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// This file lets the receives of simple consumers wait at all broker groups of a topic at once. It uses two requests:
+// a pop leases messages, and a notification request waits until the broker has a message, without leasing it.
+
 const (
 	maxWatches  = 100_000
 	maxCredit   = 256
-	watchUnused = time.Minute // longer than any receive waits
+	watchUnused = time.Minute // an unused watch is removed after this time; no receive waits that long
 )
 
-// watchKey identifies the receives that the same message can answer.
+// watchKey identifies a set of receives that wait for the same messages.
 type watchKey struct {
 	group, topic string
-	liteClient   string // "": the receives are not for lite topics
-	filter       uint32 // checksum, so that a refused filter does not fail the receives with another one; 0: all messages match
-	ordered      bool
+	liteClient   string // the client id if the receives are for lite topics, otherwise ""
+	// filter is a checksum of the filter, or 0 if all messages match. Each filter has its own watch, so that a filter
+	// which the broker refuses does not fail the receives that have other filters.
+	filter  uint32
+	ordered bool
 }
 
-// watch tracks which broker groups may have messages for some receives. The receives share it because a notification cannot be withdrawn:
-// each receive would otherwise leave one behind at every group without messages.
+// watch tracks which broker groups may have messages for the receives with one watchKey. These receives share the watch
+// because a notification request cannot be canceled. Otherwise each receive would leave a pending request behind at
+// every group that has no messages.
 type watch struct {
 	watchKey
 	notify  notifier
-	changed chan struct{} // has an element if claim may have another result; it wakes one receive
-	used    time.Time     // guarded by watches.mu
+	changed chan struct{} // wakes one waiting receive when claim may have a new result
+	used    time.Time     // when a receive last joined; watches.mu guards this field
 
 	mu      sync.Mutex
 	route   *topicRoute
@@ -44,29 +50,31 @@ type watch struct {
 	turn    int
 }
 
-// notifier sends a notification request in the background, and calls w.notified with its result, but not before shortest has passed.
-// Without wait, the request only finds out whether the broker responds, and starts a new group there.
+// notifier sends a notification request to a source in the background. It passes the result to w.notified, but not
+// before the duration shortest has passed. If wait is false, the request does not wait for messages: it only checks
+// that the broker responds, and makes the broker set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
-// source is the state of a watch at one master. watch.mu guards all fields but master.
+// source is the state of a watch for the master of one broker group. watch.mu guards all fields except master.
 type source struct {
 	master *remote
-	// credit is the number of pops that may begin. A notification allows one, and each pop with messages two more. So one message wakes
-	// few of the waiting receives, and a backlog soon wakes all.
+	// credit is the number of pops that may start. A notification allows one pop, and each pop that finds messages
+	// allows two more. So a single message wakes only a few of the waiting receives, but a backlog soon wakes them all.
 	credit   int
-	pops     int   // in progress
-	asked    bool  // a pop or a notification was sent
-	watched  bool  // a notification is in progress
-	slow     bool  // a pop has stalled, and none has ended since
-	misses   int   // requests in a row that failed or took no message
-	err      error // of the last request
+	pops     int   // the number of pops in progress
+	asked    bool  // at least one pop or notification request was sent
+	watched  bool  // a notification request is in progress
+	slow     bool  // a pop is taking too long, and no pop has ended since
+	misses   int   // the number of requests in a row that have failed or found no message
+	err      error // the error of the last request, or nil
 	failedAt time.Time
 }
 
 // visit is the state of one receive in a watch.
 type visit struct {
 	began time.Time
-	// repeats is set if the receive may repeat an ordered attempt. No notification reports its messages, so it tries each source once.
+	// repeats is true if the receive may be the retry of an earlier ordered receive. The broker then returns the same
+	// messages again, but no notification reports them. So the receive pops once from each source.
 	repeats bool
 	tried   []*source
 }
@@ -77,7 +85,7 @@ type watches struct {
 	byKey map[watchKey]*watch
 }
 
-// join returns the watch of a receive, which it creates if necessary.
+// join returns the watch for a receive, and creates the watch if it does not exist yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {
@@ -91,7 +99,8 @@ func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	w := all.byKey[key]
 	if w == nil {
 		if len(all.byKey) >= maxWatches {
-			return nil, refuse(pb.Code_TOO_MANY_REQUESTS, "this server waits for %d subscriptions: use another server, or fewer groups and filters", maxWatches)
+			return nil, refuse(pb.Code_TOO_MANY_REQUESTS,
+				"this server waits for %d subscriptions: use another server, or fewer groups and filters", maxWatches)
 		}
 		if all.byKey == nil {
 			all.byKey = map[watchKey]*watch{}
@@ -116,18 +125,21 @@ func (w *watch) signal() {
 	}
 }
 
-// followLocked makes the sources those of a route. A new source begins with a pop, which also sets where a new group starts.
+// followLocked updates the sources to match a route. A new source gets credit for one pop, because that pop also sets
+// the start offsets of a new consumer group.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
 	}
 	old := w.sources
-	w.route, w.sources = route, nil
+	w.route = route
+	w.sources = nil
 	for _, g := range route.groups {
 		if g.read == 0 || g.master == nil {
 			continue
 		}
-		if i := slices.IndexFunc(old, func(s *source) bool { return s.master.name == g.name && s.master.addr == g.master.addr }); i >= 0 {
+		sameMaster := func(s *source) bool { return s.master.name == g.name && s.master.addr == g.master.addr }
+		if i := slices.IndexFunc(old, sameMaster); i >= 0 {
 			w.sources = append(w.sources, old[i])
 		} else {
 			w.sources = append(w.sources, &source{master: g.master, credit: 1})
@@ -135,8 +147,9 @@ func (w *watch) followLocked(route *topicRoute) {
 	}
 }
 
-// claim returns the sources that may have messages in turn, or nil, and starts the missing notifications. The caller must pop from the
-// source and call popped. claim returns an error if all brokers have refused the receive.
+// claim returns a source that may have messages, or nil if there is none. The sources take turns. The caller must pop
+// from the returned source and then call popped. claim also starts a notification request at each source that needs
+// one. It returns an error if all brokers have refused the receive.
 func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) {
 	if !slices.ContainsFunc(route.groups, func(g brokerGroup) bool { return g.read > 0 }) {
 		return nil, errNotReadable
@@ -144,7 +157,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.followLocked(route)
-	if len(w.sources) > 0 && !slices.ContainsFunc(w.sources, func(s *source) bool { return !s.refusedSince(v.began) }) {
+	accepts := func(s *source) bool { return !s.refusedSince(v.began) }
+	if len(w.sources) > 0 && !slices.ContainsFunc(w.sources, accepts) {
 		return nil, w.sources[0].err
 	}
 	first := w.turn
@@ -153,17 +167,22 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 		s := w.sources[at]
 		owed := v.repeats && s.err == nil && !s.slow && !slices.Contains(v.tried, s)
 		if claimed == nil && (s.credit > 0 || owed) {
-			claimed, w.turn = s, at+1
-			if s.credit, s.pops = max(s.credit-1, 0), s.pops+1; owed {
+			claimed = s
+			w.turn = at + 1
+			s.credit = max(s.credit-1, 0)
+			s.pops++
+			if owed {
 				v.tried = append(v.tried, s)
 			}
 		}
-		// The receive may end at another source, and be the last one. Then this broker must still count the lag of the group.
+		// Contact every broker at least once. This receive may get its messages elsewhere, and no other may follow.
+		// The broker must know the consumer group nevertheless, to report the group's lag.
 		if !s.asked && s != claimed {
 			s.watched = true
 			w.notify(w, s, false, 0)
 		}
-		if s.asked = true; s.credit > 0 {
+		s.asked = true
+		if s.credit > 0 {
 			w.signal()
 		} else if s.pops == 0 && !s.watched {
 			s.watched = true
@@ -173,8 +192,9 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the shortest time until the next pop at a source. A broker may fail, or report messages and yet give none, so the pause
-// grows to 256 ms. With a filter such misses are normal, and must not delay a matching message by much.
+// pause returns the minimum time until the next pop at a source. A broker may keep failing, or keep reporting messages
+// that a pop does not find, so the pause grows to 256 ms. With a filter, such empty pops are normal. The pause then
+// grows only to 8 ms, so that it does not delay a matching message by much.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
@@ -186,13 +206,15 @@ func (w *watch) pause(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the broker has answered with an error that a new master would not cure.
+// refusedSince reports whether the broker has answered, at or after t, with an error that a new master would return
+// too.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)
 }
 
-// failure returns the error for a receive that ends without messages: a refusal of any broker, or a failure of all. Otherwise it returns nil.
+// failure returns the error for a receive that ends without messages. There is an error if any broker has refused the
+// receive, or if the requests to all brokers have failed. Otherwise failure returns nil.
 func (w *watch) failure(since time.Time) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -212,33 +234,42 @@ func (w *watch) failure(since time.Time) error {
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if s.pops, s.slow = s.pops-1, false; found {
-		s.credit, s.misses, s.err = min(s.credit+2, maxCredit), 0, nil
+	s.pops--
+	s.slow = false
+	if found {
+		s.credit = min(s.credit+2, maxCredit)
+		s.misses = 0
+		s.err = nil
 	} else {
 		s.missed(err)
 	}
 	w.signal()
 }
 
-// missed records a request without messages. err may be nil.
+// missed records a request that has returned no messages. err is nil if the request itself has succeeded.
 func (s *source) missed(err error) {
-	s.credit, s.misses, s.err, s.failedAt = 0, s.misses+1, err, time.Now()
+	s.credit = 0
+	s.misses++
+	s.err = err
+	s.failedAt = time.Now()
 }
 
-// stalled keeps further pops from a source until one of those in progress ends.
+// stalled records that a pop is taking too long. No new pop starts at the source until a pop in progress has ended.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s.pops > 0 {
-		s.credit, s.slow = 0, true
+		s.credit = 0
+		s.slow = true
 	}
 }
 
-// notified records the end of a notification. err is nil if the broker has responded.
+// notified records the end of a notification request. err is nil if the broker has responded.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if s.watched = false; err == nil {
+	s.watched = false
+	if err == nil {
 		s.credit = max(s.credit, 1)
 	} else {
 		s.missed(err)

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package mirrorsite coordinates the servers of a mirror: a cluster that copies another one, its source, until it is promoted.
+// Package mirrorsite coordinates the servers of a mirror. A mirror is a cluster that copies another cluster, its
+// source, until an operator promotes the mirror to serve clients itself.
 //
-// Each broker copies its own group (package broker/mirror). This package does what involves the controller and several brokers: it finds
-// the groups of the source and copies users and settings (source.go), serves status and cut-over (requests.go), chooses the first master
-// (promotion.go), and decides what happens to a data directory that has served clients (return.go).
+// Each broker copies its own broker group (package broker/mirror). This package does the work that involves the
+// controller and several brokers:
+//
+//   - source.go finds the broker groups of the source, and copies its users and settings.
+//   - requests.go serves the requests for the status and for the cut-over, which is the planned move to the mirror.
+//   - promotion.go chooses the first master of each group after the promotion.
+//   - return.go decides what happens to a data directory that has served clients before it became a mirror.
 package mirrorsite

@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// promotion makes one group of a mirror lead.
+// promotion promotes one broker group of a mirror: the group stops copying its source, and gets a master of its own.
 type promotion struct {
 	site       *Site
 	controller *controller.Controller
@@ -27,27 +27,37 @@ type promotion struct {
 	request    protocol.LeadMirrorHeader
 }
 
+// run records the promotion at the controllers unless that was done before, and blocks until the group has a master.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
-	if g.Phase != protocol.MirrorPromoted || p.request.Force && p.master() == "" {
+	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
-			short, cancel := context.WithTimeout(ctx, time.Second) // the source is fenced, and clients wait
+			// The timeout is short, because the source already refuses messages, so clients are waiting.
+			short, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			if err := p.site.copyMetadata(short, p.controller); err != nil {
-				p.site.deps.Logger.Warn("the last changes of the source's users and settings may be missing", "err", err)
+				p.site.deps.Logger.Warn("the last changes of the source's users and settings may be missing",
+					"err", err)
 			}
 		}
 		first, err := p.chooseFirst(ctx)
 		if err != nil {
 			return err
 		}
-		g.MirrorDecision = protocol.MirrorDecision{Phase: protocol.MirrorPromoted, PromotionID: rand.Text(), Forced: p.request.Force, First: first.Server, End: first.LogEnd}
+		g.MirrorDecision = protocol.MirrorDecision{
+			Phase:       protocol.MirrorPromoted,
+			PromotionID: rand.Text(),
+			Forced:      p.request.Force,
+			First:       first.Server,
+			End:         first.LogEnd,
+		}
 		if err := p.controller.ChangeMirror(ctx, g); err != nil {
 			return err
 		}
 	}
 	for !p.leads(ctx) {
 		if !sleep.For(ctx, 20*time.Millisecond) {
-			return fmt.Errorf("group %s is promoted, but has no master yet: repeat the command, with --force if a server of the mirror is lost", g.Name)
+			return fmt.Errorf("group %s is promoted, but has no master yet: "+
+				"repeat the command, with --force if a server of the mirror is lost", g.Name)
 		}
 	}
 	return nil
@@ -58,7 +68,7 @@ func (p *promotion) master() string {
 	return masters[p.request.Group]
 }
 
-// leads reports whether the group has a master that serves.
+// leads reports whether the group has a master that serves clients.
 func (p *promotion) leads(ctx context.Context) bool {
 	addr := p.master()
 	if addr == "" {
@@ -66,14 +76,19 @@ func (p *promotion) leads(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	status, err := askMirror[protocol.MirrorStatus](ctx, p.client, p.site.deps.Reach(addr), protocol.GetMirrorStatus, p.request)
-	return err == nil && slices.ContainsFunc(status.Groups, func(g protocol.MirrorGroup) bool { return g.Name == p.request.Group && g.Leads })
+	addr = p.site.deps.Reach(addr)
+	status, err := askMirror[protocol.MirrorStatus](ctx, p.client, addr, protocol.GetMirrorStatus, p.request)
+	return err == nil && slices.ContainsFunc(status.Groups, func(g protocol.MirrorGroup) bool {
+		return g.Name == p.request.Group && g.Leads
+	})
 }
 
-// lastServerWait is how long a planned promotion waits for the other servers after one has finished.
+// lastServerWait is how long a planned promotion waits for the other servers after the first server has finished
+// copying.
 const lastServerWait = 300 * time.Millisecond
 
-// chooseFirst returns the broker that becomes the first master: one that has everything, or with Force the one that has most.
+// chooseFirst asks all servers to finish copying, and returns the broker that becomes the first master. In a planned
+// promotion, that broker has all data of the source. With Force, it is the broker that has the most data.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
@@ -85,7 +100,8 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 		finished
 		err error
 	}
-	servers, self := p.controller.Info().NameServers, strconv.FormatUint(p.controller.ID(), 36)
+	servers := p.controller.Info().NameServers
+	self := strconv.FormatUint(p.controller.ID(), 36)
 	answers := make(chan answer, len(servers))
 	for _, addr := range servers {
 		go func() {
@@ -99,13 +115,14 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	var candidates []finished
 	var errs []error
 	for range servers {
-		switch a := <-answers; {
-		case a.err != nil:
+		a := <-answers
+		if a.err != nil {
 			errs = append(errs, a.err)
-		default:
-			if candidates = append(candidates, a.finished); !p.request.Force {
-				time.AfterFunc(lastServerWait, cancel)
-			}
+			continue
+		}
+		candidates = append(candidates, a.finished)
+		if !p.request.Force {
+			time.AfterFunc(lastServerWait, cancel)
 		}
 	}
 	if len(candidates) == 0 {
@@ -113,12 +130,20 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	}
 	rank := map[bool]int{true: 1}
 	first := slices.MaxFunc(candidates, func(a, b finished) int {
-		return cmp.Or(rank[a.HasTables]-rank[b.HasTables], cmp.Compare(a.LogEnd, b.LogEnd), len(b.Lacks)-len(a.Lacks), rank[a.Server == self]-rank[b.Server == self])
+		return cmp.Or(
+			rank[a.HasTables]-rank[b.HasTables],
+			cmp.Compare(a.LogEnd, b.LogEnd),
+			len(b.Lacks)-len(a.Lacks),
+			rank[a.Server == self]-rank[b.Server == self],
+		)
 	})
-	if first.Server != self && !p.request.Force { // clients are connected to this server, which may lack only some state records
+	// Prefer this server, because clients are already connected to it. It may have been behind by only a few state
+	// records, so ask it once more.
+	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()
-		if own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request); err == nil {
+		own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request)
+		if err == nil {
 			return own, nil
 		}
 	}

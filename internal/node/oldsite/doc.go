@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package oldsite prepares the data directory of a server whose mirror was promoted, so that the server can return as a mirror.
+// Package oldsite prepares the data directory of a server after the mirror of its cluster was promoted, so that the
+// server can come back as a mirror of the promoted cluster.
 //
-// The directory has controllers, epochs and tables that the new source does not share, so the server copies that source from the start.
-// Nothing is deleted: the old files are renamed to before-mirror-TIME.NAME. The tail of each log, which the promoted site never got,
-// is also copied to truncated/before-mirror-TIME, for 'goddard message restore'.
+// The old directory has controller state, election epochs and tables that the promoted cluster does not share, so the
+// server must copy that cluster from the beginning. Nothing is deleted: the old files are renamed to
+// before-mirror-TIME.NAME. The end of each log may have messages that the promoted cluster never received. This part,
+// the tail, is also copied to truncated/before-mirror-TIME, where 'goddard message restore' can read it.
 package oldsite

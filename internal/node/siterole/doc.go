@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package siterole decides which of two sites stores the messages, when a promoted mirror still runs with --mirror.
+// Package siterole decides which of two sites stores new messages, when a mirror was promoted but its servers still run
+// with the flag --mirror. A site is a cluster, and a mirror is a site that copies another site until it is promoted.
 //
-//	kept flag  --mirror names the same site as at the last start. It may only be left over from the time before the promotion
-//	demotion   the site sets its files aside and becomes a mirror again, see package oldsite
-//	conflict   both sites accept messages of a broker group. Two sites have no majority, so only an operator ends that
+// # Terms
 //
-// A kept flag never demotes a site that has served after the promotion of the other one: that promotion may be a drill.
+//   - Kept flag: --mirror names the same site as at the last start. Such a flag may simply be left over from the time
+//     before the promotion.
+//   - Demotion: the site renames its files and becomes a mirror again; see package oldsite.
+//   - Conflict: both sites accept messages for the same broker group. Two sites cannot form a majority, so only an
+//     operator can end a conflict.
+//
+// A kept flag never demotes a site that has served clients after the other site was promoted, because that promotion
+// may have been only a disaster recovery test.
 package siterole

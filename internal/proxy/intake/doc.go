@@ -3,9 +3,10 @@
 
 // Package intake reads the requests of gRPC calls within the memory budget of the server.
 //
-// Package grpc buffers and decodes a whole request before the server sees any part of it, and two bytes of protobuf can become a struct
-// of hundreds. A Reader reserves the announced size before it reads, and counts the entries of a request before it builds them.
+// Package grpc would buffer and decode a whole request before the server sees any part of it, and two bytes of protobuf
+// can become a struct of hundreds of bytes. A Reader therefore reserves the announced size of a request before it reads
+// the request, and counts the entries of the request before it decodes them.
 //
-// A request without room waits unread. Package grpc buffers a flow control window for each such call, so the window is small, and only a
-// limited number of calls wait.
+// If the budget has no room for a request, the request waits and is not read. Package grpc still buffers up to one flow
+// control window for each waiting call. So the window is small, and only a limited number of calls may wait.
 package intake

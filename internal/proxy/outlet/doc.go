@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package outlet writes gRPC responses with messages, and releases their memory when the connection has taken them.
+// Package outlet writes the gRPC responses that contain messages, and releases their memory in the budget when they
+// have been written to the connection.
 //
-// A send of package grpc only queues a response, which stays in memory after the end of its call if the client does not read. That package
-// returns a buffer to its pool when the buffer is written or dropped, so the Codec gives the last buffer a pool that releases the memory.
+// In package grpc, a send only queues the response. If the client does not read, the response stays in memory even
+// after its call has ended. Package grpc does not report when a response is gone, but it returns each buffer to the
+// buffer's pool after writing or dropping it. So the Codec gives the last buffer of a response a special pool, which
+// releases the memory when the buffer comes back.
 package outlet

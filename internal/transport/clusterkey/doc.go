@@ -3,11 +3,12 @@
 
 // Package clusterkey authenticates the servers of a cluster to each other with a shared key.
 //
-// With a key, servers connect to each other with TLS 1.3. Both sides present a certificate with the same Ed25519 key pair, which is
-// derived from the shared key, and prove that they have its private key. So the shared key is never sent, and what is sent can neither be
-// read, changed, repeated nor taken over by others.
+// With a key, servers connect to each other with TLS 1.3. Each server derives the same Ed25519 key pair from the shared
+// key. Both sides present a certificate for that pair, and prove that they have its private key. So the shared key is
+// never sent, and a third party cannot read, change, replay or take over the traffic.
 //
-// Clients and tools use the same ports, without TLS or with the certificates of package tlsconfig. The name of the protocol in the
-// handshake (ALPN) selects the key. router.Gate refuses their requests if only servers may send them. Servers without a shared key
-// connect to each other as clients do.
+// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. A server asks
+// for the cluster key through the protocol name in the TLS handshake (ALPN). On a connection without the key,
+// router.Gate refuses the requests that only servers may send. Servers that have no shared key connect to each other
+// like clients.
 package clusterkey

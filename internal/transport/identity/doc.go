@@ -3,16 +3,20 @@
 
 // Package identity checks which server a new connection has reached.
 //
-// A host name leads to the wrong server while DNS has an old address that another server has got since. Such a connection would work, and so
-// would never be replaced. Therefore a server that connects to a member of its cluster by name first asks for the id (GET_SERVER_IDENTITY).
+// A host name can lead to the wrong server: DNS may still return an old address that now belongs to another server.
+// Such a connection would work, so nothing would ever replace it. Therefore a server that connects to a member of its
+// cluster by name first asks the other side for its id (GET_SERVER_IDENTITY). There are three outcomes:
 //
-//   - confirmed: the expected server has answered.
-//   - refused: another server has answered, which does not advertise the name. The attempt fails like one to a server that is down.
-//   - unconfirmed: all other cases, such as an older release, a replaced server, or a caller without a controller. The connection is used, and
-//     is closed if the name turns out to have another address.
+//   - Confirmed: the expected server has answered.
+//   - Refused: another server has answered, and that server does not advertise the host name. The attempt fails as if
+//     the expected server were down.
+//   - Unconfirmed: all other cases. For example, the other side runs an older release or has replaced the expected
+//     server, or the caller has no controller. The connection is used, but it is closed if the name later resolves to
+//     another address.
 //
-// A connection to an IP address is not checked here, because another attempt would reach the same server. For these, requests name the
-// cluster, controller or broker group that they are meant for, and the controllers find the new addresses.
+// A connection to an IP address is not checked here, because another attempt would reach the same server. Instead,
+// requests name the cluster, controller or broker group that they are meant for, and the controllers find the new
+// addresses of servers that have moved.
 //
-// This is no authentication, see package clusterkey.
+// This check does not authenticate the other server. Package clusterkey does that.
 package identity

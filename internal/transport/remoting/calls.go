@@ -12,40 +12,41 @@ import (
 	"time"
 )
 
-// callTable contains the sent requests that wait for a response (RocketMQ: responseTable).
+// callTable holds the requests that were sent and wait for a response (RocketMQ: responseTable).
 type callTable struct {
 	mu     sync.Mutex
-	byID   map[int32]call
-	last   int32 // last opaque number; the next one is 1 higher, with wraparound
-	closed error // if set, further calls fail with it
+	byID   map[int32]call // the key is the request id, which RocketMQ calls "opaque"
+	last   int32          // the id of the last request; ids count upwards and wrap around
+	closed error          // if not nil, new calls fail with this error
 
-	timer *time.Timer // expires at next
-	next  time.Time   // earliest deadline
+	timer *time.Timer // fires at the time in next
+	next  time.Time   // the earliest deadline of a call
 
-	retired bool // the connection is closed when no call is left
+	retired bool // the connection will be closed when no call is left
 
-	// single is the number of answered or canceled calls in a row after which no other was pending. It is changed under mu.
+	// single counts how many calls in a row have ended while no other call was pending. A high count means that the
+	// client sends one request at a time. The field is written under mu, and read without it.
 	single atomic.Int64
 }
 
-// call is one sent request. done is called once, by the goroutine that removes the call from the table.
+// call is a request that was sent. The goroutine that removes the call from the table calls done, exactly once.
 type call struct {
 	done     func(*Command, error)
-	deadline time.Time // zero: the caller removes the call
-	borrowed bool      // the response is not copied from the read buffer: it is valid until done returns
-	reads    bool      // the caller has the turn to read the connection
+	deadline time.Time // if zero, the call does not expire, and the caller removes it when it gives up
+	borrowed bool      // the response points into the read buffer, so it is valid only until done returns
+	reads    bool      // the calling goroutine reads the response from the socket itself, see readTurn
 }
 
-// Call sends a request and waits for the response or the end of ctx. The error wraps ErrClosed, ctx.Err(), ErrTooLarge or
-// ErrPeerSlow. The connection stays usable when ctx ends; a late response is dropped.
+// Call sends a request and blocks until the response arrives or ctx ends. The error wraps ErrClosed, ctx.Err(),
+// ErrTooLarge or ErrPeerSlow. When ctx ends, the connection stays usable, and a late response is dropped.
 func (c *Conn) Call(ctx context.Context, req *Command) (*Command, error) {
 	return c.CallUntil(ctx, time.Time{}, req)
 }
 
-// CallUntil is Call with a deadline, after which the error wraps ErrTimeout. It needs no timer per call, unlike a context with
-// a deadline. The zero time is no deadline.
+// CallUntil is like Call, but fails with ErrTimeout at a deadline. This is cheaper than a context with a deadline,
+// which needs a timer for each call. The zero time means no deadline.
 //
-// Calls of several goroutines are written with one system call if possible.
+// If several goroutines call at once, their requests are written with one system call where possible.
 func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) (*Command, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", c.RemoteAddr(), ErrNotSent, err)
@@ -60,7 +61,11 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 		}
 	}
 	got := make(chan outcome, 1)
-	k := call{done: func(resp *Command, err error) { got <- outcome{resp, err} }, deadline: deadline, reads: c.takeTurn()}
+	k := call{
+		done:     func(resp *Command, err error) { got <- outcome{resp, err} },
+		deadline: deadline,
+		reads:    c.takeTurn(),
+	}
 	id, err := c.start(req, k, false)
 	if err != nil {
 		if k.reads {
@@ -81,7 +86,7 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 	}
 }
 
-// waitBelowLimit waits until the peer has read enough for another request.
+// waitBelowLimit blocks until the peer has read so much that another request fits into the output buffer.
 func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 	if deadline.IsZero() {
 		return c.out.waitBelowLimitContext(ctx)
@@ -91,17 +96,20 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 	return c.out.waitBelowLimitContext(ctx)
 }
 
-// Go sends a request and returns. It calls done once, with the response, which done may keep, or with an error that wraps
-// ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow. done must not block: it runs on the goroutine that reads the
-// connection, which may be that of another caller, or, after an error, possibly on that of the caller.
+// Go sends a request without waiting for the response. It calls done exactly once: with the response, which done may
+// keep, or with an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
+//
+// done must not block. It runs on the goroutine that reads the connection, which may be the goroutine of another call.
+// After an error, done may also run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
 	if _, err := c.start(req, call{done: done, deadline: time.Now().Add(timeout)}, true); err != nil {
 		done(nil, err)
 	}
 }
 
-// Queue is like Go but does not write the request: the caller has to call Flush, except in the connection's handler and in
-// done. The response is valid only until done returns. Use it to send many requests at once.
+// Queue is like Go, but only buffers the request, so that many requests can be written together. The caller must call
+// Flush afterwards, unless it runs in the connection's handler or in a done callback. The response is valid only until
+// done returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
 	k := call{done: done, deadline: time.Now().Add(timeout), borrowed: true}
 	if _, err := c.start(req, k, false); err != nil {
@@ -109,8 +117,8 @@ func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, er
 	}
 }
 
-// Oneway sends a request without a response. The error wraps ErrClosed, ErrTooLarge or ErrPeerSlow. A nil error does not mean
-// that the request has arrived.
+// Oneway sends a request that gets no response. The error wraps ErrClosed, ErrTooLarge or ErrPeerSlow. A nil error
+// does not mean that the request has arrived.
 func (c *Conn) Oneway(req *Command) error {
 	if c.takeTurn() {
 		c.leaveTurn(true)
@@ -136,7 +144,7 @@ func (c *Conn) requestMeta(id, flag int32) meta {
 	}
 }
 
-// start adds a call to the table and sends its request. If it returns an error, done is not called.
+// start adds a call to the table and sends its request. If start returns an error, k.done is never called.
 func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	id, err = c.calls.add(c, k)
 	if err != nil {
@@ -149,8 +157,9 @@ func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	if err == nil {
 		return id, nil
 	}
-	if _, ours := c.take(id); !ours {
-		return id, nil // the connection was closed meanwhile and done was called
+	_, stillPending := c.take(id)
+	if !stillPending {
+		return id, nil // the connection was closed meanwhile, and that has already called k.done
 	}
 	if errors.Is(err, ErrClosed) || errors.Is(err, ErrPeerSlow) {
 		err = fmt.Errorf("%w: %w", ErrNotSent, err)
@@ -196,7 +205,7 @@ func (t *callTable) pending() int {
 	return len(t.byID)
 }
 
-// take removes a call. It returns false if the call was removed before.
+// take removes a call from the table and returns it. The second result is false if the call was already removed.
 func (c *Conn) take(id int32) (call, bool) {
 	t := &c.calls
 	t.mu.Lock()
@@ -216,7 +225,7 @@ func (c *Conn) take(id int32) (call, bool) {
 	return k, ok
 }
 
-// Retire closes the connection when no call waits for a response. No further calls should be started.
+// Retire closes the connection as soon as no call waits for a response. New calls fail with ErrClosed.
 func (c *Conn) Retire() {
 	t := &c.calls
 	t.mu.Lock()
@@ -228,7 +237,7 @@ func (c *Conn) Retire() {
 	}
 }
 
-// answer passes a response to its call. A response without a call is dropped.
+// answer passes a response to the call that waits for it. If no call waits, the response is dropped.
 func (c *Conn) answer(resp *Command) {
 	if resp.announcesStop() {
 		c.leaving.Store(true)
@@ -245,7 +254,7 @@ func (c *Conn) answer(resp *Command) {
 	}
 }
 
-// failAll ends all calls with err. Later calls fail with it, too.
+// failAll ends all calls with err. Later calls fail with the same error.
 func (t *callTable) failAll(err error) {
 	t.mu.Lock()
 	t.closed = err
@@ -260,7 +269,7 @@ func (t *callTable) failAll(err error) {
 	}
 }
 
-// setTimerLocked schedules expire for the given time.
+// setTimerLocked makes the timer call expire at the given time.
 func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.next = at
 	if t.timer == nil {
@@ -270,11 +279,12 @@ func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.timer.Reset(time.Until(at))
 }
 
-// expireGap is the minimum time between two runs of expire, so that calls with nearly the same deadline need only one.
+// expireGap is the minimum time between two runs of expire, so that one run handles all calls with nearly the same
+// deadline.
 const expireGap = time.Millisecond
 
-// expire fails the calls whose deadline has passed and sets the timer for the next one. The timer is not changed when a call
-// is answered, so that it expires about once per timeout and not once per call.
+// expire fails the calls whose deadline has passed, and sets the timer for the next deadline. A response does not
+// reset the timer, so the timer fires about once per timeout period instead of being changed for every call.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

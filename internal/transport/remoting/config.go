@@ -13,73 +13,79 @@ import (
 	"github.com/goddard-mq/goddard/internal/budget"
 )
 
-// Config is the configuration of a server, a client or a connection. Limits and timeouts that are zero have the value in
-// DefaultConfig.
+// Config is the configuration of a server, a client or a connection. A limit or timeout that is zero gets its value
+// from DefaultConfig.
 type Config struct {
-	// MaxFrameBytes limits the size of a frame, including its length word (RocketMQ: com.rocketmq.remoting.frameMaxLength).
-	// Java peers close the connection when they receive a frame above 16 MiB.
+	// MaxFrameBytes limits the size of a frame, including its length field (RocketMQ:
+	// com.rocketmq.remoting.frameMaxLength). Java peers close the connection when they receive a frame above 16 MiB.
 	MaxFrameBytes int
-	// IdleTimeout is the time after which a connection without any traffic is closed. It should be at least two heartbeat
-	// intervals (60 s).
+	// IdleTimeout is the time after which a connection without any traffic is closed. It should be at least 60 s, which
+	// is two heartbeat intervals.
 	IdleTimeout time.Duration
-	// StallTimeout is the time after which a connection is closed if the peer does not read what waits for it.
+	// StallTimeout is the time after which a connection is closed if the peer reads none of the bytes that wait for it.
 	StallTimeout time.Duration
-	// OutgoingLimit is the number of bytes waiting for a slow peer from which its requests are no longer read. Responses to
-	// requests that were read before are still added.
+	// OutgoingLimit limits the bytes that wait to be written to a slow peer. At the limit, the connection stops reading
+	// the peer's requests. It still buffers the responses to requests that it has already read.
 	OutgoingLimit int
-	// Memory is the budget in which accepted connections count their requests and responses. If it is nil, a server has its own.
+	// Memory is the budget in which accepted connections count their requests and responses. If Memory is nil, each
+	// server creates its own budget.
 	Memory *budget.Budget
 
-	// Version is sent in every command, as the ordinal of RocketMQ's MQVersion. Clients use features according to it.
+	// Version is sent in every command, as the ordinal of RocketMQ's MQVersion. Clients decide by this number which
+	// features they may use.
 	Version int32
-	// Language is sent in every command. Servers send LanguageJava, because RocketMQ's clients were only tested with that.
+	// Language is sent in every command. Servers send LanguageJava, because RocketMQ's clients were tested only against
+	// servers that do.
 	Language Language
-	// Serializer is used for requests. On accepted connections the one that the peer used last has priority, because some
-	// clients do not understand Binary.
+	// Serializer is the header format of requests. An accepted connection ignores it and uses the format of the peer's
+	// last request, because some clients do not understand Binary.
 	Serializer Serializer
 
 	// TLS enables TLS if it is not nil. A server then accepts both TLS and plain connections (RocketMQ:
-	// tls.server.mode=permissive). A client uses only TLS.
+	// tls.server.mode=permissive). A client then uses only TLS.
 	TLS *tls.Config
-	// AcceptPlain, if set, is called for each accepted connection without TLS. An error closes the connection (RocketMQ:
-	// tls.server.mode=enforcing). It must not block.
+	// AcceptPlain, if set, is called for each accepted connection without TLS. If it returns an error, the connection
+	// is closed (RocketMQ: tls.server.mode=enforcing). AcceptPlain must not block.
 	AcceptPlain func(addr string) error
-	// Sign, if set, returns what is sent in place of a request. It must not change its argument.
+	// Sign, if set, is called for each outgoing request, and returns the command to send instead. Sign must not change
+	// its argument.
 	Sign func(*Command) *Command
-	// ProxyProtocolFrom lists the addresses of load balancers that may send a PROXY header; see ParseAddresses. A server
-	// closes connections from other addresses that begin with one.
+	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header; see ParseAddresses. If
+	// a connection from another address begins with such a header, the server closes it.
 	ProxyProtocolFrom []netip.Prefix
-	// HTTP2, if set, gets the accepted connections of clients that speak HTTP/2, such as gRPC clients, each on a new goroutine. It must
-	// close them.
+	// HTTP2, if set, takes over the accepted connections of clients that speak HTTP/2, such as gRPC clients. It is
+	// called on a new goroutine, and must close the connection. The argument is an *admission.Conn, so its RemoteAddr
+	// is the address from the PROXY header if there was one.
 	HTTP2 func(net.Conn)
-	// DialTimeout limits the time in which a client connects.
+	// DialTimeout limits how long a client waits for a new connection.
 	DialTimeout time.Duration
 
-	// Logger logs connections that end because of an error. If it is nil, nothing is logged.
+	// Logger logs connections that end because of an error. If Logger is nil, nothing is logged.
 	Logger *slog.Logger
 
-	// EventLoops is the number of goroutines with which a server reads all of its plain TCP connections, instead of one
-	// goroutine for each; see package eventloop. 0 turns this off, as does a system other than Linux.
+	// EventLoops is the number of goroutines with which a server reads all of its plain TCP connections; see package
+	// eventloop. With 0, and on systems other than Linux, each connection has its own goroutine.
 	EventLoops int
-	// EventLoopsFrom is the number of open connections from which new ones are read by event loops. Few connections are
-	// served faster by goroutines of their own.
+	// EventLoopsFrom is the number of open connections from which event loops read the new connections. While there
+	// are few connections, a goroutine for each one is faster.
 	EventLoopsFrom int
 
-	// AfterBatch, if set, is called when all requests that were read have been handled, before their responses are written.
-	// A broker commits the messages that handlers have appended.
+	// AfterBatch, if set, is called after all requests from one read have been handled, and before their responses are
+	// written. A broker uses it to commit the messages that the handlers have appended.
 	AfterBatch func()
-	// ConnOpened and ConnClosed, if set, are called for each connection. The error of ConnClosed is nil if the peer has closed
-	// the connection. They must not wait for the connection.
+	// ConnOpened and ConnClosed, if set, are called when a connection begins and when it ends. ConnClosed gets a nil
+	// error if the peer has closed the connection. Neither function may wait for the connection.
 	ConnOpened func(*Conn)
 	ConnClosed func(*Conn, error)
-	// Silent, if set, is called twice a second for each connection on which calls wait for responses and nothing was received since
-	// the last time, and for at least SilentAfter. It must not block.
+	// Silent, if set, reports a peer that seems to hang. It is called twice a second for each connection on which calls
+	// wait for responses and no byte has arrived for at least SilentAfter. Silent must not block.
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// callGap is the longest time between two responses to a client for which callers read the connection, see readTurn.
+	// callGap is the longest time between two responses at which a client still lets each calling goroutine read its
+	// own response; see readTurn.
 	callGap time.Duration
-	// holdLimit, if set, replaces the constant of that name.
+	// holdLimit, if not zero, replaces the constant holdLimit in tests.
 	holdLimit time.Duration
 }
 
@@ -98,7 +104,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// withDefaults returns a copy in which limits and timeouts that are zero have their defaults.
+// withDefaults returns a copy of c in which the limits and timeouts that are zero have their default values.
 func (c Config) withDefaults() *Config {
 	d := DefaultConfig()
 	if c.MaxFrameBytes <= 0 {
@@ -131,6 +137,6 @@ func (c Config) withDefaults() *Config {
 	return &c
 }
 
-// hardLimit returns the number of waiting bytes at which a connection is closed. It is above what the responses to requests
-// that were read below OutgoingLimit should need.
+// hardLimit returns the number of unwritten bytes at which a connection is closed. It leaves room for the responses to
+// the requests that were read before the connection reached OutgoingLimit.
 func (c *Config) hardLimit() int { return c.OutgoingLimit + 4*c.MaxFrameBytes }

@@ -15,26 +15,30 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 )
 
 // Conn is a connection on which both sides may send requests.
 //
-// A goroutine reads as many bytes as have arrived and passes each request to the handler. After the last complete request
-// it commits their work (Config.AfterBatch) and writes all responses with one system call. An idle connection costs at
-// most that goroutine, as buffers are borrowed only while they hold data. Event loops can read many connections with one
-// goroutine instead (Config.EventLoops).
+// One goroutine, the reader, reads all bytes that have arrived and passes each request to the handler. After the last
+// complete request, the reader calls Config.AfterBatch and writes all responses with one system call.
+//
+// An idle connection costs at most that goroutine, because buffers are borrowed from a pool only while they hold data.
+// With Config.EventLoops, one goroutine reads many connections.
 type Conn struct {
 	id       uint64
 	opened   time.Time
 	cfg      *Config
 	handler  Handler
-	accepted bool // false: this side dialled
-	proxied  bool // the connection began with a PROXY header; used by the reader only
+	accepted bool // true on the server side, false on the side that has dialled
 
-	peerCertificates []*x509.Certificate // of an accepted connection; written before its first request is handled
+	sender admission.Peer // finds the client's address in the first bytes; only the reader uses it
+
+	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
 
 	nc        net.Conn
-	flushSoon func() // implements FlushSoon; nil: FlushSoon is Flush
+	flushSoon func() // implements FlushSoon on an event loop; if nil, FlushSoon calls Flush
 
 	watchdog *watchdog
 	ended    func()
@@ -42,9 +46,9 @@ type Conn struct {
 	remote atomic.Pointer[remoteAddr]
 
 	closed atomic.Bool
-	reason error         // why it was closed; written before quit is closed
-	quit   chan struct{} // closed by shut
-	done   chan struct{} // closed by end
+	reason error         // why the connection was closed; set before quit is closed
+	quit   chan struct{} // closed when the connection begins to close, in shut
+	done   chan struct{} // closed when all goroutines of the connection have finished, in end
 
 	turn readTurn
 	in   incoming
@@ -54,15 +58,15 @@ type Conn struct {
 	calls  callTable
 	memory connMemory
 
-	peer       atomic.Uint64 // see packPeer
-	speaksJSON atomic.Bool   // the peer has sent a JSON header
-	received   atomic.Uint64 // bytes
-	requests   atomic.Int64  // received requests that expect a response
-	draining   atomic.Bool   // no more requests are read
-	handedOver atomic.Bool   // the socket belongs to Config.HTTP2
-	refusing   bool          // requests are answered with GO_AWAY if the peer supports it; used by the reader only
-	ignoring   bool          // requests are not executed, except for oneway requests; used by the reader only
-	leaving    atomic.Bool   // the server has announced that it stops
+	peer       atomic.Uint64 // the peer's language, version and serializer, combined by packPeer
+	speaksJSON atomic.Bool   // the peer has sent at least one JSON header
+	received   atomic.Uint64 // the number of bytes received
+	requests   atomic.Int64  // the number of received requests that expect a response
+	draining   atomic.Bool   // the server is stopping, so the reader must call drain
+	handedOver atomic.Bool   // Config.HTTP2 has taken over the socket, so this Conn must not close it
+	refusing   bool          // new requests get GO_AWAY if the peer supports that; only the reader uses the field
+	ignoring   bool          // only oneway requests are still executed; only the reader uses the field
+	leaving    atomic.Bool   // the server at the other end has announced that it stops
 
 	activity connActivity
 }
@@ -70,19 +74,19 @@ type Conn struct {
 type remoteAddr struct {
 	text   string
 	port   netip.AddrPort
-	origin *Origin // nil: none
+	origin *Origin // nil unless the client has connected through a listener
 }
 
 var lastConnID atomic.Uint64
 
-// NewConn returns a connection on nc and starts its reader goroutine. Requests of the peer go to h. If h is nil, they are
-// answered with "not supported".
+// NewConn returns a connection on nc and starts its reader goroutine. The peer's requests go to h. If h is nil, they
+// are answered with "not supported".
 func NewConn(nc net.Conn, h Handler, cfg Config) *Conn {
 	full := cfg.withDefaults()
 	return startConn(nc, h, full, newWatchdog(full), true, func() {})
 }
 
-// startConn is NewConn with a watchdog, and with a function to call when the connection has ended.
+// startConn is like NewConn, but uses the watchdog w for timeouts, and calls ended when the connection has ended.
 func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
 	raw := rawConn(nc)
 	if !accepted {
@@ -94,8 +98,10 @@ func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, 
 	return c
 }
 
-// newConn returns a connection that is not read yet. raw is nil unless nc is a plain socket.
-func newConn(nc net.Conn, raw syscall.RawConn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
+// newConn returns a connection without starting its reader. raw is nil unless nc is a plain socket of the system.
+func newConn(
+	nc net.Conn, raw syscall.RawConn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func(),
+) *Conn {
 	c := &Conn{
 		id:       lastConnID.Add(1),
 		opened:   time.Now(),
@@ -114,7 +120,8 @@ func newConn(nc net.Conn, raw syscall.RawConn, h Handler, cfg *Config, w *watchd
 	if accepted {
 		c.openAccount(raw)
 	}
-	c.setRemote(addrPortOf(nc.RemoteAddr()), nc.RemoteAddr().String())
+	c.sender.Addr = admission.AddrPortOf(nc.RemoteAddr())
+	c.setRemote(c.sender.Addr, nc.RemoteAddr().String())
 	c.peer.Store(packPeer(LanguageUnknown, 0, cfg.Serializer))
 	c.x.Conn = c
 	return c
@@ -127,14 +134,14 @@ func (c *Conn) open() {
 	}
 }
 
-// end closes the connection because of reason, waits for its goroutines and fails pending calls. The reader calls it when it
-// has finished.
+// end closes the connection for the given reason, waits for its goroutines, and fails the pending calls. The reader
+// calls end as its last step.
 func (c *Conn) end(reason error) {
 	defer c.ended()
 	defer close(c.done)
 	c.out.waitSent()
 	c.shut(reason)
-	<-c.quit // another goroutine may still be in shut
+	<-c.quit // another goroutine may have called shut first, and may not have stored its reason yet
 	c.watchdog.remove(c)
 	c.in.drop()
 	c.x.clear()
@@ -146,15 +153,13 @@ func (c *Conn) end(reason error) {
 	}
 }
 
-// shut closes the connection because of reason, which ends the reader. It does nothing if the connection is closed. An
-// ordinary close by the peer is stored as a nil reason.
+// shut closes the connection for the given reason, which makes the reader return. It does nothing if the connection is
+// already closed. An ordinary close by the peer is stored as a nil reason.
 func (c *Conn) shut(reason error) {
 	if !c.closed.CompareAndSwap(false, true) {
 		return
 	}
-	if errors.Is(reason, io.EOF) || errors.Is(reason, syscall.ECONNRESET) ||
-		errors.Is(reason, io.ErrUnexpectedEOF) || // TLS
-		errors.Is(reason, syscall.EPIPE) || errors.Is(reason, net.ErrClosed) || errors.Is(reason, os.ErrClosed) {
+	if isOrdinaryClose(reason) {
 		reason = nil
 	}
 	c.reason = reason
@@ -166,32 +171,45 @@ func (c *Conn) shut(reason error) {
 	}
 }
 
+// isOrdinaryClose reports whether an error only means that one side has closed the connection.
+func isOrdinaryClose(err error) bool {
+	return errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || // a TLS peer has closed the socket without a TLS alert
+		errors.Is(err, syscall.ECONNRESET) ||
+		errors.Is(err, syscall.EPIPE) ||
+		errors.Is(err, net.ErrClosed) ||
+		errors.Is(err, os.ErrClosed)
+}
+
 func (c *Conn) logEnd() {
 	log := c.cfg.Logger
 	var frame *FrameError
-	var proxy *untrustedProxyError
+	var proxy *admission.UntrustedError
 	var secure *tlsError
 	switch {
 	case c.reason == nil, errors.Is(c.reason, errShutdown), errors.Is(c.reason, errIdle):
 		log.Debug("connection closed", "addr", c.RemoteAddr())
-	case errors.As(c.reason, &secure): // a peer with a wrong key or certificate tries again and again
-		c.watchdog.failedHandshakes.FailedWith(log, slog.LevelWarn, "connection closed", c.reason, "addr", c.RemoteAddr(), "local", c.LocalAddr(), "err", c.reason)
+	case errors.As(c.reason, &secure): // a peer with a wrong key or certificate keeps retrying, so limit the log lines
+		c.watchdog.failedHandshakes.FailedWith(log, slog.LevelWarn, "connection closed", c.reason,
+			"addr", c.RemoteAddr(), "local", c.LocalAddr(), "err", c.reason)
 	case errors.As(c.reason, &frame), errors.Is(c.reason, errStalled), errors.Is(c.reason, ErrPeerSlow):
 		log.Warn("connection closed", "addr", c.RemoteAddr(), "local", c.LocalAddr(), "err", c.reason)
 	case errors.As(c.reason, &proxy):
-		c.watchdog.untrustedProxies.Failed(log, slog.LevelWarn, "connection closed: it began with a PROXY header, but its address is not a configured "+
-			"load balancer; if it is one, add it to "+ProxyProtocolKey, "addr", c.RemoteAddr(), "local", c.LocalAddr(), "client_addr", proxy.source)
+		c.watchdog.untrustedProxies.Failed(log, slog.LevelWarn,
+			"connection closed: it began with a PROXY header, but its address is not a configured "+
+				"load balancer; if it is one, add it to "+ProxyProtocolKey,
+			"addr", c.RemoteAddr(), "local", c.LocalAddr(), "client_addr", proxy.Client)
 	default:
 		log.Info("connection closed", "addr", c.RemoteAddr(), "err", c.reason)
 	}
 }
 
-// Flush writes the commands that were queued. It does not block: if the peer reads slowly, the rest is written in the
-// background.
+// Flush writes the commands that were queued. It does not block: if the peer reads slowly, a background goroutine
+// writes the rest.
 func (c *Conn) Flush() { c.out.flush() }
 
-// FlushSoon is Flush, possibly on another goroutine that flushes many connections together. It is meant for callers that
-// answer requests of many connections at once.
+// FlushSoon is like Flush, but may leave the write to an event loop, which flushes many connections together. Use it
+// when you answer the requests of many connections at once.
 func (c *Conn) FlushSoon() {
 	if c.flushSoon != nil {
 		c.flushSoon()
@@ -200,27 +218,28 @@ func (c *Conn) FlushSoon() {
 	c.out.flush()
 }
 
-// Close closes the connection immediately. Commands that were not written are lost and pending calls fail. Close does not
-// wait for the connection's goroutines; see Done.
+// Close closes the connection immediately. Commands that were not written yet are lost, and pending calls fail. Close
+// does not wait for the connection's goroutines; use Done for that.
 func (c *Conn) Close() error {
 	c.shut(nil)
 	return nil
 }
 
-// Done is closed when the connection is closed and its goroutines have ended.
+// Done returns a channel that is closed when the connection and its goroutines have ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
 // Closed reports whether the connection is closed or closing.
 func (c *Conn) Closed() bool { return c.closed.Load() }
 
-// RemoteAddr returns the peer's address as "ip:port". Behind a load balancer that sends PROXY headers it is the address of
-// the client.
+// RemoteAddr returns the peer's address as "ip:port". Behind a load balancer that sends PROXY headers, it returns the
+// address of the client.
 func (c *Conn) RemoteAddr() string { return c.remote.Load().text }
 
-// RemoteAddrPort returns RemoteAddr as a value. It is invalid if the connection is not a TCP socket.
+// RemoteAddrPort returns the same address as RemoteAddr. The result is invalid if the connection is not a TCP socket.
 func (c *Conn) RemoteAddrPort() netip.AddrPort { return c.remote.Load().port }
 
-// PeerCertificates returns the certificates that the client has presented, or nil. Config.TLS has accepted them. Handlers may call it.
+// PeerCertificates returns the certificates that the client has presented and Config.TLS has accepted, or nil.
+// Handlers may call this method.
 func (c *Conn) PeerCertificates() []*x509.Certificate { return c.peerCertificates }
 
 // LocalAddr returns the local address as "ip:port".
@@ -233,11 +252,11 @@ func (c *Conn) IsLocal() bool {
 	}
 	remote := c.RemoteAddrPort().Addr()
 	local, err := netip.ParseAddrPort(c.LocalAddr())
-	return remote.IsLoopback() || err == nil && local.Addr().Unmap() == remote
+	return remote.IsLoopback() || (err == nil && local.Addr().Unmap() == remote)
 }
 
-// Backlogged reports whether so many bytes wait to be written (Config.OutgoingLimit) that no more requests are read. Callers
-// that answer older requests should then send small responses.
+// Backlogged reports whether the unwritten bytes have reached Config.OutgoingLimit, so that no more requests are read.
+// Code that answers earlier requests should then keep its responses small.
 func (c *Conn) Backlogged() bool { return c.out.overLimit() }
 
 // Received returns the number of bytes received so far.
@@ -246,11 +265,11 @@ func (c *Conn) Received() uint64 { return c.received.Load() }
 // Opened returns when the connection was opened.
 func (c *Conn) Opened() time.Time { return c.opened }
 
-// ID returns a number that is unique in the process.
+// ID returns a number that no other connection of this process has.
 func (c *Conn) ID() uint64 { return c.id }
 
-// Peer returns the peer's language and version from its last request or, on dialled connections, response. Before the first
-// one it returns LanguageUnknown and 0.
+// Peer returns the language and the version in the peer's last request. On a dialled connection, responses count too.
+// Before the peer has sent anything, Peer returns LanguageUnknown and 0.
 func (c *Conn) Peer() (Language, int32) {
 	p := c.peer.Load()
 	return Language(p >> 32), int32(uint32(p))
@@ -260,7 +279,7 @@ func packPeer(l Language, version int32, s Serializer) uint64 {
 	return uint64(s)<<40 | uint64(l)<<32 | uint64(uint32(version))
 }
 
-// notePeer stores language, version and serializer of the sender of cmd.
+// notePeer stores the language, the version and the serializer that the sender of cmd uses.
 func (c *Conn) notePeer(cmd *Command) {
 	if cmd.Serializer == JSON && !c.speaksJSON.Load() {
 		c.speaksJSON.Store(true)
@@ -270,7 +289,7 @@ func (c *Conn) notePeer(cmd *Command) {
 	}
 }
 
-// responseSerializer returns the serializer of the response to a request that used s.
+// responseSerializer returns the header format for the response to a request that had the format s.
 func (c *Conn) responseSerializer(s Serializer) Serializer {
 	if c.speaksJSON.Load() {
 		return JSON
@@ -278,8 +297,8 @@ func (c *Conn) responseSerializer(s Serializer) Serializer {
 	return s
 }
 
-// requestSerializer returns the serializer of requests to the peer. Servers understand both forms. A client is only sure to
-// understand the one that it uses.
+// requestSerializer returns the header format for requests to the peer. Servers understand both formats, but a client
+// may understand only the format that it sends itself.
 func (c *Conn) requestSerializer() Serializer {
 	if !c.accepted {
 		return c.cfg.Serializer
@@ -295,14 +314,5 @@ func (c *Conn) setRemote(port netip.AddrPort, text string) {
 	c.memory.account.SetAddr(text)
 }
 
-func addrPortOf(a net.Addr) netip.AddrPort {
-	tcp, ok := a.(*net.TCPAddr)
-	if !ok {
-		return netip.AddrPort{}
-	}
-	p := tcp.AddrPort()
-	return netip.AddrPortFrom(p.Addr().Unmap(), p.Port())
-}
-
-// Unanswered returns the number of requests without a response.
+// Unanswered returns the number of received requests that still wait for their response.
 func (c *Conn) Unanswered() int64 { return c.requests.Load() - c.out.responses.Load() }

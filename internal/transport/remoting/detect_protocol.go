@@ -20,31 +20,18 @@ const firstTLSByte = 0x16
 // detectProtocol examines the first bytes of the connection and applies a PROXY header. known is false while more bytes are
 // needed. It returns errTLSHello if a TLS handshake has to follow, and errHTTP2 if the connection is for Config.HTTP2.
 func (c *Conn) detectProtocol() (known bool, err error) {
+	if done, err := c.skipProxyHeader(); !done {
+		return false, err
+	}
 	b := c.in.unread()
 	if c.cfg.HTTP2 != nil {
-		if is, known := isHTTP2(b); !known {
+		is, known := isHTTP2(b)
+		if !known {
 			return false, nil
-		} else if is {
+		}
+		if is {
 			return false, errHTTP2
 		}
-	}
-	switch b[0] {
-	case 'P', '\r':
-		p, err := parseProxy(b)
-		switch {
-		case err != nil:
-			return false, err
-		case p.size == 0:
-			return false, nil
-		}
-		if err := c.acceptProxy(p); err != nil {
-			return false, err
-		}
-		c.in.r += p.size
-		if len(c.in.unread()) == 0 {
-			return false, nil // called again when more bytes have arrived
-		}
-		return c.detectProtocol()
 	}
 	if b[0] == firstTLSByte {
 		return false, errTLSHello

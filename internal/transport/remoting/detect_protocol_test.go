@@ -94,6 +94,8 @@ func TestBadStreams(t *testing.T) {
 	}
 }
 
+const proxyV2Start = "\r\n\r\n\x00\r\nQUIT\n"
+
 // proxyV2 returns a binary PROXY header.
 func proxyV2(command, family byte, addresses string) string {
 	h := proxyV2Start + string([]byte{0x20 | command, family<<4 | 1})
@@ -201,25 +203,6 @@ func TestParseAddresses(t *testing.T) {
 			t.Errorf("%q gives %v", bad, got)
 		}
 	}
-}
-
-func FuzzParseProxy(f *testing.F) {
-	f.Add([]byte("PROXY TCP4 192.0.2.1 192.0.2.2 4711 10911\r\n"))
-	f.Add([]byte("PROXY UNKNOWN\r\nxxx"))
-	f.Add([]byte(proxyV2(1, 1, "\xc0\x00\x02\x01\xc0\x00\x02\x02\x12\x67\x2a\x9f") + "rest"))
-	f.Add([]byte(proxyV2(0, 0, "")))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := parseProxy(b)
-		if err == nil && h.size > 0 {
-			if h.size > len(b) {
-				t.Errorf("takes %d of %d bytes", h.size, len(b))
-			}
-			more, err := parseProxy(append(bytes.Clone(b), "more"...))
-			if more != h || err != nil {
-				t.Errorf("what follows changes it: %+v, then %+v, %v", h, more, err)
-			}
-		}
-	})
 }
 
 // certificate returns a self-signed certificate for 127.0.0.1.

@@ -3,51 +3,59 @@
 
 // Package remoting sends and receives commands over TCP connections.
 //
-// A command is a request or a response. The opaque number of a response is that of its request. A frame is an encoded
-// command: its length, a header (JSON or binary) and a body. Both sides of a connection may send requests, so clients and
-// servers share the type Conn. The package does not know any request code; those are in package protocol.
+// A command is a request or a response. Each request has an id, which RocketMQ calls "opaque", and the response repeats
+// that id. A frame is an encoded command: its length, a header (JSON or binary) and a body. Both sides of a connection
+// may send requests, so clients and servers share the type Conn. This package does not interpret request codes; they
+// are defined in package protocol.
 //
 // RocketMQ's classes are RemotingCommand, NettyDecoder, NettyRemotingServer and NettyRemotingClient.
 //
 // # Reading
 //
-// The first connections of a server have a goroutine each. Later ones are read by event loops (remoting/eventloop, Linux only): a loop
-// calls each connection that has received something, and commits after all of them. A connection leaves its loop and gets its own goroutine
-// when it carries much data, uses TLS or has a slow peer.
+// The first connections of a server each have their own goroutine. Later connections are read by event loops (package
+// eventloop, Linux only). An event loop handles the input of all connections that have received something, and then
+// commits the work of all of them at once. A connection leaves its event loop and gets its own goroutine when it
+// carries much data, uses TLS, or has a slow peer.
 //
-// No lock of this package is held while another lock is taken, except that of the memory budget, and except readTurn.mu: the goroutine
-// that reads a connection holds it all the time, and others only try to lock it.
+// # Locks
+//
+// Code that holds a lock of this package takes no other lock, with two exceptions. The lock of the memory budget may
+// be taken at any time. And the goroutine that reads a connection holds readTurn.mu all the time, which is safe because
+// other goroutines only call TryLock on it.
 //
 // # Rules for handlers
 //
-//   - An inline handler must copy everything that it keeps of Exchange.Request: the memory is reused when it returns. string(b) is a copy,
-//     a slice is not. On a lane, the request belongs to the handler.
-//   - A handler that returns nil, nil must answer later, through the ReplyTo. If it never does, its connection cannot be closed properly,
-//     and the server waits for it at every stop.
-//   - A ReplyTo is used once. Queue needs a Flush afterwards, except in an inline handler.
-//   - Responses such as okAnswer are shared and must not be changed.
-//   - Callbacks of Conn.Go, Conn.Queue and store.Waiter run on goroutines of others, some while Log.writing or releaser.releasing is
-//     locked. They must not block.
+//   - An inline handler runs on the goroutine that reads the connection. It must copy everything that it keeps of
+//     Exchange.Request, because the memory is reused when the handler returns. string(b) makes a copy, but slicing does
+//     not. A handler that runs on a lane (a worker queue of package router) owns its request.
+//   - A handler that returns nil, nil must answer later, through the ReplyTo. If it never answers, its connection
+//     cannot be drained, and every stop of the server waits for that connection.
+//   - A ReplyTo may be used only once. After ReplyTo.Queue, call Flush, except in an inline handler.
+//   - Some responses, such as okAnswer, are shared between requests and must not be changed.
+//   - The callbacks of Conn.Go, Conn.Queue and store.Waiter must not block. They run on other goroutines, some of which
+//     hold the store's locks Log.writing or releaser.releasing.
 //
 // # Stopping
 //
-// Server.Shutdown asks Goddard's clients to close their connections, and waits until all requests are answered (go_away.go). Other clients
-// are made to stop sending first (Conn.drain), so only requests that cross the end of the connection get no response. Java clients that
-// were active in the last 5 s are made to repeat these requests at another broker (outgoing.failPending).
+// Server.Shutdown asks Goddard's own clients to close their connections, and waits until all requests are answered
+// (go_away.go). Other clients are first made to stop sending (Conn.drain), so only a request that is on its way when
+// the connection ends gets no response. A Java client that was active in the last 5 s is made to repeat such requests
+// at another broker (outgoing.failPending).
 //
 // # Decisions
 //
-//   - If a handler blocks an event loop, another goroutine takes over the loop (eventloop/group_linux.go). Reason: one client must not
-//     delay others, even if a handler has a bug.
-//   - Sockets are read and written directly, and buffers are borrowed only while there is data (incoming.go, socket_raw.go). Reason: many
-//     frames per system call, and idle connections need no buffers.
-//   - One goroutine checks all connections of a server for timeouts (watchdog.go). Reason: a deadline per read would cost more than the
-//     read.
-//   - No more requests are read from a client that does not read its responses; if too many bytes wait nevertheless, it is disconnected
-//     (outgoing_wait.go). Reason: every client handles TCP back-pressure.
-//   - TLS, PROXY headers and RocketMQ frames share a port and are distinguished by the first bytes (detect_protocol.go). Reason: a frame
-//     cannot start like the others.
-//   - The server reports language JAVA and version 513 (config.go). Reason: clients derive from it which requests they may send.
-//   - While a client sends one request after the other, each call reads its own response (turn.go). Reason: no other goroutine or thread
-//     wakes up, which saves a fifth of the CPU time.
+//   - If a handler blocks an event loop, another goroutine takes over the loop (eventloop/group_linux.go). Reason: one
+//     client must not delay the others, even if a handler has a bug.
+//   - Sockets are read and written directly, and buffers are borrowed only while they hold data (incoming.go,
+//     socket_raw.go). Reason: one system call moves many frames, and idle connections need no buffers.
+//   - One goroutine checks all connections of a server for timeouts (watchdog.go). Reason: setting a deadline for each
+//     read would cost more than the read.
+//   - The server stops reading the requests of a client that does not read its responses. If the unwritten bytes still
+//     grow too much, the client is disconnected (outgoing_wait.go). Reason: every client handles TCP back-pressure.
+//   - TLS, PROXY headers and RocketMQ frames share a port, and the first bytes tell them apart (detect_protocol.go).
+//     Reason: a frame cannot start like the other two.
+//   - The server reports the language JAVA and the version 513 (config.go). Reason: clients derive from these values
+//     which requests they may send.
+//   - While a client sends one request at a time, each calling goroutine reads its own response (turn.go). Reason: no
+//     other goroutine or thread has to wake up, which saves a fifth of the CPU time.
 package remoting

@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"slices"
+
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 )
 
 // http2Preface is how a client of HTTP/2 without TLS begins. Its first bytes are also those of a PROXY header.
@@ -46,6 +48,9 @@ type endedConn struct{ net.Conn }
 func (endedConn) Read([]byte) (int, error)    { return 0, io.EOF }
 func (endedConn) Write(b []byte) (int, error) { return len(b), nil }
 
+// LooksLikeTLS reports whether the first bytes of a connection begin a TLS handshake.
+func LooksLikeTLS(first []byte) bool { return len(first) > 0 && first[0] == firstTLSByte }
+
 // LooksLikeGRPC reports whether the first bytes of a connection are enough to tell that it is from a gRPC client.
 func LooksLikeGRPC(first []byte) bool {
 	if len(first) == 0 {
@@ -55,14 +60,15 @@ func LooksLikeGRPC(first []byte) bool {
 	return is && known
 }
 
-// handOver passes the socket to Config.HTTP2, with the bytes that were read. The connection ends without closing the socket.
+// handOver passes the socket to Config.HTTP2, with the address of the client and the bytes that were read. This Conn
+// then ends without closing the socket.
 func (c *Conn) handOver() {
 	socket := c.nc
 	if l, ok := socket.(*loopConn); ok {
 		socket = l.TCPConn
 	}
 	c.handedOver.Store(true)
-	go c.cfg.HTTP2(&prefixConn{Conn: socket, prefix: bytes.Clone(c.in.unread())})
+	go c.cfg.HTTP2(admission.Resume(socket, c.RemoteAddrPort(), bytes.Clone(c.in.unread())))
 }
 
 // DetectTLS waits for the first byte of an accepted connection, and reports whether it begins a TLS handshake. The byte can still be

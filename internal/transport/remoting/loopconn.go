@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting/eventloop"
 )
 
-// loopConn connects a Conn with the event loop that reads it. To the Conn it is an ordinary net.Conn: Close and
-// SetReadDeadline interrupt the loop as they interrupt a blocked Read.
+// loopConn is the socket of a Conn that an event loop reads. The Conn uses it like any net.Conn: Close and
+// SetReadDeadline interrupt the event loop, just as they would interrupt a blocked Read.
 type loopConn struct {
 	*net.TCPConn
 	conn   *Conn
@@ -21,7 +21,7 @@ type loopConn struct {
 
 var _ eventloop.Conn = (*loopConn)(nil)
 
-// startOnLoop is startConn for an accepted connection that an event loop reads.
+// startOnLoop is like startConn, but lets an event loop read the accepted connection instead of a new goroutine.
 func startOnLoop(tcp *net.TCPConn, loops *eventloop.Group, h Handler, cfg *Config, w *watchdog, ended func()) {
 	l := &loopConn{TCPConn: tcp}
 	raw := rawConn(tcp)
@@ -34,23 +34,25 @@ func startOnLoop(tcp *net.TCPConn, loops *eventloop.Group, h Handler, cfg *Confi
 	}
 }
 
-// Close closes the socket and interrupts the loop.
+// Close closes the socket, and wakes the event loop so that it notices the close.
 func (l *loopConn) Close() error {
 	defer l.handle.Interrupt()
 	return l.TCPConn.Close()
 }
 
-// SetReadDeadline sets the deadline and interrupts the loop.
+// SetReadDeadline sets the deadline, and wakes the event loop so that it notices the change.
 func (l *loopConn) SetReadDeadline(t time.Time) error {
 	defer l.handle.Interrupt()
 	return l.TCPConn.SetReadDeadline(t)
 }
 
-// detachBytes is the number of bytes, read or written in one call of HandleInput, from which a connection is detached: it
-// gains nothing from being read together with others, and its own goroutine can run on any core.
+// detachBytes is the traffic in one call of HandleInput, read or written, at which a connection leaves its event loop.
+// Such a busy connection gains nothing from being read together with others, and a goroutine of its own can run on any
+// core.
 const detachBytes = 64 << 10
 
-// HandleInput implements eventloop.Conn.
+// HandleInput reads what has arrived and handles the complete requests, without blocking. If the next step would
+// block, the result asks the event loop to detach the connection. HandleInput implements eventloop.Conn.
 func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	c := l.conn
 	switch {
@@ -63,8 +65,9 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	}
 	var full bool
 	r.Bytes, full, r.Err = c.in.tryFill()
-	if r.Err != nil && c.draining.Load() { // stopReading has set a deadline
-		r.Err, r.Detach = nil, true
+	if r.Err != nil && c.draining.Load() { // the error comes from the deadline that stopReading has set
+		r.Err = nil
+		r.Detach = true
 	}
 	if r.Err != nil || r.Bytes == 0 {
 		return r
@@ -75,7 +78,8 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	var slow bool
 	r.Handled, slow, r.Err = c.frames()
 	if r.Err == errTLSHello || r.Err == errHTTP2 || r.Err == errLargeFrame {
-		r.Err, r.Detach = nil, true
+		r.Err = nil
+		r.Detach = true
 	}
 	if slow || r.Bytes >= detachBytes || c.out.total()-before >= detachBytes {
 		r.Detach = true
@@ -84,10 +88,11 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	return r
 }
 
-// Flush implements eventloop.Conn.
+// Flush writes the queued responses. It implements eventloop.Conn.
 func (l *loopConn) Flush() { l.conn.out.flush() }
 
-// Detached implements eventloop.Conn: it serves the connection until it ends.
+// Detached serves a connection that has left its event loop, and blocks until the connection ends. It implements
+// eventloop.Conn.
 func (l *loopConn) Detached(err error) {
 	c := l.conn
 	c.endBatch()

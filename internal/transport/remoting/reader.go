@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// read reads and handles requests until the connection ends. It returns the reason.
+// read reads and handles requests until the connection ends, and returns why it has ended.
 func (c *Conn) read() error {
 	for !c.draining.Load() {
 		n, err := c.in.fill()
@@ -41,7 +41,7 @@ func (c *Conn) read() error {
 	return c.drain()
 }
 
-// batch handles all complete frames that were read. It blocks while the peer is too slow to read the responses.
+// batch handles all complete frames in the read buffer. It blocks while the peer is too slow to read the responses.
 func (c *Conn) batch() error {
 	for {
 		slow, err := c.framesAndFlush()
@@ -49,7 +49,8 @@ func (c *Conn) batch() error {
 			return c.startTLS()
 		}
 		if err == errLargeFrame {
-			if err = c.admitLarge(); err == nil {
+			err = c.admitLarge()
+			if err == nil {
 				continue
 			}
 		}
@@ -65,7 +66,7 @@ func (c *Conn) batch() error {
 	}
 }
 
-// framesAndFlush is frames, and then commits and answers the requests.
+// framesAndFlush calls frames, then commits the work of the handled requests and writes their responses.
 func (c *Conn) framesAndFlush() (slow bool, err error) {
 	handled, slow, err := c.frames()
 	if handled {
@@ -74,8 +75,11 @@ func (c *Conn) framesAndFlush() (slow bool, err error) {
 	return slow, err
 }
 
-// frames handles the complete frames that were read, without blocking. It stops early if too many bytes wait to be written;
-// slow is then true. In a call it stops at the first request, which is left to the reader.
+// frames handles the complete frames in the read buffer, without blocking. If too many bytes wait to be written, frames
+// stops early and reports slow.
+//
+// A goroutine that reads the response to its own call (see readTurn) does not handle requests. On such a goroutine,
+// frames stops at the first request and leaves it to the reader.
 func (c *Conn) frames() (handled, slow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -86,7 +90,8 @@ func (c *Conn) frames() (handled, slow bool, err error) {
 		}
 	}
 	if c.turn.request && !c.turn.byCall {
-		c.turn.request, handled = false, true
+		c.turn.request = false
+		handled = true
 		c.serve()
 	}
 	for !c.closed.Load() && !c.turn.request {
@@ -100,7 +105,8 @@ func (c *Conn) frames() (handled, slow bool, err error) {
 			}
 			return handled, false, err
 		}
-		handled, c.x.Large = true, c.in.large > 0
+		handled = true
+		c.x.Large = c.in.large > 0
 		if err := c.handle(frame); err != nil {
 			return handled, false, err
 		}
@@ -132,7 +138,7 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		if !c.accepted { // a response of a client only repeats the form of our request
+		if !c.accepted { // a client's response copies the format of our request, so it says nothing about the client
 			c.notePeer(cmd)
 		}
 		c.answer(cmd)
@@ -140,7 +146,7 @@ func (c *Conn) handle(frame []byte) error {
 	}
 	c.notePeer(cmd)
 	if c.ignoring && !cmd.IsOneway() {
-		return nil // the peer repeats it on another connection
+		return nil // the peer will repeat the request on another connection
 	}
 	if c.refusing && !cmd.IsOneway() && cmd.Version > goAwayVersion {
 		c.requests.Add(1)
@@ -162,43 +168,54 @@ func (c *Conn) serve() {
 		c.requests.Add(1)
 	}
 	if c.handler == nil {
-		c.x.ReplyTo().Queue(&Command{Code: codeNotSupported, Remark: fmt.Sprintf(" request type %d not supported", cmd.Code)})
+		remark := fmt.Sprintf(" request type %d not supported", cmd.Code)
+		c.x.ReplyTo().Queue(&Command{Code: codeNotSupported, Remark: remark})
 		return
 	}
 	c.handler.ServeCommand(&c.x)
 }
 
-// stopReading signals the reader to stop. The reader waits for the responses to the requests that it has read, and then
-// closes the connection.
+// stopReading tells the reader to drain the connection. The reader then waits for the responses to the requests that it
+// has read, and closes the connection.
 func (c *Conn) stopReading() {
 	if !c.draining.CompareAndSwap(false, true) {
 		return
 	}
-	_ = c.nc.SetReadDeadline(time.Unix(1, 0)) // ends a blocked read
+	_ = c.nc.SetReadDeadline(time.Unix(1, 0)) // a deadline in the past interrupts a blocked read
 }
 
+// These times control how a stopping server drains a connection.
 const (
-	quietTime  = 30 * time.Millisecond  // a drained connection is closed when no request has arrived for this time
-	holdLimit  = 200 * time.Millisecond // for how long responses are held back, and requests executed
-	leaveLimit = 400 * time.Millisecond // for how long requests of a client that supports GO_AWAY may continue to arrive
-	lingerTime = 200 * time.Millisecond // how long a drained connection waits for the peer to close it first
-	activeTime = 5 * time.Second        // a client that has sent something within this time is expected to send more
+	// quietTime is how long no request must arrive before the connection is closed.
+	quietTime = 30 * time.Millisecond
+	// holdLimit is how long the server holds back the responses to a client without GO_AWAY, and still executes its
+	// requests.
+	holdLimit = 200 * time.Millisecond
+	// leaveLimit is how long a client that supports GO_AWAY may continue to send requests.
+	leaveLimit = 400 * time.Millisecond
+	// lingerTime is how long the server waits for the client to close the connection first.
+	lingerTime = 200 * time.Millisecond
+	// activeTime is how long after its last request a client is expected to send more.
+	activeTime = 5 * time.Second
 )
 
-// drain ends the connection of a client that does not understand the announcement of a stop. A request that crosses the end of the connection
-// gets no response: Java clients report an error, or wait for their timeout. So drain makes the client stop sending first:
+// drain ends the connection of a client that does not understand announceStop. If the server simply closed the
+// connection, a request that is on its way would get no response, and a Java client would report an error or wait for
+// its timeout. So drain first makes the client stop sending:
 //
-//   - A client that supports GO_AWAY gets it as the response to its next requests. It then uses another connection.
-//   - For other clients, requests are executed, but responses are held back. When all of the client's threads wait for one, it gets all
-//     responses together with the end of the connection.
+//   - A client that supports GO_AWAY gets that response to its next requests. It then uses another connection.
+//   - For other clients, drain executes the requests but holds back the responses. Soon all threads of the client wait
+//     for a response. The client then gets all responses together with the end of the connection.
 //
-// Then drain closes the sending direction and waits for the peer to close. Closing the socket with unread bytes would reset the connection, and
-// the peer might lose the last responses. Requests that still arrive are not executed, so they can be repeated, except for oneway requests: nobody
-// would repeat those, such as the commit of a transaction.
+// Then drain closes the sending direction, and waits for the client to close. Closing a socket with unread bytes would
+// reset the connection, and the client might lose the last responses. Requests that still arrive are not executed, so
+// the client can safely repeat them. Oneway requests, such as the commit of a transaction, are still executed, because
+// no client repeats them.
 //
-// A Java client that sends asynchronously does not stop: after holdLimit, its requests are no longer executed. One that seems to have stopped may only
-// be paused, for example by its garbage collector. Therefore the last response to an active Java client is followed by outgoing.failPending. Idle ones
-// do not get that, because they would log an error.
+// A Java client that sends asynchronously never stops, so its requests are no longer executed after holdLimit. A client
+// that seems to have stopped may only be paused, for example by its garbage collector. Therefore drain finally calls
+// outgoing.failPending for an active Java client, which makes the client repeat its unanswered requests at another
+// broker. Idle clients are spared that, because they would log an error.
 func (c *Conn) drain() error {
 	limit := leaveLimit
 	language, version := c.Peer()
@@ -240,26 +257,29 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until all are answered and no more arrive. After limit, it is enough that none is in the socket, and if responses
-// are held back, it returns in any case.
+// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. After limit, it no longer
+// waits for quietTime, but returns as soon as all are answered and the socket is empty. If holds is true, responses are
+// being held back, and readUntilQuiet returns after limit in any case.
 func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		if err := c.unreadBatch(); err != nil {
 			return err
 		}
-		answered, late := c.Unanswered() <= 0, time.Since(began) > limit
-		wait := quietTime // a client may send the next request when it has the response
+		answered := c.Unanswered() <= 0
+		late := time.Since(began) > limit
+		wait := quietTime // a client may send its next request as soon as it has the response
 		if late && answered && !holds {
 			wait = 0
 		}
 		n, err := c.fillWithin(wait)
-		if err != nil || n == 0 && answered || late && holds {
+		if err != nil || (n == 0 && answered) || (late && holds) {
 			return err
 		}
 	}
 }
 
-// unreadBatch is batch, but does nothing if no bytes were read.
+// unreadBatch calls batch if the read buffer is not empty.
 func (c *Conn) unreadBatch() error {
 	if len(c.in.unread()) == 0 {
 		return nil
@@ -267,7 +287,7 @@ func (c *Conn) unreadBatch() error {
 	return c.batch()
 }
 
-// fillWithin is fill, but returns no bytes and no error if nothing has arrived after d.
+// fillWithin reads from the socket into the read buffer. If nothing arrives within d, it returns 0 and no error.
 func (c *Conn) fillWithin(d time.Duration) (n int, err error) {
 	_ = c.nc.SetReadDeadline(time.Now().Add(d))
 	n, err = c.in.fill()
@@ -277,7 +297,8 @@ func (c *Conn) fillWithin(d time.Duration) (n int, err error) {
 	if c.in.raw == nil {
 		return 0, nil
 	}
-	// On a busy machine, the process may have been paused until after the deadline. Then there can be requests in the socket.
+	// On a busy machine, the process may have been paused until after the deadline. The read then fails although there
+	// are requests in the socket, so look once more.
 	_ = c.nc.SetReadDeadline(time.Time{})
 	n, _, err = c.in.tryFill()
 	return n, err

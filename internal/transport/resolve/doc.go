@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package resolve connects to servers by name, so that a DNS server that is slow or silent does not separate servers that have found
-// each other before.
+// Package resolve connects to servers by host name. It caches addresses, so that a slow or failed DNS server does not
+// separate servers that have found each other before.
 //
-// A look-up runs apart from the attempts to connect, whose time limits are shorter than the 5 s after which the system asks its next DNS
-// server. Each name keeps its last good addresses, and is looked up less and less often while the answer stays the same.
+// A DNS lookup runs in the background, independently of the attempts to connect. The reason is that these attempts time
+// out sooner than the 5 s after which the system asks its next DNS server. Each name keeps its last good addresses.
+// While the answer stays the same, the name is looked up less and less often.
 //
-//   - unconfirmed connection: it was made to a last good address while the name had no answer. The address may belong to another
-//     server by now, so the connection is closed if the next answer lacks the address.
+// A connection is called unconfirmed if it was made to a cached address while DNS did not answer. That address may
+// belong to another server by now, so the connection is closed if the next DNS answer does not contain the address.
 package resolve
