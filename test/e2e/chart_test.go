@@ -37,12 +37,18 @@ type manifest struct {
 	}
 }
 
+type probeSpec struct {
+	HTTP struct{ Path string } `yaml:"httpGet"`
+}
+
 type podSpec struct {
 	Spread             []map[string]any `yaml:"topologySpreadConstraints"`
 	ServiceAccountName string           `yaml:"serviceAccountName"`
 	Containers         []struct {
-		Args []string
-		Env  []struct {
+		Args      []string
+		Readiness probeSpec `yaml:"readinessProbe"`
+		Startup   probeSpec `yaml:"startupProbe"`
+		Env       []struct {
 			Name, Value string
 			From        any `yaml:"valueFrom"`
 		}
@@ -207,6 +213,24 @@ func TestChartPassesCredentialsToS3(t *testing.T) {
 	inPod("goddard backup status", "Credential=id-in-secret/")
 }
 
+func TestChartGivesServingzToTheServiceOfAListener(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string][2]string{
+		"{}":                        {"/readyz", ""},
+		"listener: {enabled: true}": {"/servingz", "/readyz"},
+		"listener: {enabled: true, healthPath: /readyz}": {"/readyz", ""},
+	} {
+		objects, err := renderChart(t, values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := objects["StatefulSet"].Spec.Template.Spec.Containers[0]
+		if got := [2]string{c.Readiness.HTTP.Path, c.Startup.HTTP.Path}; got != want {
+			t.Errorf("%s: readiness and startup probes are %q, want %q", values, got, want)
+		}
+	}
+}
+
 func TestChartWithAListener(t *testing.T) {
 	t.Parallel()
 	objects, err := renderChart(t, "listener: {enabled: true, groupPorts: 2}")
@@ -244,6 +268,7 @@ func TestChartRefusesMistakes(t *testing.T) {
 		"storage: 50GB":       "storage",
 		"tls: {mode: strict}": "mode",
 		"listener: {enabled: true, service: {type: LoadBalancer}}": "needs listener.advertise",
+		"listener: {enabled: true, healthPath: /healthz}":          "must be /servingz or /readyz",
 		"listener: {enabled: true, port: 9876}":                    "use 9876 themselves",
 
 		"auth: on":                               "needs firstKey",

@@ -32,6 +32,9 @@ listener:
   advertise: "" # HOST:PORT that clients connect to, such as localhost:9880 for kubectl port-forward. Default: the Service
   port: 9880
   groupPorts: 0 # further ports for old clients and mqadmin, one for each broker group: port + 10, + 20 and so on
+  # The readiness probe, which decides which pods get clients. /servingz keeps consumers and commands working when all disks are full.
+  # /readyz also makes a node drain wait for a replica that lags. Images before 1.1 need /readyz.
+  healthPath: /servingz
   service:
     type: ClusterIP # NodePort and LoadBalancer need advertise. Turn on auth and tls first
     nodePort: 0

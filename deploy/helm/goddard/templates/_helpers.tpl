@@ -164,3 +164,15 @@ mirror-cert: {{ quote . }}
 {{- define "goddard.listenerAddress" -}}
 {{- .Values.listener.advertise | default (printf "%s-clients.%s.svc:%s" .Release.Name .Release.Namespace (include "goddard.listenerPort" .)) }}
 {{- end }}
+
+{{/* The path of the readiness probe. With a listener, this probe decides which pods get clients. */}}
+{{- define "goddard.readinessPath" -}}
+{{- $path := "/readyz" }}
+{{- if (.Values.listener).enabled }}
+{{- $path = .Values.listener.healthPath | default "/servingz" }}
+{{- end }}
+{{- if not (has $path (list "/readyz" "/servingz")) }}
+{{- fail "listener.healthPath must be /servingz or /readyz" }}
+{{- end }}
+{{- $path }}
+{{- end }}

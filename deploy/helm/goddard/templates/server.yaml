@@ -160,8 +160,16 @@ spec:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10
             failureThreshold: 6
-          readinessProbe:
+          {{- $readiness := include "goddard.readinessPath" . }}
+          {{- if ne $readiness "/readyz" }}
+          # A rollout still waits until the replicas of a restarted server are in sync. The threshold is a week, so that a long copy is not cut short.
+          startupProbe:
             httpGet: {path: /readyz, port: http}
+            periodSeconds: 5
+            failureThreshold: 120960
+          {{- end }}
+          readinessProbe:
+            httpGet: {path: {{ $readiness }}, port: http}
             periodSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
