@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/storecmd"
 	"github.com/goddard-mq/goddard/internal/cli/topiccmd"
 	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // These are the exit codes of the program.
@@ -43,7 +44,7 @@ func Main() int {
 
 // Run runs one command line and returns the exit code. The command stops when ctx ends.
 func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
-	errOut = render.Escape(errOut)
+	errOut = redact.Writer(render.Escape(errOut))
 	if file, ok := out.(*os.File); ok && render.IsTerminal(file) {
 		out = render.NewScreen(file)
 	}

@@ -51,12 +51,13 @@ type entrance struct {
 var (
 	classicAtListener = entrance{name: "classic at a listener", port: "9880"}
 	grpcAtListener    = entrance{name: "gRPC at a listener", port: "9880", grpc: true}
+	grpcAtItsPort     = entrance{name: "gRPC at its own port", port: "8081", grpc: true}
 
 	// clusterEntrances are those through which a client uses the whole cluster.
 	clusterEntrances = []entrance{
 		classicAtListener,
 		grpcAtListener,
-		{name: "gRPC at its own port", port: "8081", grpc: true},
+		grpcAtItsPort,
 		{name: "gRPC at the name server", port: "9876", grpc: true},
 	}
 )
@@ -277,6 +278,20 @@ func claimingBornHost() *remoting.Command {
 	req := send("broker-a", "x")
 	router.SetBornHost(req, netip.MustParseAddrPort(farHost+":1"))
 	return req
+}
+
+func TestSeparateProxyAcceptsHeaders(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSite(t, 1, "--listener", outside)
+		s.run("topic create orders --queues 1")
+		reader := s.connect(balancer)
+		s.behind.Store(s.start("proxy", "-n", "10.7.0.1:9876", "--listener", outside, "--set", trustHeader))
+		time.Sleep(5 * time.Second)
+		for i, e := range []entrance{classicAtListener, grpcAtListener, grpcAtItsPort} {
+			check(t, s.trySend(e, approach{header: farHeader}))
+			s.wantBornHost(reader, i)
+		}
+	})
 }
 
 func TestOnlyABalancerMaySendOneHeader(t *testing.T) {

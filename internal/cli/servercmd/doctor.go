@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/node/doctor"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // diagnosed are the roles of each command that starts a server.
@@ -45,6 +46,7 @@ nothing is changed. The exit code is 1 if there is a failure.`,
 				if x.Severity == doctor.Failure {
 					failures++
 				}
+				x.Text = redact.Text(x.Text)
 				text := x.Text
 				if x.Remedy != "" {
 					text += "\n\t\t-> " + x.Remedy

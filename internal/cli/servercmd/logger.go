@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // NewLogger returns the logger of a server. level is debug, info, warn or error; format is text or json.
@@ -26,9 +28,9 @@ func NewLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	}
 	switch format {
 	case "text":
-		return slog.New(slog.NewTextHandler(w, &options)), nil
+		return slog.New(redact.Handler(slog.NewTextHandler(w, &options))), nil
 	case "json":
-		return slog.New(slog.NewJSONHandler(w, &options)), nil
+		return slog.New(redact.Handler(slog.NewJSONHandler(w, &options))), nil
 	}
 	return nil, fmt.Errorf("--log-format=%s: want text or json", format)
 }

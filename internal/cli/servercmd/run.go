@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 // newRunCommand completes the command that starts a process with the given roles.
@@ -110,7 +111,7 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 			banner.log(logger)
 			return
 		}
-		banner.print(out)
+		banner.print(redact.Writer(out))
 	}
 	defer context.AfterFunc(ctx, func() { _ = notifySystemd("STOPPING=1") })()
 	if err := node.Run(ctx, s.node); err != nil {
@@ -182,7 +183,7 @@ func (s *settings) print(out, errOut io.Writer) error {
 func (s *settings) addressLines() string {
 	var text strings.Builder
 	if p := s.node.Proxy; p != nil && s.node.Broker == nil {
-		fmt.Fprintf(&text, "namesrvAddr=%s\n# gRPC listens on %s\n", strings.Join(p.NameServers, ";"), p.Listen)
+		fmt.Fprintf(&text, "namesrvAddr=%s\n# gRPC listens on %s\n", redact.Text(strings.Join(p.NameServers, ";")), p.Listen)
 	}
 	for _, l := range s.node.Listeners {
 		fmt.Fprintf(&text, "# listener %s listens on %s\n", l.Name, l.Bind)

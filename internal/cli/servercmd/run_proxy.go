@@ -81,6 +81,7 @@ func (f *serverFlags) addProxy(s *settings, flags *pflag.FlagSet, environ []stri
 		return err
 	}
 	c := &node.ProxyConfig{CertFile: g.certFile, KeyFile: g.keyFile, Checks: &own.Checks, Timings: &own.Timings}
+	c.ProxyProtocol = own.ProxyProtocol
 	if !flags.Changed("grpc-listen") {
 		source, _ := s.loaded.Source(config.Target{Config: own}, "grpcServerPort")
 		port, c.Optional = strconv.Itoa(int(own.Port)), s.node.NameServer != nil && source == config.FromDefault
@@ -128,6 +129,9 @@ func (f *serverFlags) loadWithoutSettings(s *settings, flags *pflag.FlagSet, env
 	s.node.RemotePprof = f.remotePprof
 	if err := f.loadExtras(s, environ); err != nil {
 		return nil, err
+	}
+	if len(f.nameServers) == 0 {
+		f.nameServers = command.SplitAddrs(s.java.NameServers.Value)
 	}
 	var to command.Connection
 	if err := to.UseDefault(f.nameServers); err != nil {

@@ -32,6 +32,7 @@ type settings struct {
 	node      node.Config
 	extras    extras
 	proxyFile proxyFile
+	java      config.JavaOptions
 	// targets lists the structs that receive settings: first those of the roles, then the extras.
 	targets  []config.Target
 	loaded   *config.Loaded
@@ -227,7 +228,7 @@ func (s *settings) completeBroker() {
 		switch source {
 		case config.FromFlag, config.FromEnvironment:
 			s.node.Pinned = append(s.node.Pinned, kv.Key)
-		case config.FromFile:
+		case config.FromFile, config.FromJavaOptions:
 			s.node.InFile = append(s.node.InFile, kv.Key)
 		}
 	}
@@ -324,12 +325,22 @@ func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]con
 	if err != nil {
 		return nil, err
 	}
-	layers := []config.Layer{s.node.Layout(s.data), restored, nameServersOf(environ, r), s.proxyFile.Layer}
-	if f.configFile == "" {
-		return layers, nil
+	s.java = f.readJavaOptions(environ, s.targets)
+	layers := []config.Layer{
+		s.node.Layout(s.data),
+		restored,
+		nameServersOf(environ, s.java, r),
+		s.java.BelowFiles,
+		s.proxyFile.Layer,
 	}
-	file, err := config.File(f.configFile)
-	return append(layers, file, s.proxyFile.protection()), err
+	if f.configFile != "" {
+		file, err := config.File(f.configFile)
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, file, s.proxyFile.protection())
+	}
+	return append(layers, s.java.AboveFiles), nil
 }
 
 // layersAbove returns the sources of settings that have a higher priority than the changes made at run time: the
@@ -396,13 +407,17 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 // nameServersOf returns the name servers in NAMESRV_ADDR. As in RocketMQ, the configuration file overrides this
 // variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: a variable for client commands must not
 // connect the broker to another cluster.
-func nameServersOf(environ []string, r roles) config.Layer {
+// The Java property rocketmq.namesrv.addr overrides the variable, and follows the same rules.
+func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}
 	i := slices.IndexFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 	if i >= 0 && r.broker && !r.nameServer {
 		addrs := command.SplitAddrs(strings.TrimPrefix(environ[i], name+"="))
 		layer.Add(name, "namesrvAddr", strings.Join(addrs, ";"))
+	}
+	if p := java.NameServers; p.Value != "" && r.broker && !r.nameServer {
+		layer.Add(p.Where, "namesrvAddr", p.Value)
 	}
 	return layer
 }

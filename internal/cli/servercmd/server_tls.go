@@ -41,12 +41,17 @@ func (s *settings) layTLSFile(name string) error {
 	layer.Only = &s.extras.tls
 	layer.Settings = slices.DeleteFunc(layer.Settings, func(set config.Setting) bool {
 		source, _ := s.loaded.Source(s.tlsTarget(), set.Key)
+		if source == config.FromJavaOptions { // the file must not turn off a protection that a property asks for
+			value, _ := config.Get(&s.extras.tls, set.Key)
+			return config.AsksForProtection(config.KV{Key: set.Key, Value: value})
+		}
 		return source == config.FromEnvironment || source == config.FromFlag
 	})
 	return s.loaded.Lay(layer)
 }
 
-// loadExtras fills s.targets of the console or the proxy when they run alone: from rmq-proxy.json, the environment and --set.
+// loadExtras fills s.targets of the console or the proxy when they run alone: from rmq-proxy.json, Java options,
+// the environment and --set.
 func (f *serverFlags) loadExtras(s *settings, environ []string) (err error) {
 	env, _ := config.Environment(environ, s.targets, nil)
 	// Variables for the servers on the same machine are no mistake.
@@ -61,7 +66,9 @@ func (f *serverFlags) loadExtras(s *settings, environ []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.loaded, err = config.Load(s.targets, f.prepared(s, []config.Layer{s.proxyFile.Layer, env, set})...); err != nil {
+	s.java = f.readJavaOptions(environ, s.targets)
+	layers := []config.Layer{s.java.BelowFiles, s.proxyFile.Layer, s.java.AboveFiles, env, set}
+	if s.loaded, err = config.Load(s.targets, f.prepared(s, layers)...); err != nil {
 		return err
 	}
 	err = f.completeTLS(s)
