@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
+//go:build testall
+
 package e2e
 
 import (
@@ -15,15 +17,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
-// Producers with an open telemetry stream use little memory.
+// Producers with an open telemetry stream use little memory, with the default settings of the garbage collector.
+//
+// The resident memory includes garbage, because a server lets a small heap grow to about 112 MiB between collections.
+// The test needs enough clients that this fixed amount does not decide the result.
 func TestIdleGRPCClients(t *testing.T) {
 	t.Parallel()
-	count := 1000
+	count := 3000
 	if testrun.Long() && openFiles() >= 16_000 {
 		count = 10_000
 	}
 	s := prepare(t, setup{command: "server"})
-	s.env = []string{"GOGC=50"} // otherwise the result has the more garbage the longer a busy machine needs
+	s.env = []string{"GOGC="} // the default, even if the test itself runs with another value
 	s.startReady()
 	dial(t, s.broker).createTopic("idle", 1)
 	before := s.rss()
