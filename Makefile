@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-long test-packages test-alerts race lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -24,13 +24,18 @@ build: ## build bin/goddard, a static binary like that of the packages
 packages: ## build binaries, Debian packages, the container image and SBOMs into dist, see docs/start/install.md
 	cd tools/package && $(GO) run . -root ../.. -out ../../dist $(if $(VERSION),-version $(VERSION))
 
-test: ## run all tests of the module, including the end-to-end tests
+test: ## run the first level of tests, which takes about three minutes
 	$(GO) test $(PACKAGES)
 
+test-all: ## run the second level of tests: the end-to-end tests, the simulation, and the long cases of other packages
+	GO=$(GO) tools/scripts/test-all $(PACKAGES)
+
 test-long: export GODDARD_LONG = 1
-test-long: ## run what is too long for CI: all random cases, the soak test, new simulation seeds and all Java scenarios
-	$(GO) test -timeout 60m $(PACKAGES)
+test-long: ## run what is too long for CI: all random cases, soak and overload, new simulation seeds and all Java scenarios
+	$(GO) test -tags testall -timeout 60m $(PACKAGES)
+	GODDARD_LONG=0 $(MAKE) race-all
 	$(MAKE) soak
+	$(MAKE) overload
 	$(MAKE) simulation
 	$(MAKE) conformance
 	$(MAKE) interop
@@ -42,14 +47,21 @@ test-alerts: ## test the alert rules; needs promtool of Prometheus 2.42 or later
 	$(PROMTOOL) check rules deploy/prometheus/alerts.yml
 	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml
 
-race: ## run the tests with the race detector, with fewer random cases, and without the end-to-end tests, whose servers lack it
-	GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
+# The end-to-end tests are left out, because their servers are built without the race detector.
+RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m
+RACE_PACKAGES = $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
+
+race: ## run the first level of tests with the race detector, with fewer random cases
+	$(RACE) $(RACE_PACKAGES)
+
+race-all: ## run both levels of tests with the race detector, with fewer random cases
+	$(RACE) -tags testall $(RACE_PACKAGES)
 
 lint: ## run gofmt, go vet and the linters in tools/ (see tools/README.md)
 	@unformatted=$$(git ls-files --cached --others --exclude-standard '*.go' | xargs gofmt -l); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted" >&2; exit 1; }
-	$(GO) vet $(PACKAGES)
+	$(GO) vet -tags testall $(PACKAGES)
 	GOOS=windows $(GO) vet ./client/... ./cmd/goddard
-	$(GO) tool -modfile=tools/go.mod staticcheck -checks inherit,-SA5008,-ST1005 $(PACKAGES)
+	$(GO) tool -modfile=tools/go.mod staticcheck -tags testall -checks inherit,-SA5008,-ST1005 $(PACKAGES)
 	$(GO) tool -modfile=tools/go.mod errcheck -ignoretests -exclude tools/errcheck.txt $(PACKAGES)
 
 lint-modules: ## run go vet on the tests that are modules of their own
@@ -60,11 +72,11 @@ lint-scripts: ## check Python with ruff and mypy, and JavaScript with eslint; ne
 	tools/scripts/lint
 
 fuzz: ## run each fuzz target for FUZZTIME
-	@$(GO) list -f '{{range .TestGoFiles}}{{$$.Dir}}/{{.}} {{$$.ImportPath}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$$.Dir}}/{{.}} {{$$.ImportPath}}{{"\n"}}{{end}}' $(PACKAGES) | \
+	@$(GO) list -tags testall -f '{{range .TestGoFiles}}{{$$.Dir}}/{{.}} {{$$.ImportPath}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$$.Dir}}/{{.}} {{$$.ImportPath}}{{"\n"}}{{end}}' $(PACKAGES) | \
 	while read -r file package; do \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$file" </dev/null); do \
 			echo "$$package $$target"; \
-			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" </dev/null || exit 1; \
+			$(GO) test -tags testall -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" </dev/null || exit 1; \
 		done; \
 	done
 
@@ -77,7 +89,7 @@ test-mutants: ## test the program behind make mutants
 	cd tools && $(GO) vet ./mutants && $(GO) test ./mutants
 
 e2e: build ## run the end-to-end tests against bin/goddard
-	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 ./test/e2e/...
+	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 ./test/e2e/...
 
 RELEASE_BUILD := dd5b92c5
 OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
@@ -86,13 +98,13 @@ $(CURDIR)/bin/goddard-$(RELEASE_BUILD):
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $(RELEASE_BUILD) | tar -x -C "$$dir" && $(GO) build -C "$$dir" -o $@ ./cmd/goddard
 
 upgrade: build $(OLD) ## upgrade from the last release and go back, under load; OLD=its program, by default built from git
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) E2E_OLD_BINARY=$(abspath $(OLDEST)) $(GO) test -count=1 -run '^Test(WayBack|RollingUpgrade)' -v ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) E2E_OLD_BINARY=$(abspath $(OLDEST)) $(GO) test -tags testall -count=1 -run '^Test(WayBack|RollingUpgrade)' -v ./test/e2e
 
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -count=1 -run '^TestSoak$$' -v ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -tags testall -count=1 -run '^TestSoak$$' -v ./test/e2e
 
 overload: build ## offer three servers of 512 MiB ten times the load that they can serve, within OVERLOADTIME; needs Linux and a quiet machine
-	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 0 -run '^TestOverload$$' -v ./test/e2e -overload $(OVERLOADTIME)
+	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 -timeout 0 -run '^TestOverload$$' -v ./test/e2e -overload $(OVERLOADTIME)
 
 simulation: ## simulate whole clusters, the rules of failover, and moves of replicas, each with new seeds for SIMULATIONTIME
 	$(GO) test -count=1 -timeout 0 -cpu 1 -run '^TestSeeds$$' -v ./test/simulation/cluster -duration $(SIMULATIONTIME)
@@ -102,13 +114,13 @@ model: ## check the safety rules of replication with SPIN; needs spin and a C co
 	test/model/check
 
 crash: build ## kill a server under load KILLS times, then look for lost, repeated and unexpected messages
-	E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 E2E_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -run '^TestKill(UnderMixedLoad|DuringTransactions|WithTimedMessages)$$' -v ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 E2E_KILLS=$(KILLS) $(GO) test -tags testall -count=1 -timeout 60m -run '^TestKill(UnderMixedLoad|DuringTransactions|WithTimedMessages)$$' -v ./test/e2e
 
 faults: build ## kill, freeze, cut off and restart three servers, and damage their logs, for DURATION while Java clients use them; needs Linux, a JDK and Maven
 	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 INTEROP_FAULTS=$(DURATION) $(GO) test -count=1 -timeout 0 -run '^Test(Faults|DuplicatesDuringFaults|BrokerFailures|ClientsLeaveIsolatedServer|ConsumersDuringLongFaults)$$' -v .
 
 disk: ## power failures, damaged files and full disks: SEEDS simulated disks in each test
-	GODDARD_SEEDS=$(SEEDS) $(GO) test -count=1 -timeout 0 -run 'PowerCuts|Damage|DiskFull|OpenOnFullDisk' -v ./internal/store
+	GODDARD_SEEDS=$(SEEDS) $(GO) test -tags testall -count=1 -timeout 0 -run 'PowerCuts|Damage|DiskFull|OpenOnFullDisk' -v ./internal/store
 
 console: build ## test the web console in Chromium
 	cd test/console && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 .
@@ -127,7 +139,7 @@ conformance: build ## compare answers and stored bytes with the Java server, exc
 	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 60m -v ./conformance
 
 s3: build $(WEED) ## test backups and tiered storage with SeaweedFS on loopback; needs micromamba, or WEED=path of the program
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_WEED=$(WEED) $(GO) test -count=1 -parallel 3 -run '^TestS3$$' ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_WEED=$(WEED) $(GO) test -tags testall -count=1 -parallel 3 -run '^TestS3$$' ./test/e2e
 
 $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
@@ -135,7 +147,7 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 
 chart: build $(HELM) ## start servers from what the Helm chart renders; needs micromamba, or HELM=absolute path of the program
 	$(HELM) lint --quiet deploy/helm/goddard
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(HELM) $(GO) test -count=1 -run '^TestChart' ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(HELM) $(GO) test -tags testall -count=1 -run '^TestChart' ./test/e2e
 
 $(CURDIR)/bin/helm/bin/helm:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install Helm and set HELM=absolute path of the program" >&2; exit 1; }
@@ -154,4 +166,4 @@ test-compare: ## test how make compare measures and draws
 	cd tools/compare && $(GO) vet . && $(GO) test .
 
 bench: ## run the benchmarks and report allocations
-	$(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)
+	$(GO) test -tags testall -run '^$$' -bench . -benchmem $(PACKAGES)

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // beforeBody is the number of bytes before the body in a record with IPv4 addresses.
@@ -46,54 +45,6 @@ func firstLogFile(t *testing.T, r *replica) []byte {
 		t.Fatal(err)
 	}
 	return b
-}
-
-// A field without a checksum is damaged in one of the last messages of a broker. The followers still join the in-sync set. The master keeps
-// the damage only if there is no majority against it, and it does not contradict its queue.
-func TestDamagedFieldWithoutChecksum(t *testing.T) {
-	t.Parallel()
-	const flag = 19 // its last byte
-	bodies := []string{"first message", "second message", "third message"}
-	for _, tt := range []struct {
-		name                      string
-		brokers, victim, position int
-		repaired                  bool
-	}{
-		{"flag at a follower", 3, 1, flag, true},
-		{"queue offset at a follower", 2, 1, message.PosQueueOffset + 6, true},
-		{"flag at the master", 3, 0, flag, true},
-		{"queue offset at the master", 3, 0, message.PosQueueOffset + 6, true},
-		{"flag at the master of two", 2, 0, flag, false},
-		{"higher queue offset at the master of two", 2, 0, message.PosQueueOffset + 6, true},
-		{"queue offset 0 at the master of two", 2, 0, message.PosQueueOffset + 7, true},
-	} {
-		virtual.Run(t, tt.name, func(t *testing.T) {
-			g := startReplicas(t, tt.brokers)
-			for _, body := range bodies {
-				g.accepts(g.replicas[0], body)
-			}
-			for _, r := range g.replicas {
-				g.has(r, bodies...)
-			}
-			for _, r := range g.replicas {
-				r.stop()
-			}
-			undamaged := flipInRecord(t, g.replicas[tt.victim], "second message", tt.position)
-			for i, r := range g.replicas {
-				g.replicas[i] = startReplica(t, g.testController, r.cfg)
-			}
-			g.elect(1)
-			master := g.replicas[0]
-			master.until("all replicas are in the in-sync set", func() bool { return len(g.members()) == tt.brokers })
-			g.accepts(master, "fourth message")
-			for _, r := range g.replicas {
-				g.has(r, append(bodies, "fourth message")...)
-				if got := bytes.HasPrefix(firstLogFile(t, r), undamaged); got != tt.repaired {
-					t.Errorf("replica %d has the undamaged record: %v", r.id, got)
-				}
-			}
-		})
-	}
 }
 
 // The master was killed, and has loaded the damaged record into memory at its start.

@@ -125,20 +125,6 @@ func (p *popper) hide(m popped, ms int64, more ...ext) popped {
 	return m
 }
 
-// batchAck acknowledges messages with one request.
-func (p *popper) batchAck(list []popped) {
-	p.Helper()
-	var body protocol.BatchAckBody
-	for _, m := range list {
-		h := m.Handle
-		bits := make([]byte, (h.Offset-h.StartOffset)/8+1)
-		bits[len(bits)-1] = 1 << ((h.Offset - h.StartOffset) % 8)
-		body.Acks = append(body.Acks, protocol.BatchAck{Bits: bits, ConsumerGroup: p.groupName, Topic: p.topicName, Retry: fmt.Sprint(h.Retry),
-			QueueID: h.QueueID, StartOffset: h.StartOffset, PopTime: h.PopTime})
-	}
-	p.success(protocol.BatchAckMessage, nil, javajson.Marshal(body, javajson.Bare)...)
-}
-
 // hasOffset checks the saved offset of the group in queue 0.
 func (p *popper) hasOffset(want int64) {
 	p.Helper()

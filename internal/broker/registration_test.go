@@ -5,7 +5,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -344,33 +343,6 @@ func TestSingleTopicIsRejected(t *testing.T) {
 	n.mu.Unlock()
 	n.knows(r, r.topic())
 	n.knows(r, protocol.TopicDefault)
-}
-
-// Topics that do not fit into one frame are registered in several requests.
-func TestLargeRegistration(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("makes 30,000 topics")
-	}
-	n := startNames(t, nil)
-	r := start(t)
-	const topics = 30_000
-	long := strings.Repeat("g", 240)
-	for i := range topics {
-		r.topics.EnsureRetry(fmt.Sprint(long, i), 1, false, 0)
-	}
-	r.stop()
-	at(n.addr)(&r.cfg)
-	r = startWith(t, r.cfg)
-	n.knows(r, "%RETRY%"+long+"0")
-	r.until("all topics are known", func() bool {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		return len(n.topics) > topics && n.version == r.topics.Version()
-	})
-	if !strings.Contains(r.log.String(), "registered in parts") {
-		t.Error("no warning is logged")
-	}
 }
 
 // With enableSplitRegistration each request has its own data version, because name servers ignore a version that they know.

@@ -10,6 +10,10 @@
 // Tests that call virtual.Test run the same command lines inside the test process, in virtual time, on a network in memory and on real files.
 // They cannot freeze a server, block it in a system call, or give it environment variables.
 //
+// TestTutorial belongs to the first level of tests, which go test ./... runs. All other tests have the build tag testall:
+//
+//	go test -tags testall ./test/e2e -run TestKillUnderLoad
+//
 // The binary is built once per run from the source in this repository, or taken from the environment variable
 // E2E_BINARY. The tests with many messages, topics or clients have their full size with GODDARD_LONG=1.
 package e2e
