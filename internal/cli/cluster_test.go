@@ -43,8 +43,9 @@ func run(t *testing.T, c *testcluster.Cluster, in string, args ...string) said {
 // against returns a command line with the name servers of a cluster, if its command has the flag --nameserver. An
 // address that is already in args takes precedence. Tests that set NAMESRV_ADDR instead cannot run in parallel.
 func against(c *testcluster.Cluster, args []string) []string {
-	root, _ := newRoot()
-	cmd, _, err := root.Find(args)
+	commandsMu.Lock()
+	defer commandsMu.Unlock()
+	cmd, _, err := commandTree().Find(args)
 	if err != nil {
 		return args
 	}
@@ -56,6 +57,13 @@ func against(c *testcluster.Cluster, args []string) []string {
 	}
 	return slices.Concat(args[:at], []string{"-n", c.NameServerText()}, args[at:])
 }
+
+// commandTree returns the tree in which the function against looks up commands. A lookup changes the tree, so
+// commandsMu must be held.
+var (
+	commandsMu  sync.Mutex
+	commandTree = sync.OnceValue(Commands)
+)
 
 // must runs a command line that must succeed, and returns what it printed.
 func must(t *testing.T, c *testcluster.Cluster, in string, args ...string) string {

@@ -12,6 +12,8 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,19 +26,39 @@ import (
 // patience bounds every wait of these tests; it is long because the machine may be busy.
 const patience = time.Minute
 
+// programEnviron is the environment variable that turns this test binary into the goddard program. TestMain sets the
+// variable, so that all child processes inherit it.
+const programEnviron = "CLI_TEST_AS_PROGRAM"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(busyEnviron) != "" {
 		busy()
+	}
+	if os.Getenv(programEnviron) != "" {
+		os.Exit(Main())
+	}
+	if err := os.Setenv(programEnviron, "1"); err != nil {
+		panic(err) // The name and the value are constant.
 	}
 	testrun.Parallelize()
 	defer testrun.RemoveProgram()
 	m.Run()
 }
 
-// goddard builds the binary once and gives its path.
+// goddard returns the path of the program. Usually that is this test binary, which saves the seconds that linking the
+// program takes. Under the race detector it is a normal build, because instrumented processes start and exit slowly.
 func goddard(t *testing.T) string {
 	t.Helper()
-	return testrun.Program(t)
+	info, ok := debug.ReadBuildInfo()
+	hasRaceDetector := ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+	if hasRaceDetector || os.Getenv("E2E_BINARY") != "" {
+		return testrun.Program(t)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return self
 }
 
 // process is a goddard that runs.

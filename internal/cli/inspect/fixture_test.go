@@ -22,6 +22,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -33,6 +34,11 @@ const (
 	indexSlots     = 100
 	indexEntries   = 200
 )
+
+func TestMain(m *testing.M) {
+	testrun.Parallelize()
+	m.Run()
+}
 
 func testConfig(dir string) store.Config {
 	cfg := store.DefaultConfig()
@@ -124,7 +130,9 @@ func fill(t *testing.T, s *store.Store, from, n int) {
 func writeStore(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	s := openStore(t, testConfig(dir))
+	cfg := testConfig(dir)
+	cfg.Flush = store.AsyncFlush // Close syncs the files, so no message has to wait for the disk.
+	s := openStore(t, cfg)
 	fill(t, s, 0, 120)
 	closeStore(t, s)
 	writeConfig(t, dir, "topics.json", `{"dataVersion":{"counter":1},"topicConfigTable":{"Batches":{"attributes":{"queue.type":"BatchCQ"}},"Orders":{"topicName":"Orders"},"Logs":{},"SCHEDULE_TOPIC_XXXX":{}}}`)
