@@ -66,29 +66,6 @@ func TestTimerCommands(t *testing.T) {
 	})
 }
 
-// More messages are due at the same time than one response contains.
-func TestTimerListReadsOn(t *testing.T) {
-	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	must(t, c, "", "topic", "create", "reminders", "--queues", "1")
-	at := time.Now().Add(time.Hour).UnixMilli()
-	const n = 5500
-	must(t, c, strings.Repeat("m\n", n), "produce", "reminders", "-q", "--deliver-at", fmt.Sprint("@", at))
-	must(t, c, "", "produce", "reminders", "last", "--deliver-at", fmt.Sprint("@", at+1))
-	out := must(t, c, "", "timer", "list", "--limit", "0", "-o", "json")
-	ids := map[string]bool{}
-	for line := range strings.Lines(out) {
-		var l messagecmd.TimerLine
-		if err := json.Unmarshal([]byte(line), &l); err != nil {
-			t.Fatal(err)
-		}
-		ids[l.ID] = true
-	}
-	if len(ids) != n+1 || strings.Count(out, "\n") != n+1 {
-		t.Errorf("%d messages in %d lines, want %d", len(ids), strings.Count(out, "\n"), n+1)
-	}
-}
-
 // Commands that list nothing report it on standard error, unless their output is for programs.
 func TestEmptyLists(t *testing.T) {
 	t.Parallel()

@@ -23,6 +23,7 @@ func writeExtended(t *testing.T) string {
 	dir := t.TempDir()
 	cfg := testConfig(dir)
 	cfg.Ext = store.ExtConfig{Enable: true, FileBytes: extraFileBytes}
+	cfg.Flush = store.AsyncFlush // Close syncs the files.
 	s, err := store.Open(t.Context(), cfg, store.Deps{Logger: quiet, DelayOf: levelDelay,
 		Topics:     store.TopicFuncs{Batch: func(topic string) (batch, ok bool) { return topic == "Batches", true }},
 		FilterBits: func(dst []byte, _ string, p []byte) []byte { return append(dst, byte(len(p)), 2, 3) },
