@@ -32,13 +32,13 @@ var (
 	ruleReplaced     = newRule("compaction", "develop/compacted-topics.md", "a message replaces the older ones of its key")
 	ruleRecalled     = newRule("recall", "develop/timed-messages.md", "Clients may cancel messages")
 	ruleDeleted      = newRule("deletion", "operate/metadata.md", "Deleting a topic removes its messages")
-	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every group has consumed them")
+	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every consumer group has consumed the messages in these queues")
 	ruleBlocked      = newRule("blocked queue", "develop/pop.md", "An ordered pop locks its queue until all its messages are acknowledged")
 	ruleUnsynced     = newRule("async flush", "operate/durability.md", "messages since the last sync are lost")
 	ruleSkipped      = newRule("skip after a power cut", "operate/durability.md", "it skips the new messages before its old offset")
 	ruleBackup       = newRule("newer than the backup", "operate/backup.md", "Each broker group is copied as it was at one moment")
 	ruleMirror       = newRule("newer than the mirror", "operate/disaster-drill.md", "those that were not copied yet are missing")
-	ruleRecovery     = newRule("recovery on a stale server", "operate/recovery.md", "What the first one does not have is")
+	ruleRecovery     = newRule("recovery on a stale server", "operate/recovery.md", "Messages that the recovered server does not have are")
 )
 
 // Why a message may be stored or delivered again.
@@ -58,14 +58,14 @@ var (
 // Why a message of a deleted topic may be seen.
 var (
 	ruleNotApplied   = newRule("deletion not applied yet", "operate/metadata.md", "clients with an old route can read a deleted topic")
-	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only what it had stored before the last answer")
+	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only the messages that it had stored before the controllers last confirmed its metadata")
 	ruleLateRest     = newRule("rest of a late deletion", "operate/metadata.md", "Timed messages, open transactions and retries of the old topic stay")
-	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "Dead letters, the retries of groups that pull, and messages that clients have fetched stay")
+	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "stay: dead letters, the retries of consumer groups that pull, and messages that clients have already fetched")
 )
 
 // Why the messages of a key may be in several queues.
 var (
-	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Other numbers of queues move keys")
+	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Changing the number of queues moves keys")
 	ruleDrained     = newRule("drain", "operate/outages.md", "takes the queues of a group away on purpose")
 	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "A name server that starts during such an outage lacks these queues")
 )
