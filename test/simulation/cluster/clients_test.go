@@ -152,6 +152,9 @@ func (w *world) dialAsProducer(ctx context.Context, addr string) (net.Conn, erro
 	return producerConn{c, w.model}, nil
 }
 
+// NetConn returns the socket, whose options the client sets.
+func (c producerConn) NetConn() net.Conn { return c.Conn }
+
 func (c producerConn) Write(data []byte) (int, error) {
 	c.model.locked(func() {
 		for _, m := range c.model.findLocked(data) {
@@ -210,7 +213,7 @@ func (w *world) deliver(g *group, handle handler, body []byte, d delivery) (m *m
 
 // deliverPopped is deliver for a simple consumer. It returns nil, or a function that acknowledges the message and reports success.
 func (w *world) deliverPopped(ctx context.Context, c *client.SimpleConsumer, g *group, handle handler, r *client.Received, asked time.Time) (ack func() bool) {
-	m, ok := w.deliver(g, handle, r.Body, delivery{r.Queue.String(), r.Attempt, asked})
+	m, ok := w.deliver(g, handle, r.Body, delivery{queue: r.Queue.String(), attempt: r.Attempt, asked: asked})
 	if !ok {
 		return nil
 	}
@@ -228,9 +231,10 @@ func (w *world) pull(g *group, handle handler) {
 	g.pulls, g.members = true, g.members+1
 	w.client(func(ctx context.Context) {
 		options := []client.ConsumerOption{
-			w.clientOptions(), client.StartAt(client.Beginning()), client.Concurrency(2),
+			w.clientOptions(), client.Dialer(w.dialAsMemberOf(g)), client.StartAt(client.Beginning()), client.Concurrency(2),
 			client.Subscribe(g.topic.name, client.Tags("*"), func(_ context.Context, r *client.Received) error {
-				if _, ok := w.deliver(g, handle, r.Body, delivery{queue: r.Queue.String(), attempt: r.Attempt}); !ok {
+				d := delivery{queue: r.Queue.String(), offset: r.Offset, attempt: r.Attempt}
+				if _, ok := w.deliver(g, handle, r.Body, d); !ok {
 					return errors.New("the simulated handler has failed")
 				}
 				return nil

@@ -46,6 +46,7 @@ func losePower(w *world, rng *rand.Rand) {
 	w.powerFails(victims)
 	w.outage(rng, victims, func(s *server) {
 		w.logf("%s loses power", s)
+		w.model.note(&w.model.exits)
 		s.LosePower(rng.Uint64())
 		s.cancel()
 	})

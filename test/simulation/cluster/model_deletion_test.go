@@ -3,10 +3,7 @@
 
 package cluster
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 const (
 	// fetchedTime is how long a message may wait in a consumer that pulls, behind others that fail.
@@ -47,8 +44,6 @@ func (o *model) survivalLocked(m *message, g *group, deletion period) *rule {
 		return nil
 	case !passed(fault.to): // also a response from before the deletion, which a cut has held back
 		return ruleNotApplied
-	case m.requests > 1 && slices.ContainsFunc(o.faults, func(p period) bool { return p.overlaps(m.sent, m.acked) && p.overlaps(deletion.from, deletion.to) }):
-		return ruleRepeatedSend // a cut has held back the first request until the topic was deleted
 	case t.keptAt.Before(deletion.from):
 		return nil
 	case m.acked.After(fault.from.Add(-answerAge)):

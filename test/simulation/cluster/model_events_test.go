@@ -7,6 +7,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 const (
@@ -64,6 +66,8 @@ func (list periods) around(from, to time.Time) (whole period, found bool) {
 type events struct {
 	faults      periods // also planned changes of masters
 	starts      periods // of server processes, since the applications run
+	exits       periods // of server processes that were killed, were stopped or lost power
+	lostRoutes  periods // from the start of a server while no broker of some group ran, until each group has a broker again
 	restarts    periods // starts of the applications
 	drains      periods
 	growths     periods // rebalances that give topics further queues
@@ -111,9 +115,11 @@ func (o *model) redundantLocked() bool {
 
 // readLog is called with each line that a process logs. The manual promises a line where brokers remove messages early or keep deleted
 // ones, so the rules for both apply only after that line.
-func (w *world) readLog(line []byte) {
+func (w *world) readLog(process *virtual.Process, line []byte) {
 	has := func(text string) bool { return bytes.Contains(line, []byte(text)) }
 	switch o := w.model; {
+	case has(`msg="store opened"`):
+		w.brokerOpened(process, line)
 	case has("learned of a deletion late"):
 		o.locked(func() {
 			for _, t := range o.topics {

@@ -43,7 +43,7 @@ func (o *model) moveLocked(earlier, later *message) *rule {
 		return ruleOtherQueues
 	case o.drains.overlap(from, to):
 		return ruleDrained
-	case o.starts.overlap(from, to):
+	case o.lostRoutes.overlap(from, to):
 		return ruleLostRoute
 	}
 	return nil

@@ -18,6 +18,7 @@ const (
 // delivery is one arrival of a message at a consumer.
 type delivery struct {
 	queue   string    // broker and queue id
+	offset  int64     // in the queue; only set if the consumer pulls
 	attempt int       // 1 at first
 	asked   time.Time // when a consumer that pops began to wait for it; zero if the consumer pulls
 }
@@ -26,6 +27,8 @@ type delivery struct {
 type receipt struct {
 	first, last time.Time   // of the deliveries, also of those whose handler has failed
 	handled     int         // how often
+	pulled      []delivery  // all deliveries to consumers that pull
+	sentBack    periods     // the requests with which HTTP consumers have reported a failure of their handler
 	acks        []time.Time // when acks have succeeded
 	abandoned   bool        // the consumer has ended its session without waiting for an ack
 }
@@ -75,6 +78,11 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 				acks++
 			}
 		}
+		for _, p := range r.sentBack { // a fault between the copy for the retry and the ack leaves both
+			if o.faults.overlap(p.from.Add(-aftermath), cmp.Or(p.to, now)) {
+				expected++
+			}
+		}
 		from, to := r.first.Add(-aftermath), r.last.Add(invisibleTime)
 		if acks < expected && (r.abandoned || o.faults.overlap(from, to) || m.topic.changes.overlap(from, to) || g.resets.overlap(r.first, to)) {
 			return ruleNoAck
@@ -83,6 +91,7 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	}
 	saved := r.last.Add(commitTime)
 	switch {
+	case !o.mayPullAgainLocked(g, m, d):
 	case o.faults.overlap(r.first.Add(-aftermath), saved):
 		return ruleNoCommit
 	case g.members > 1 && !g.ordered:
@@ -105,10 +114,15 @@ func (o *model) delivered(g *group, m *message, d delivery, handled bool) {
 	}
 	r := g.receipts[m]
 	if r.handled > 0 && !o.allowsLocked(o.repeatLocked(g, m, d), m) {
-		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. It got the message from %s to %s, and has handled it %d times and acknowledged it %d times",
-			g.name, m, d.attempt, d.queue, clock(r.first), clock(r.last), r.handled, len(r.acks))
+		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. "+
+			"It got the message from %s to %s, and has handled it %d times and acknowledged it %d times. %s",
+			g.name, m, d.attempt, d.queue, clock(r.first), clock(r.last), r.handled, len(r.acks), g.progress[d.queue].since(r.first))
 	}
-	if r.last = time.Now(); !handled {
+	r.last = time.Now()
+	if d.asked.IsZero() {
+		r.pulled = append(r.pulled, d)
+	}
+	if !handled {
 		return
 	}
 	g.handled[m] = r.last
@@ -126,4 +140,11 @@ func (o *model) acked(g *group, m *message, err error, abandoned bool) {
 	} else if abandoned {
 		r.abandoned = true
 	}
+}
+
+// sendingBack records that an HTTP consumer reports the failure of a message. The caller calls end after the response.
+func (o *model) sendingBack(g *group, m *message) (end func()) {
+	var r *receipt
+	o.locked(func() { r = g.receipts[m] })
+	return o.begin(&r.sentBack)
 }

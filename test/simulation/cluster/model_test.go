@@ -67,6 +67,7 @@ type group struct {
 	handled     map[*message]time.Time         // when last. A reset removes the entries
 	newest      map[string]map[string]*message // that was handled, by key and queue
 	resets      periods                        // one for each attempt
+	progress    map[string]*progress           // of a group that pulls, by queue
 }
 
 // kind is the way of a message to its queue.

@@ -155,3 +155,18 @@ func TestSettingIsChangedWhileTheDiskIsFull(t *testing.T) {
 		w.verify("defaultQueryMaxNum")
 	})
 }
+
+// The producer repeats its sends at the other brokers. The first requests must not arrive when the network works again.
+func TestCutHoldsBackSendsPastADeletion(t *testing.T) {
+	scenario(t, "one-replica,normal", func(w *world) {
+		normal, s := w.model.topics["normal"], w.servers()[0]
+		w.sleep(3 * time.Second)
+		w.inject(func() {
+			defer w.network.Cut(func(from, to string) bool { return from == applicationHost && to == s.Host })()
+			w.sleep(5 * time.Second)
+			w.recreate(normal, func() {})
+		})
+		w.sleep(2 * aftermath)
+		w.must(w.auditTopic(normal))
+	})
+}

@@ -40,8 +40,9 @@ type server struct {
 	budgets  []*budget.Budget // of all of its processes
 
 	// Of the last process.
-	cancel func()
-	exited chan struct{}
+	cancel  func()
+	exited  chan struct{}
+	sockets atomic.Pointer[virtual.Process] // Machine.Process for the goroutines of clients; only set with http-consumers
 }
 
 // addServer returns a further machine with an empty disk. Its process is not started.
@@ -148,8 +149,10 @@ func (s *server) start() {
 	}
 	w.logf("%s starts", s)
 	w.model.serverStarts()
+	w.nameServerStarts(s)
 	go func() {
 		defer close(exited)
+		defer w.model.note(&w.model.exits)
 		if err == nil {
 			err = node.Run(ctx, c)
 		}
@@ -195,6 +198,7 @@ func (s *server) kill() {
 // end takes network and disk from the process. Its goroutines end later, without any effect.
 func (s *server) end() {
 	if s.Process != nil {
+		s.w.model.note(&s.w.model.exits)
 		s.Kill()
 		s.cancel()
 	}

@@ -193,7 +193,8 @@ func (w *world) receiveOnce(ctx context.Context, c grpcClient, g *group, queue *
 		}
 		p := part.GetMessage().GetSystemProperties()
 		brokerAndQueue := strings.Join(strings.Fields(p.GetReceiptHandle())[5:7], "/")
-		m, ok := w.deliver(g, handle, part.GetMessage().Body, delivery{brokerAndQueue, int(p.GetDeliveryAttempt()), asked})
+		d := delivery{queue: brokerAndQueue, attempt: int(p.GetDeliveryAttempt()), asked: asked}
+		m, ok := w.deliver(g, handle, part.GetMessage().Body, d)
 		if failed = !ok; ok {
 			handled = append(handled, m)
 			ack.Entries = append(ack.Entries, &pb.AckMessageEntry{MessageId: p.MessageId, ReceiptHandle: p.GetReceiptHandle()})

@@ -42,7 +42,7 @@ func (w *world) popOrSkip(ctx context.Context, g *group) {
 				if ack := w.deliverPopped(ctx, c, g, accept, r, asked); ack != nil {
 					ack()
 				}
-			} else if m, ok := w.deliver(g, accept, r.Body, delivery{r.Queue.String(), r.Attempt, asked}); ok {
+			} else if m, ok := w.deliver(g, accept, r.Body, delivery{queue: r.Queue.String(), attempt: r.Attempt, asked: asked}); ok {
 				sleep.For(ctx, min(4*pace, invisibleTime/4))
 				w.model.acked(g, m, w.skip(ctx, g, m, r), ctx.Err() != nil)
 			}

@@ -58,7 +58,9 @@ type world struct {
 	diskBytes int64         // of each disk; negative: unlimited
 	headStart time.Duration // of the traffic, before operations and faults begin
 	restored  bool          // the cluster is from a backup, which determines its groups
+	keyDir    string        // on the real disk, with the files of the cluster key; "" if the cluster has none
 	applications
+	outages  groupOutages
 	operator *virtual.Process
 	session  atomic.Pointer[admin.Conn]
 
@@ -162,7 +164,7 @@ func (w *world) startCluster() {
 
 // connectOperator gives the operator the addresses of the present servers.
 func (w *world) connectOperator() {
-	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operator.Dial, Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
+	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operatorDialer(), Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
 		w.model.locked(func() { w.model.notices = append(w.model.notices, text) })
 		if strings.HasPrefix(text, "waiting for a master") {
 			w.model.note(&w.model.masterWaits)
