@@ -38,7 +38,8 @@ const (
 // Run runs the background tasks of the service until ctx ends. The tasks handle ended leases, import the
 // checkpoints of a Java broker, cancel abandoned requests, and release idle lite topics. Only the master calls Run.
 func (s *Service) Run(ctx context.Context) error {
-	return background.RunAll(ctx, (&expirer{Service: s}).run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
+	e := &expirer{Service: s, wasReset: map[key]bool{}}
+	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
 // dropOrphans periodically cancels the waiting requests whose senders are gone, until ctx ends.
@@ -60,6 +61,9 @@ type expirer struct {
 	// found caches the last copies that an earlier master has stored in each queue of a retry or dead-letter topic.
 	// The inner map goes from a copy's PreparedOffset to its store time. See copiedBefore.
 	found map[store.QueueName]map[int64]int64
+	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset. Their messages are
+	// forwarded again on purpose.
+	wasReset map[key]bool
 }
 
 func (e *expirer) run(ctx context.Context) error {

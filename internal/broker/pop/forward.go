@@ -18,9 +18,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Tools resend a dead letter to %RETRY%GROUP, whatever the kind of the group, but no pop reads that topic. So while a group pops, and no
-// member pulls that topic, the expirer forwards its messages to the retry topics of POP consumers. This also delivers the retries that a
-// group had when it changed from pull to POP. The offset of the group marks what is forwarded: a crash can repeat a message, but loses none.
+// Tools resend a dead letter to %RETRY%GROUP, whatever the kind of the group, and HTTP consumers send failed messages
+// there. No pop reads that topic. So while a group pops, and no member pulls that topic, the expirer forwards its
+// messages to the retry topics of POP consumers. This also delivers the retries that a group had when it changed from
+// pull to POP.
+//
+// The offset of the group marks what is forwarded. It is saved after the copies, so a crash loses no message. After a
+// crash between the two steps, the next master finds the copies with copiedBefore, and does not store them again.
 
 // popping holds the groups that pop at present.
 type popping struct {
@@ -83,7 +87,10 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 	if err := e.admitPop(); err != nil {
 		return err
 	}
-	e.d.Offsets.TakeReset([]byte(k.topic), []byte(k.group), k.id)
+	_, reset := e.d.Offsets.TakeReset([]byte(k.topic), []byte(k.group), k.id)
+	if reset {
+		e.wasReset[k] = true
+	}
 	data, res := e.d.Store.Read(nil, &store.ReadRequest{
 		Topic: k.topic, QueueID: k.id, Offset: from, MaxCount: expiryBatch, Filter: &retry.Filter{Topic: k.topic, Group: k.group}, Inspection: true,
 	})
@@ -115,6 +122,10 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 		if c.message, c.err = e.copyOf(r, &c.expiry); c.err != nil {
 			break
 		}
+		c.visibleAt = r.StoreTimestamp // no copy can be older
+		if !e.wasReset[k] && e.copiedBefore(c) {
+			continue
+		}
 		pending.Add(1)
 		e.d.Store.Append(&c.message, c)
 	}
@@ -134,5 +145,5 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 		e.notePop(k.group, 0)
 		e.popping.checkAt.Store(0)
 	}
-	return err
+	return errors.Join(err, e.d.Log.SaveOffsets()) // copiedBefore finds only the copies of one round
 }

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// The broker forwards the messages of %RETRY%GROUP to a group that pops, and then saves the group's offset there.
+// After a crash between the two steps, a forwarded message that was acknowledged must not return.
+func TestRetryIsForwardedOnceAlthoughItsOffsetIsLost(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		p := r.popper()
+		retries := protocol.RetryTopic(p.groupName)
+		r.send(retries, "a", props("RETRY_TOPIC="+p.topicName))
+		p.ack(p.gets("a")...)
+		time.Sleep(2 * time.Second) // until the broker has finished its round
+		r.offsets.Commit(retries, p.groupName, 0, 0)
+		r.stop()
+
+		time.Sleep(time.Second)
+		r = startWith(t, r.cfg)
+		p = p.at(r)
+		r.send(retries, "b", props("RETRY_TOPIC="+p.topicName))
+		p.ack(p.gets("b")...)
+		time.Sleep(2 * time.Second)
+		p.gets("")
+	})
+}
