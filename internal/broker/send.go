@@ -90,7 +90,13 @@ func decodeSend(req *produce.Request, x *remoting.Exchange, inline bool) error {
 }
 
 func originOf(x *remoting.Exchange, inline bool) produce.Origin {
-	return produce.Origin{Addr: x.Conn.RemoteAddrPort(), Version: x.Request.Version, Arrived: x.Arrived, Inline: inline}
+	return produce.Origin{
+		Addr:    x.Conn.RemoteAddrPort(),
+		Version: x.Request.Version,
+		Arrived: x.Arrived,
+		Inline:  inline,
+		Conn:    x.Conn,
+	}
 }
 
 func sendResponse(r *produce.Result) *remoting.Command {

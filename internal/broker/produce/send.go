@@ -26,6 +26,12 @@ type Request struct {
 	MayWait bool
 }
 
+// abandoned reports whether the client has asked for a response and has closed its connection without it.
+// It makes a system call, so it is not meant for each send.
+func (r *Request) abandoned() bool {
+	return !r.Oneway && r.Conn != nil && r.Conn.PeerClosed()
+}
+
 // Result is the response to a send. The message is stored unless Header.Refused is set. If the message is stored but
 // Code is not protocol.Success, the disk or a slave has not confirmed the message.
 type Result struct {
@@ -161,6 +167,11 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		// asynchronous send fails, Java clients send the unchanged request to another broker.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
+		}
+		if s.req.abandoned() {
+			// The network may have held the request back while the client sent the message elsewhere and the topic was
+			// deleted. This is checked after the look-up, so a topic that is deleted after the close never returns.
+			return nil, topicMissing(name)
 		}
 		var err error
 		if t, err = h.create(req, s.req.Addr.String()); err != nil {
