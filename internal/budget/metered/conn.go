@@ -251,6 +251,3 @@ func (c *Conn) Abort() {
 
 // Closed reports whether Close or Abort was called.
 func (c *Conn) Closed() bool { return c.closed.Load() }
-
-// Hold is the former name of Reservation.
-func (c *Conn) Hold() budget.Reservation { return c.Reservation() }
