@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -71,7 +72,9 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 		return results, asError(p.sendPart(ctx, deadline, parts[0], batch, results))
 	}
 	errs := make([]*Error, len(parts))
-	inParallel(parts, func(i int, part batchPart) { errs[i] = p.sendPart(ctx, deadline, part, batch, results) })
+	parallel.Each(maxParallelCalls, parts, func(i int, part batchPart) {
+		errs[i] = p.sendPart(ctx, deadline, part, batch, results)
+	})
 	return results, joinBatchErrors(errs)
 }
 

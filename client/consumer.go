@@ -13,9 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -76,7 +77,7 @@ type Consumer struct {
 
 	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without it, a lock
 	// renewal could lock a queue again that has just been unlocked for another member. Acquire locking before mu.
-	locking sleep.Mutex
+	locking vsync.QueuedMutex
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -395,7 +396,7 @@ func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)
 	var failed sync.Map // set of the names of brokers that had a network error
-	inParallel(queues, func(i int, q *groupQueue) {
+	parallel.Each(maxParallelCalls, queues, func(i int, q *groupQueue) {
 		if _, skip := failed.Load(q.queue.Broker); skip {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -42,7 +43,7 @@ type groupQueue struct {
 
 	// committing is held while the progress is stored, so that the stored progress never moves backwards. It guards
 	// waiting and stored.
-	committing sleep.Mutex
+	committing vsync.QueuedMutex
 	waiting    bool  // true until the final progress of the queue's previous owner has been loaded
 	stored     int64 // the progress that was last stored, or -1 if that is unknown
 

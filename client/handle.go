@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
@@ -170,7 +171,7 @@ func (c *Consumer) finish(q *groupQueue, tasks []*task) {
 		}
 	}
 	if len(failed) > 0 {
-		inParallel(failed, func(_ int, t *task) { c.retry(q, t) })
+		parallel.Each(maxParallelCalls, failed, func(_ int, t *task) { c.retry(q, t) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -82,7 +83,7 @@ func (c *Consumer) eachBroker(queues []Queue, f func(broker string, of []protoco
 		}
 		byBroker[q.Broker] = append(byBroker[q.Broker], q.wire())
 	}
-	inParallel(brokers, func(_ int, broker string) { f(broker, byBroker[broker]) })
+	parallel.Each(maxParallelCalls, brokers, func(_ int, broker string) { f(broker, byBroker[broker]) })
 }
 
 func (c *Consumer) requestLocks(ctx context.Context, code int32, broker string, queues []protocol.MessageQueue) (*remoting.Command, error) {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -215,7 +216,7 @@ func (r *Reader) isStarted() bool {
 func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start) ([]*readQueue, error) {
 	placed := make([]*readQueue, len(queues))
 	errs := make([]error, len(queues))
-	inParallel(queues, func(i int, q Queue) {
+	parallel.Each(maxParallelCalls, queues, func(i int, q Queue) {
 		rq := &readQueue{r: r, queue: q, end: -1}
 		if r.cfg.untilEnd {
 			if rq.end, errs[i] = r.s.maxOffset(ctx, q); errs[i] != nil {
@@ -584,7 +585,7 @@ func (r *Reader) Commit(ctx context.Context) error {
 	r.mu.Unlock()
 	queues := slices.Collect(maps.Keys(positions))
 	errs := make([]error, len(queues))
-	inParallel(queues, func(i int, q Queue) { errs[i] = r.commitQueue(ctx, q, positions[q]) })
+	parallel.Each(maxParallelCalls, queues, func(i int, q Queue) { errs[i] = r.commitQueue(ctx, q, positions[q]) })
 	return errors.Join(errs...)
 }
 

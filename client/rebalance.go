@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/assign"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -59,7 +60,7 @@ func (c *Consumer) rebalanceLoop(balanced bool) {
 // not be completed.
 func (c *Consumer) rebalance(ctx context.Context) bool {
 	var incomplete, changed atomic.Bool
-	inParallel(slices.Collect(maps.Keys(c.subscriptionsNow())), func(_ int, topic string) {
+	parallel.Each(maxParallelCalls, slices.Collect(maps.Keys(c.subscriptionsNow())), func(_ int, topic string) {
 		complete, moved := c.rebalanceTopic(ctx, topic)
 		if !complete {
 			incomplete.Store(true)
@@ -222,7 +223,7 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 			removed = append(removed, q)
 		}
 	}
-	inParallel(removed, func(_ int, q *groupQueue) {
+	parallel.Each(maxParallelCalls, removed, func(_ int, q *groupQueue) {
 		if q.drop() {
 			c.release(q)
 		}
@@ -255,7 +256,9 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	}
 	defer c.pool.expect(0, len(queues))()
 	added := make([]bool, len(queues))
-	inParallel(queues, func(i int, q Queue) { added[i] = c.addQueue(ctx, q, subscription, shared, lockedAt) })
+	parallel.Each(maxParallelCalls, queues, func(i int, q Queue) {
+		added[i] = c.addQueue(ctx, q, subscription, shared, lockedAt)
+	})
 	var failed []Queue // the consumer is closing, or their progress is unknown
 	for i, q := range queues {
 		if !added[i] {

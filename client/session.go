@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -21,6 +22,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+// maxParallelCalls is the number of brokers, topics or queues that one operation works on at the same time.
+const maxParallelCalls = 16
 
 // session is the connection of one client to a cluster. It owns the network connections, the cached
 // routes and the heartbeats (RocketMQ: MQClientInstance, but not shared between clients).
@@ -579,5 +583,5 @@ func (s *session) eachBroker(f func(addr string)) {
 	}
 	slices.Sort(addrs)
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
-	inParallel(addrs, func(_ int, addr string) { f(addr) })
+	parallel.Each(maxParallelCalls, addrs, func(_ int, addr string) { f(addr) })
 }
