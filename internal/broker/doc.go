@@ -3,35 +3,39 @@
 
 // Package broker implements the broker role: it stores messages and delivers them to consumers.
 //
-// routes.go maps request codes to handlers. Each kind of request has a file, which starts with a list of its request codes and of
-// what is not supported. broker.go creates the parts of the broker, storage.go opens and closes the files in the data directory,
-// and run.go runs the background tasks and stops the broker. Package role decides whether the broker is the master, and package state
-// keeps its tables like those of the other brokers of its group. Packages produce and consume store and read messages: their handlers
-// here only decode and encode.
+// routes.go maps request codes to handlers. Each kind of request has its own file, which begins with a list of its
+// request codes and of what is not supported. broker.go creates the parts of the broker. storage.go opens and closes
+// the files in the data directory. run.go runs the background tasks and stops the broker.
+//
+// Most of the work happens in the packages below this one. Package role decides whether the broker is the master.
+// Package state keeps the tables of all brokers in a group equal. Packages produce and consume store and read messages,
+// so their handlers in this package only decode requests and encode responses.
 //
 // Terms:
 //
-//	lane       a queue and a fixed number of goroutines for requests of one kind that may block
-//	held pull  a pull request that waits for new messages (long polling)
-//	send-back  a request of a consumer to deliver a message again later
+//   - A lane is a queue with a limited number of goroutines, for one kind of request that may block.
+//   - A held pull is a pull request that waits for new messages (long polling).
+//   - A send-back is the request of a consumer to deliver a message again later.
 //
 // RocketMQ: BrokerController and the classes in org.apache.rocketmq.broker.processor.
 //
 // # Rules for handlers
 //
-//   - A sending returns to its pool with done, a sendWaiter with Flush, and a laterReply with Flush or Answer. Nothing may use them
-//     afterwards, not even a log line.
-//   - topic.Config, group.Config, group.Consumers and settings are snapshots. Make a new one instead of changing them.
+//   - Some values are pooled. A sending returns to its pool in done, a sendWaiter in Flush, and a laterReply in Flush
+//     or Answer. Nothing may use the value afterwards, not even a log line.
+//   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
 //   - The function passed to nametable.Table.GetOrPut must not use the table.
-//   - ConnClosed may be called before a member has joined. Code that adds something for a connection must check Conn.Closed afterwards.
-//   - store.Message.NoWait decides whether a send waits for the disk, not the property WAIT. Send-backs and delayed messages have
-//     WAIT=false and wait.
-//   - Read settings with Live.Load at each use. Live.Configured returns what the next start will use.
-//   - The second port is always the main port minus 2, because clients compute it. It accepts no pulls.
+//   - ConnClosed may be called before a client has joined its group. So code that stores something for a connection
+//     must check Conn.Closed afterwards.
+//   - store.Message.NoWait decides whether a send waits for the disk. The property WAIT does not: send-backs and
+//     delayed messages have WAIT=false, and still wait.
+//   - Read the settings with Live.Load at each use. Live.Configured returns the settings that the next start will use.
+//   - The second (fast) port is always the main port minus 2, because clients compute it that way. It accepts no pulls.
 //
 // # Lock order
 //
-// a > b means that b may be locked while a is held.
+// a > b means that b may be locked while a is held. The name in parentheses is the package or the call in which that
+// happens.
 //
 //	settingsHandler.mu > config.Live.mu, topic.Table.mu, Registrar.mu
 //	topic.Table.mu, group.Table.mu > the locks of nametable.Table, statefile.Journal.mu
@@ -49,29 +53,30 @@
 //	replicas.mu > releaser.releasing                    (Store.SetRelease)
 //	replicas.mu, Master.mu > failover.mu                (replication.Group)
 //	releaser.mu > failover.mu                           (Store.ConfirmWith)
-//	logRepair.mu > Store.restoring, LostParts.mu        (Store.Read and others)
+//	logRepair.mu > Repairer.restoring, LostParts.mu     (Store.Read and others)
 //	topic.Table.mu, group.Table.mu, Modes.mu, Locks.mu > Recorder.mu > Log.mu  (statelog)
 //	Applier.applying > the tables                       (statelog)
 //	group.Filters.changing, group.Filters.writing > group.Filters.mu
-//	Log.writing > Scheduler.mu, shard.mu, pending.mu    (Deps.Arrived)
+//	Log.writing > Scheduler.mu, shard.mu, pending.mu    (store.State.Arrived)
 //	Log.writing > Applier.mu                            (Deps.State)
 //	group.notifying > the locks of a connection, pending.mu (waiters)
 //
-// Log.mu is held only while a record is copied. Hooks.Changed, Deps.Arrived and waiters are called without topic.Table.mu, Log.mu and
-// dispatched.mu.
+// Log.mu is held only while a record is copied. Hooks.Changed, store.State.Arrived and the waiters of appends are
+// called while none of topic.Table.mu, Log.mu and dispatched.mu is held.
 //
 // # Decisions
 //
-//   - Names are looked up in a table of 256 copy-on-write parts (nametable/table.go). Reason: lookups take no lock and allocate nothing.
-//   - Groups, settings and topics are immutable snapshots (group.Consumers, config.Live, topic.Config). Reason: a request sees one state
-//     from beginning to end.
-//   - Groups that pulls create are not waited for (group.Table.Find). Reason: they all have the same settings, and offsets do not depend on
-//     them.
-//   - State files are opened while the data directory is locked (storage.go). Reason: a damaged file that is renamed may belong to a
-//     running broker.
-//   - Generations of offsets are positions in the log (offset/generation.go). Reason: a topic's creation is one already, and they grow
-//     through elections without a counter.
-//   - The broker has a goroutine per name server; changes during a registration are combined in the next one; after a broken connection
-//     everything is registered again (registration). Reason: a slow name server does not delay others, and a restarted one is complete
-//     immediately.
+//   - Names are looked up in a table of 1024 copy-on-write parts (nametable/table.go). Reason: lookups take no lock and
+//     allocate nothing.
+//   - Groups, settings and topics are immutable snapshots (group.Consumers, config.Live, topic.Config). Reason: a
+//     request sees one state from beginning to end.
+//   - A pull that auto-creates a group does not wait until the group is on disk (group.Table.Find). Reason: all such
+//     groups have the same settings, and offsets do not depend on the group's entry.
+//   - State files are opened only after the data directory is locked (storage.go). Reason: opening renames a damaged
+//     file, and without the lock that file could belong to a running broker.
+//   - The generation of an offset is a position in the log (offset/generation.go). Reason: the creation of a topic
+//     already has such a position, and positions keep growing across elections without a separate counter.
+//   - The broker registers with each name server on a separate goroutine (package registration). Changes during a
+//     registration are combined in the next one, and after a broken connection everything is registered again. Reason:
+//     a slow name server does not delay the others, and a restarted name server has all routes immediately.
 package broker
