@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
+//go:build testall
+
 package timer
 
 import (
@@ -15,7 +17,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goddard-mq/goddard/internal/store"
-	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
