@@ -1,11 +1,12 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart site bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
 WEED ?= $(CURDIR)/bin/seaweedfs/bin/weed
 HELM ?= $(CURDIR)/bin/helm/bin/helm
+SITE_TOOLS ?= $(CURDIR)/bin/mdbook/bin
 FUZZTIME ?= 10s
 SOAKTIME ?= 150s
 OVERLOADTIME ?= 1m
@@ -152,6 +153,19 @@ chart: build $(HELM) ## start servers from what the Helm chart renders; needs mi
 $(CURDIR)/bin/helm/bin/helm:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install Helm and set HELM=absolute path of the program" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/helm --channel conda-forge kubernetes-helm
+
+site: $(SITE_TOOLS)/mdbook ## build the manual as a web site in bin/site/book, and check its links; needs micromamba, or SITE_TOOLS
+	cd tools && $(GO) vet ./site && $(GO) test ./site
+	rm -rf bin/site
+	$(GO) run -C tools ./site $(CURDIR)/docs $(CURDIR)/bin/site/src
+	cp tools/site/book.toml bin/site
+	$(SITE_TOOLS)/mdbook-mermaid install bin/site
+	PATH="$(SITE_TOOLS):$$PATH" mdbook build bin/site
+	$(SITE_TOOLS)/lychee --offline --include-fragments --no-progress --root-dir $(CURDIR)/bin/site/book bin/site/book
+
+$(CURDIR)/bin/mdbook/bin/mdbook:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or set SITE_TOOLS=folder that has mdbook, mdbook-mermaid and lychee" >&2; exit 1; }
+	micromamba create --yes --quiet --prefix $(CURDIR)/bin/mdbook --channel conda-forge mdbook=0.5 mdbook-mermaid=0.17 lychee=0.23
 
 compare: build bin/kafka ## measure Goddard next to Kafka and NATS; COMPARE=arguments, such as -help; needs Linux, a JDK and Maven
 	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ . github.com/nats-io/nats-server/v2

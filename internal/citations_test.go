@@ -27,8 +27,9 @@ func TestCitationsInDocumentation(t *testing.T) {
 		t.Error(fault)
 	}
 	for page := range tree.pages {
-		if inManual, _ := path.Match("docs/*/*.md", page); inManual && !strings.Contains(tree.pages["README.md"], "("+page+")") {
-			t.Errorf("the table in README.md lacks %s", page)
+		inManual, ok := strings.CutPrefix(page, "docs/")
+		if ok && inManual != "README.md" && !strings.Contains(tree.pages["docs/README.md"], "("+inManual+")") {
+			t.Errorf("the table of contents, docs/README.md, lacks %s", page)
 		}
 	}
 }
