@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Limits of the time between the beginnings of two groups. See docs/reference/performance.md for measurements.
+// Limits of the time between the beginnings of two groups. See docs/internals/decisions.md for measurements.
 const (
 	// freeRequests is how many requests for each processor may wait without causing a pause.
 	freeRequests = 2
