@@ -15,6 +15,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -102,7 +103,7 @@ func (s *service) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*p
 		})
 		results[i] = &pb.AckMessageResultEntry{MessageId: e.GetMessageId(), ReceiptHandle: e.GetReceiptHandle(), Status: statusOf(err)}
 	}
-	inParallel(len(results), ack)
+	parallel.For(maxParallel, len(results), ack)
 	return &pb.AckMessageResponse{Status: commonStatus(results), Entries: results}, nil
 }
 

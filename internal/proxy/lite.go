@@ -15,6 +15,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -84,7 +85,7 @@ func (s *service) tellMasters(ctx context.Context, sub protocol.LiteSubscription
 		return err
 	}
 	errs := make([]error, len(r.groups))
-	inParallel(len(errs), func(i int) {
+	parallel.For(maxParallel, len(errs), func(i int) {
 		errs[i] = s.cluster.withRemote(ctx, sub.Topic, r.groups[i].name, func(b *remote) error {
 			return b.tell(ctx, protocol.LiteSubscriptionCtl, &protocol.LiteSubscriptions{Subscriptions: []protocol.LiteSubscription{sub}})
 		})

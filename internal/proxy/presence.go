@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -146,7 +147,7 @@ func (a *announcement) empty() bool { return len(a.topics)+len(a.consumers) == 0
 func (p *presence) announceAll(ctx context.Context) {
 	wanted := p.wanted(ctx)
 	list := slices.Collect(maps.Values(wanted))
-	inParallel(len(list), func(i int) {
+	parallel.For(maxParallel, len(list), func(i int) {
 		a := list[i]
 		if err := p.announce(ctx, p.told[a.broker.addr], a); err != nil && ctx.Err() == nil && !a.empty() {
 			p.failing.Failed(p.log, slog.LevelWarn,

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,13 +55,13 @@ func (s *service) renewInherited(ctx context.Context) {
 	defer cancel()
 	clients := s.sessions.pushConsumers(time.Now().Add(-s.cfg.Timings.Expiry))
 	keys := slices.Collect(maps.Keys(clients))
-	inParallel(len(keys), func(i int) {
+	parallel.For(maxParallel, len(keys), func(i int) {
 		k := keys[i]
 		route, err := s.cluster.routes.get(ctx, k.topic, recent)
 		if err != nil {
 			return
 		}
-		inParallel(len(route.groups), func(j int) {
+		parallel.For(maxParallel, len(route.groups), func(j int) {
 			master := route.groups[j].master
 			if master == nil {
 				return

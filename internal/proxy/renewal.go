@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -123,7 +124,7 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	var running sync.WaitGroup
 	for _, due := range byBroker {
 		running.Go(func() {
-			inParallel(len(due), func(i int) {
+			parallel.For(maxParallel, len(due), func(i int) {
 				r := due[i]
 				stillHeld := s.renew(ctx, r.session.client(), r.renewal, within)
 				if !stillHeld {
@@ -188,7 +189,7 @@ func (s *service) releaseAll(session *session) {
 // undelivered is true, the client never got the messages, and the broker does not count the delivery attempt.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
-	inParallel(len(deliveries), func(i int) {
+	parallel.For(maxParallel, len(deliveries), func(i int) {
 		if s.tasks.ctx.Err() == nil {
 			_, _ = s.changeInvisible(ctx, from, deliveries[i], change)
 		}

@@ -6,8 +6,10 @@ package proxy
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 )
+
+// maxParallel is the number of requests to brokers that one call or background task sends at the same time.
+const maxParallel = 32
 
 // tasks runs goroutines that outlive the call that started them.
 type tasks struct {
@@ -41,23 +43,4 @@ func (t *tasks) stop() {
 	t.cancel()
 	t.mu.Unlock()
 	t.running.Wait()
-}
-
-// inParallel calls f with the numbers below n, on a limited number of goroutines, and returns when all calls have returned.
-func inParallel(n int, f func(i int)) {
-	if n == 1 {
-		f(0)
-		return
-	}
-	const workers = 32
-	var next atomic.Int64
-	var running sync.WaitGroup
-	for range min(n, workers) {
-		running.Go(func() {
-			for i := int(next.Add(1)); i <= n; i = int(next.Add(1)) {
-				f(i - 1)
-			}
-		})
-	}
-	running.Wait()
 }
