@@ -3,11 +3,12 @@
 
 package broker
 
-// SEND_MESSAGE (10), SEND_MESSAGE_V2 (310), SEND_BATCH_MESSAGE (320): all versions, single messages and batches.
+// This file handles SEND_MESSAGE (10), SEND_MESSAGE_V2 (310) and SEND_BATCH_MESSAGE (320), for all client versions.
 //
-// A send runs on the goroutine that read the request: decode, check, redirect, append. The store calls back when the message is
-// written or on disk, as flushDiskType requires, and then the client is answered. A send that may have to create a topic or wait
-// for the disk runs on the send lane.
+// A send runs on the goroutine that read the request. That goroutine decodes and checks the message, chooses the topic
+// in which it is stored, and appends it to the log. The store calls back when the message is written or synced, as
+// flushDiskType requires, and the callback answers the client. A send that may have to create a topic or wait for the
+// disk runs on the send lane instead.
 //
 // Not supported: static topics.
 
@@ -23,24 +24,52 @@ import (
 
 func (b *Broker) newSender() *produce.Sender {
 	return produce.New(produce.Deps{
-		Settings: derived(b.shares, sendSettings), Role: b.role, Topics: b.topics, Groups: b.groups, Members: b.members, Locks: b.locks, Store: b.store,
-		Levels: b.levels.current, Timers: b.timers, Transactions: b.transactions, StoreHost: b.storeHost(), Stats: b.stats,
-		DeadLetter: b.metrics.deadLetters.Inc, Windows: b.windows,
+		Settings:     derived(b.shares, sendSettings),
+		Role:         b.role,
+		Topics:       b.topics,
+		Groups:       b.groups,
+		Members:      b.members,
+		Locks:        b.locks,
+		Store:        b.store,
+		Levels:       b.levels.current,
+		Timers:       b.timers,
+		Transactions: b.transactions,
+		StoreHost:    b.storeHost(),
+		Stats:        b.stats,
+		DeadLetter:   b.metrics.deadLetters.Inc,
+		Windows:      b.windows,
 	})
 }
 
 func sendSettings(c *Config) produce.Settings {
-	id, t := &c.Identity, &c.Timer
+	id := &c.Identity
+	t := &c.Timer
 	return produce.Settings{
-		Cluster: id.Cluster, Broker: id.Name, IP: id.IP, Perm: id.Perm, RegionID: id.RegionID, TraceOn: id.TraceOn, Accept: id.Accept,
-		Capacity: c.Lanes.SendCapacity, BusyAfter: c.Send.BusyAfter,
-		RejectTransactions: c.Transactions.Reject, MaxTransactions: c.Transactions.MaxOpen, TransactionTimeout: c.Transactions.Timeout,
-		Timer: produce.TimerSettings{Enable: t.Enable, MaxDelay: t.MaxDelay, Precision: t.Precision, Recall: t.Recall, RecallAlways: t.RecallAlways},
+		Cluster:            id.Cluster,
+		Broker:             id.Name,
+		IP:                 id.IP,
+		Perm:               id.Perm,
+		RegionID:           id.RegionID,
+		TraceOn:            id.TraceOn,
+		Accept:             id.Accept,
+		Capacity:           c.Lanes.SendCapacity,
+		BusyAfter:          c.Send.BusyAfter,
+		RejectTransactions: c.Transactions.Reject,
+		MaxTransactions:    c.Transactions.MaxOpen,
+		TransactionTimeout: c.Transactions.Timeout,
+		Timer: produce.TimerSettings{
+			Enable:       t.Enable,
+			MaxDelay:     t.MaxDelay,
+			Precision:    t.Precision,
+			Recall:       t.Recall,
+			RecallAlways: t.RecallAlways,
+		},
 		Store: &c.Store,
 	}
 }
 
-// Sender returns what stores the messages of clients, for an endpoint in this process. The endpoint checks its callers at Gate first.
+// Sender returns the part that stores the messages of clients. It is for an endpoint in this process, which must first
+// check its callers with Broker.Gate.
 func (b *Broker) Sender() *produce.Sender { return b.sender }
 
 // sendHandler serves sends of new messages.
@@ -49,7 +78,8 @@ type sendHandler struct {
 	sender *produce.Sender
 }
 
-// serveInline handles a request on the goroutine that read it. It returns router.ErrWouldBlock if that would block.
+// serveInline handles a request on the goroutine that read it. If the request would block, serveInline returns
+// router.ErrWouldBlock.
 func (h *sendHandler) serveInline(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, true)
 }
@@ -79,10 +109,12 @@ func (h *sendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	return sendResponse(refused), nil
 }
 
-// decodeSend sets req to the message in x, which it aliases.
+// decodeSend decodes the request in x into req. The byte slices of req point into the buffer of x.
 func decodeSend(req *produce.Request, x *remoting.Exchange, inline bool) error {
 	cmd := &x.Request
-	req.Origin, req.Body, req.Oneway = originOf(x, inline), cmd.Body, cmd.IsOneway()
+	req.Origin = originOf(x, inline)
+	req.Body = cmd.Body
+	req.Oneway = cmd.IsOneway()
 	if cmd.Code == protocol.SendMessage || cmd.Code == protocol.SendReplyMessage {
 		return req.DecodeV1(cmd.Fields)
 	}
@@ -103,7 +135,8 @@ func sendResponse(r *produce.Result) *remoting.Command {
 	return &remoting.Command{Code: r.Code, Remark: r.Remark, Header: &r.Header}
 }
 
-// sendWaiter answers a send when its message is stored, so that no goroutine waits.
+// sendWaiter is the callback that answers a send when its message is stored. With it, no goroutine has to wait for the
+// store.
 type sendWaiter struct {
 	pending produce.Pending
 	reply   remoting.ReplyTo
@@ -113,7 +146,7 @@ var _ store.Waiter = (*sendWaiter)(nil)
 
 var sendWaiters = sync.Pool{New: func() any { return new(sendWaiter) }}
 
-// sendAnswer is the memory in which an answer is built.
+// sendAnswer is a reusable buffer in which the response to a send is built.
 type sendAnswer struct {
 	command remoting.Command
 	result  produce.Result
@@ -121,10 +154,10 @@ type sendAnswer struct {
 
 var sendAnswers = sync.Pool{New: func() any { return new(sendAnswer) }}
 
-// maxKeptIDs is the size of the largest buffer for ids that is reused, bytes.
+// maxKeptIDs is the size, in bytes, of the largest buffer for message ids that is returned to the pool.
 const maxKeptIDs = 4 << 10
 
-// Appended queues the answer (store.Waiter).
+// Appended implements store.Waiter. It queues the response at the connection.
 func (w *sendWaiter) Appended(a *store.Appended) {
 	r := sendAnswers.Get().(*sendAnswer)
 	w.pending.Finish(a, &r.result)
@@ -135,7 +168,7 @@ func (w *sendWaiter) Appended(a *store.Appended) {
 	}
 }
 
-// Flush writes the connection, and returns w to the pool (store.Waiter).
+// Flush implements store.Waiter. It writes the queued response to the connection, and returns w to the pool.
 func (w *sendWaiter) Flush() {
 	flush(w.reply, w.pending.Many())
 	w.release()
