@@ -67,6 +67,7 @@ type events struct {
 	faults      periods // also planned changes of masters
 	starts      periods // of server processes, since the applications run
 	exits       periods // of server processes that were killed, were stopped or lost power
+	elections   periods // of masters, also those that the controllers hold without a fault, to spread the masters
 	lostRoutes  periods // from the start of a server while no broker of some group ran, until each group has a broker again
 	restarts    periods // starts of the applications
 	drains      periods
@@ -120,6 +121,8 @@ func (w *world) readLog(process *virtual.Process, line []byte) {
 	switch o := w.model; {
 	case has(`msg="store opened"`):
 		w.brokerOpened(process, line)
+	case has(`msg="master elected"`):
+		o.note(&o.elections)
 	case has("learned of a deletion late"):
 		o.locked(func() {
 			for _, t := range o.topics {

@@ -48,6 +48,8 @@ func (o *model) copiesLocked(m *message) (int, *rule) {
 		return 1 + o.starts.count(m.due, now), ruleTimerCrash
 	case !window && m.requests > 1 && o.faults.overlap(m.sent.Add(-aftermath), cmp.Or(m.acked, now)):
 		return m.requests, ruleRepeatedSend
+	case !window && m.requests > 1 && o.elections.overlap(m.sent.Add(-healingTime), cmp.Or(m.acked, now)):
+		return m.requests, ruleRepeatedSend // the former master responds late, because it opens its store again
 	}
 	return 1, nil
 }
