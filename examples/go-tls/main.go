@@ -11,7 +11,6 @@ import (
 	"crypto/x509"
 	"flag"
 	"fmt"
-	"log"
 	"os"
 	"os/signal"
 
@@ -23,7 +22,8 @@ func main() {
 	caFile := flag.String("ca", "ca.pem", "PEM file of the authority that signed the server's certificate")
 	flag.Parse()
 	if err := run(*address, *caFile); err != nil {
-		log.Fatal(err)
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
 }
 
