@@ -87,7 +87,7 @@ type Console struct {
 }
 
 // New opens the files of a console. It connects to no server yet.
-func New(cfg Config) (c *Console, err error) {
+func New(cfg Config) (_ *Console, err error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -101,7 +101,7 @@ func New(cfg Config) (c *Console, err error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the directory of the console: %w", err)
 	}
-	c = &Console{cfg: cfg, log: cfg.Logger, sessions: newSessions(), guard: newGuard(), jobs: newJobs(min(outcomeTime, cfg.Interval)),
+	c := &Console{cfg: cfg, log: cfg.Logger, sessions: newSessions(), guard: newGuard(), jobs: newJobs(min(outcomeTime, cfg.Interval)),
 		tails: &tails{byUser: map[string]int{}}, searches: make(chan struct{}, maxSearches)}
 	defer func() {
 		if err != nil {
