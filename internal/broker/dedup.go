@@ -22,7 +22,9 @@ func (b *Broker) newWindows(clock store.Clock) *dedup.Windows {
 
 func (b *Broker) dedupMetrics(limit *seriesLimit) prometheus.Collector {
 	s := &scraped{}
-	duplicates := s.describe("goddard_broker_duplicate_sends_total", "Messages that were not stored because the deduplication window of their topic had them.", "topic")
+	duplicates := s.describe("goddard_broker_duplicate_sends_total",
+		"Duplicate messages that were not stored because of their topic's deduplication window.",
+		"topic")
 	ids := s.describe("goddard_broker_dedup_ids", "Ids or keys that the deduplication window of a topic has in memory.", "topic")
 	length := s.describe("goddard_broker_dedup_window_seconds", "Length of the deduplication window of a topic. Less than configured after it has shrunk.", "topic")
 	shrinks := s.describe("goddard_broker_dedup_shrinks_total", "How often a deduplication window forgot ids early because of dedupMaxIds.", "topic")

@@ -39,7 +39,9 @@ func (h *groupCheckHandler) serve(x *remoting.Exchange) (*remoting.Command, erro
 // groupFaultMetrics returns the faults by group, so that an alert can name the group. It has at most groupcheck.MaxShown series.
 func groupFaultMetrics(faults func() []protocol.GroupFault) prometheus.Collector {
 	s := &scraped{}
-	desc := s.describe("goddard_consumer_group_faults", "Faults of each consumer group that has any.", "consumer_group", "kind")
+	desc := s.describe("goddard_consumer_group_faults",
+		"Faults of each consumer group. Groups without faults have no series.",
+		"consumer_group", "kind")
 	s.collect = func(out chan<- prometheus.Metric) {
 		counts := map[[2]string]int{}
 		for _, f := range faults() {

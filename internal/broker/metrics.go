@@ -60,8 +60,8 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	}
 	transactions := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "goddard_broker_transactions_total",
-		Help: "Transactions that ended, by outcome. undecided: no producer has committed it or rolled it back; " +
-			"the message is in TRANS_CHECK_MAX_TIME_TOPIC.",
+		Help: "Transactions that ended, by outcome. undecided means that no producer committed or " +
+			"rolled back; the message is then in TRANS_CHECK_MAX_TIME_TOPIC.",
 	}, []string{"outcome"})
 	m.committed = transactions.WithLabelValues("committed")
 	m.rolledBack = transactions.WithLabelValues("rolled_back")
@@ -124,7 +124,7 @@ func (m *metrics) registerGauges(b *Broker) error {
 	for name, l := range b.lanes.byProcessor() {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "rocketmq_processor_watermark",
-			Help:        "Requests that wait in the queue of a lane.",
+			Help:        "Requests that wait in the queue of a lane, the equivalent of a RocketMQ thread pool.",
 			ConstLabels: prometheus.Labels{"processor": name},
 		}, func() float64 { return float64(l.Size()) }))
 	}

@@ -96,7 +96,7 @@ func (b *Broker) replicationMetrics() prometheus.Collector {
 	s := new(scraped)
 	behind := s.describe("goddard_broker_replica_lag_bytes",
 		"Bytes of the log that a connected slave does not have yet.", "replica")
-	slaves := s.describe("goddard_broker_replicas", "Connected slaves that are in sync, and the others.", "in_sync")
+	slaves := s.describe("goddard_broker_replicas", "Connected slaves, by whether they are in sync.", "in_sync")
 	copying := s.describe("goddard_broker_replication_connected",
 		"1 if this slave copies the log of its master, otherwise 0.")
 	s.collect = func(c chan<- prometheus.Metric) {

@@ -18,8 +18,9 @@ import (
 func (b *Broker) deprecatedMetrics() prometheus.Collector {
 	s := new(scraped)
 	requests := s.describe("goddard_broker_requests_total",
-		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Responses to requests; deferred: "+
-			"to stored messages and held pulls.", "request_code", "response_code")
+		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Responses to requests. Sends "+
+			"and long polls that are answered later count as deferred.",
+		"request_code", "response_code")
 	sends := s.describe("goddard_broker_sends_total",
 		"Deprecated: use rocketmq_rpc_latency_milliseconds_count. Appends of messages and batches.", "status")
 	pulled := s.describe("goddard_broker_pulled_messages_total",

@@ -59,8 +59,9 @@ func (b *Broker) lagMetrics(limit *seriesLimit) prometheus.Collector {
 		"Age of the first message that a group has not pulled; 0 if there is none.", labels...)
 	m.ready = m.describe("rocketmq_consumer_ready_messages", "Messages that a group has not pulled.", labels...)
 	m.matching = m.describe("goddard_consumer_lag_matching_messages",
-		"Estimate of the messages that a group has not consumed and that its filter selects. "+
-			"Without a filter or members: all of them.", labels...)
+		"Estimated lag of a group, counting only messages that match its filter. For a group "+
+			"without a filter or members, all messages count.",
+		labels...)
 	m.collect = m.read
 	return m
 }

@@ -42,8 +42,8 @@ func newRequestMetrics() *requestMetrics {
 		"Histogram of the time from reading a request to its response.",
 		"protocol_type", "request_code", "response_code", "is_long_polling", "result")
 	m.refused = m.describe("goddard_broker_refused_requests_total",
-		"Requests that were refused because of load, permissions or limits, "+
-			"by the word in brackets in the response's remark or, without one, its code.",
+		"Requests refused because of load, permissions or limits. reason is the word in brackets "+
+			"in the error text, or else the response code.",
 		"request_code", "reason")
 	m.collect = m.read
 	return m

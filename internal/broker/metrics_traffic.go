@@ -63,7 +63,9 @@ func (b *Broker) transactionMetrics(limit *seriesLimit) prometheus.Collector {
 		"Histogram of the time from storing a half message to its commit, in seconds. The name says milliseconds, "+
 			"as in RocketMQ.", "topic")
 	pending := s.describe("rocketmq_half_messages",
-		"Transactions that are neither committed nor rolled back. The topic is empty until the first check.", "topic")
+		"Transactions that are neither committed nor rolled back. The label topic is empty until "+
+			"the first check of a transaction.",
+		"topic")
 	s.collect = func(c chan<- prometheus.Metric) {
 		for _, p := range atMost(limit, b.stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} }) {
 			if p.Commits != nil {

@@ -73,9 +73,12 @@ func (b *Broker) pendingTimerMetrics() prometheus.Collector {
 	behind := s.describe("rocketmq_timer_enqueue_lag", "Timed messages that are stored, but not in the timer wheel yet.")
 	latency := s.describe("rocketmq_timer_enqueue_latency_milliseconds", "Age of the first message that is not in the timer wheel yet; 0 if there is none.")
 	late := s.describe("rocketmq_timer_dequeue_latency_milliseconds",
-		"Time that the first message that is due has waited for its delivery, in seconds; 0 if none is due. The name says milliseconds, as in RocketMQ.")
+		"How long the oldest due timed message has waited for its delivery, in seconds; 0 if no "+
+			"message is due. The name says milliseconds, as in RocketMQ.")
 	due := s.describe("rocketmq_timer_message_snapshot",
-		"Timed messages by the time until they are due: up to timer_bound_s seconds, and more than the next smaller bound.", "timer_bound_s")
+		"Timed messages that are due within timer_bound_s seconds, but not within the next "+
+			"smaller bound.",
+		"timer_bound_s")
 	h := b.timerHandler()
 	s.collect = func(out chan<- prometheus.Metric) {
 		total := int64(0)

@@ -105,19 +105,25 @@ func moveOn(g *PlacedGroup, server string) string {
 // The label node_id is the name of the group, as in the metrics of brokers.
 var (
 	infoMetric = prometheus.NewDesc("goddard_controller_cluster_info",
-		"1, with the random id of the server's cluster. A mirror has the name of its source, but another id.",
+		"Always 1. The label is the random id of the cluster. A mirror has the same cluster name "+
+			"as its source, but another id.",
 		[]string{"cluster_id"}, nil)
 	hasLeaderMetric = prometheus.NewDesc("goddard_controller_has_leader",
 		"1 if the controller is the leader or has contact with it, otherwise 0.", []string{"cluster"}, nil)
 	hasMasterMetric = prometheus.NewDesc("goddard_controller_group_has_master",
-		"1 if the elected master of a broker group runs, otherwise 0. Served by the leader, "+
-			"and by controllers without one.", []string{"cluster", "node_id"}, nil)
+		"1 if the elected master of a broker group runs, otherwise 0. Reported by the controller "+
+			"leader, and by controllers that know no leader.",
+		[]string{"cluster", "node_id"}, nil)
 	impairedMetric = prometheus.NewDesc("goddard_controller_server_impaired",
-		"Exists while a server is impaired: the value that was measured last, in the unit of the cause. "+
-			"Served by the leader, and by controllers without one.", []string{"cluster", "server", "cause"}, nil)
+		"Exists only while a server is impaired (running, but unhealthy). The value is the last "+
+			"measurement, in the unit of the cause. "+
+			"Reported by the controller leader, and by controllers that know no leader.",
+		[]string{"cluster", "server", "cause"}, nil)
 	brokersMetric = prometheus.NewDesc("goddard_controller_group_brokers",
-		"Brokers of a group by state: in_sync, behind (not while it moves), or down. Served by the leader, "+
-			"and by controllers without one.", []string{"cluster", "node_id", "state"}, nil)
+		"Brokers of a group by state: in_sync, behind or down. A replica that is being moved does"+
+			" not count as behind. Reported by the controller leader, and by controllers that know no"+
+			" leader.",
+		[]string{"cluster", "node_id", "state"}, nil)
 )
 
 // healthCollector is a prometheus.Collector of the state of the cluster.

@@ -22,7 +22,9 @@ func (m *metrics) register(r prometheus.Registerer, listeners []*Listener) error
 	err := r.Register(requests)
 	for _, l := range listeners {
 		err = errors.Join(err, r.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "goddard_listener_connections", Help: "Connections of classic clients and commands.", ConstLabels: prometheus.Labels{"listener": l.cfg.Name},
+			Name:        "goddard_listener_connections",
+			Help:        "Connections to a listener that use the classic remoting protocol.",
+			ConstLabels: prometheus.Labels{"listener": l.cfg.Name},
 		}, func() float64 { return float64(l.sessions.Load()) })))
 	}
 	return err

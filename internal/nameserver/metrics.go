@@ -36,7 +36,9 @@ func newMetrics(reg prometheus.Registerer, t *routeTable) (*metrics, error) {
 	m := &metrics{
 		registrations: counter("registrations_total", "Broker registrations received.", "result"),
 		replacements: counter("replacements_total",
-			"Live broker registrations replaced by one with another address, name or id.", "other"),
+			"Live broker registrations that were replaced by a registration with another address, "+
+				"name or id.",
+			"other"),
 		unregistrations: counter("unregistrations_total", "Broker registrations that ended.", "cause"),
 		routes:          counter("route_requests_total", "Route requests answered.", "result"),
 		encodings: prometheus.NewCounter(prometheus.CounterOpts{

@@ -109,7 +109,7 @@ func TestReplacementIsLoggedAndCounted(t *testing.T) {
 		t.Errorf("log: %q", lines)
 	}
 	const want = `
-# HELP goddard_nameserver_replacements_total Live broker registrations replaced by one with another address, name or id.
+# HELP goddard_nameserver_replacements_total Live broker registrations that were replaced by a registration with another address, name or id.
 # TYPE goddard_nameserver_replacements_total counter
 goddard_nameserver_replacements_total{other="address"} 5
 `

@@ -110,8 +110,8 @@ var metrics = []struct {
 	},
 	{
 		desc("goddard_store_writable",
-			"1 if messages are accepted, 0 if they are refused. With controllers it is also 0 at a master that is "+
-				"cut off or lacks replicas, and at a slave without a master."),
+			"1 if messages are accepted, 0 if they are refused. With controllers, the value is also 0"+
+				" at a master that is cut off or lacks replicas, and at a slave without a master."),
 		prometheus.GaugeValue,
 		func(i *Info) float64 {
 			if i.Writable != nil {
@@ -140,8 +140,9 @@ func storage(name, help string) *prometheus.Desc {
 var (
 	diskFull = desc("goddard_store_disk_full_seconds", "Time until messages are refused because the disk is full, "+
 		"if its usage increases as in the last hour. Absent if it does not increase.")
-	appendTime = desc("goddard_store_append_seconds", "Histogram of the time from appending a message until it is "+
-		"stored as flushDiskType and the slaves require.")
+	appendTime = desc("goddard_store_append_seconds",
+		"Histogram of the time from appending a message until it is flushed and replicated as the"+
+			" settings require.")
 	syncTime = desc("goddard_store_fsync_seconds", "Histogram of the durations of fsync calls for the commit log.")
 )
 

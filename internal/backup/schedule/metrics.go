@@ -17,13 +17,15 @@ func Metrics(s *Scheduler, cluster string) []prometheus.Collector {
 	return []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "goddard_backup_last_success_timestamp_seconds", ConstLabels: labels,
-			Help: "When the newest backup at backupURL began that lacks no messages; 0: none is known.",
+			Help: "Start time of the newest complete backup at backupURL, or 0 if no such backup is known.",
 		}, orZero(func() float64 { return float64(max(s.Status().LastSuccess().Unix(), 0)) })),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "goddard_backup_interval_seconds", ConstLabels: labels, Help: "Time between scheduled backups; 0: none are scheduled.",
+			Name: "goddard_backup_interval_seconds", ConstLabels: labels,
+			Help: "Time between scheduled backups, or 0 if no backups are scheduled.",
 		}, orZero(func() float64 { return s.cfg.Interval.Seconds() })),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "goddard_backup_failures_total", ConstLabels: labels, Help: "Scheduled backups or prunings that have failed at this server.",
+			Name: "goddard_backup_failures_total", ConstLabels: labels,
+			Help: "Scheduled backups, and deletions of old backups, that have failed at this server.",
 		}, orZero(func() float64 { return float64(s.failures.Load()) })),
 	}
 }

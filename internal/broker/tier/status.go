@@ -75,7 +75,8 @@ var metrics = []metric{
 		func(_ *Tier, s *Status) float64 { return float64(s.Pending) }),
 	newMetric("goddard_tier_upload_lag_seconds", prometheus.GaugeValue, "Age of the oldest message that is not uploaded.",
 		func(_ *Tier, s *Status) float64 { return s.Lag.Seconds() }),
-	newMetric("goddard_tier_upload_overdue_seconds", prometheus.GaugeValue, "Time for which uploads have been late.",
+	newMetric("goddard_tier_upload_overdue_seconds", prometheus.GaugeValue,
+		"How long uploads to the tiered store have been overdue.",
 		func(_ *Tier, s *Status) float64 { return s.Overdue.Seconds() }),
 	newMetric("goddard_tier_uploaded_bytes_total", prometheus.CounterValue, "Bytes that were uploaded and verified.",
 		func(t *Tier, _ *Status) float64 { return float64(t.uploads.bytes.Load()) }),
@@ -83,7 +84,8 @@ var metrics = []metric{
 		func(t *Tier, _ *Status) float64 { return float64(t.uploads.failures.Load()) }),
 	newMetric("goddard_tier_downloaded_bytes_total", prometheus.CounterValue, "Bytes that were downloaded for consumers and queries.",
 		func(t *Tier, _ *Status) float64 { return float64(t.reads.bytes.Load()) }),
-	newMetric("goddard_tier_download_failures_total", prometheus.CounterValue, "Downloads that have failed or found damage.",
+	newMetric("goddard_tier_download_failures_total", prometheus.CounterValue,
+		"Downloads from the tiered store that have failed or returned damaged data.",
 		func(t *Tier, _ *Status) float64 { return float64(t.reads.failures.Load()) }),
 }
 

@@ -18,12 +18,16 @@ const maxSeries = 20
 
 var (
 	limitDesc    = prometheus.NewDesc("goddard_memory_limit_bytes", "Memory that the server may use.", nil, nil)
-	capacityDesc = prometheus.NewDesc("goddard_memory_capacity_bytes", "Part of the limit for requests and responses in progress.", nil, nil)
-	usedDesc     = prometheus.NewDesc("goddard_memory_used_bytes", "Memory of requests and responses in progress, with socket buffers.", nil, nil)
-	heldDesc     = prometheus.NewDesc("goddard_memory_held_bytes", "Used memory by kind of connection and user, the 20 largest.", []string{"kind", "user"}, nil)
-	waitingDesc  = prometheus.NewDesc("goddard_memory_waiting_requests", "Requests that wait for memory.", nil, nil)
-	deniedDesc   = prometheus.NewDesc("goddard_memory_delayed_total", "Reservations of memory that were not granted at once.", nil, nil)
-	closedDesc   = prometheus.NewDesc("goddard_memory_closed_connections_total", "Stalled connections that were closed to free memory.", nil, nil)
+	capacityDesc = prometheus.NewDesc("goddard_memory_capacity_bytes",
+		"Part of the memory limit that requests and responses in progress may use.",
+		nil, nil)
+	usedDesc = prometheus.NewDesc("goddard_memory_used_bytes", "Memory of requests and responses in progress, with socket buffers.", nil, nil)
+	heldDesc = prometheus.NewDesc("goddard_memory_held_bytes",
+		"Memory in use, by kind of connection and user. Only the 20 largest series are reported.",
+		[]string{"kind", "user"}, nil)
+	waitingDesc = prometheus.NewDesc("goddard_memory_waiting_requests", "Requests that wait for memory.", nil, nil)
+	deniedDesc  = prometheus.NewDesc("goddard_memory_delayed_total", "Reservations of memory that were not granted at once.", nil, nil)
+	closedDesc  = prometheus.NewDesc("goddard_memory_closed_connections_total", "Stalled connections that were closed to free memory.", nil, nil)
 )
 
 type collector struct{ budget *budget.Budget }

@@ -16,11 +16,17 @@ var (
 	mirrorLagBytes = prometheus.NewDesc("goddard_mirror_lag_bytes",
 		"Bytes of the log and of tiered objects that this server of a mirror lacked when the source last answered.", []string{"cluster", "node_id"}, nil)
 	mirrorLagSeconds = prometheus.NewDesc("goddard_mirror_lag_seconds",
-		"Age of the time up to which this server has all messages of the source; absent while unknown. It grows while the source does not answer.", []string{"cluster", "node_id"}, nil)
+		"How far this server of a mirror is behind the source; absent while unknown. The lag "+
+			"grows while the source does not answer.",
+		[]string{"cluster", "node_id"}, nil)
 	mirrorState = prometheus.NewDesc("goddard_mirror_state",
-		"1 for the state of a copy that is not promoted: connecting, copying, following or stopped.", []string{"cluster", "node_id", "state"}, nil)
+		"1 for the current state of a mirrored broker group that is not promoted: connecting, "+
+			"copying, following or stopped.",
+		[]string{"cluster", "node_id", "state"}, nil)
 	mirrorConflict = prometheus.NewDesc("goddard_mirror_conflict",
-		"1 while a promoted group and the site that --mirror names both accept messages; otherwise absent.", []string{"cluster", "node_id"}, nil)
+		"1 while both a promoted broker group and its source cluster (--mirror) accept messages; "+
+			"otherwise absent.",
+		[]string{"cluster", "node_id"}, nil)
 	mirrorFault = prometheus.NewDesc("goddard_mirror_fault",
 		"1 if this server of a mirror cannot copy the list of broker groups, the users or the settings.", nil, nil)
 )
