@@ -35,7 +35,7 @@ const roles = "console/...,proxy/...,listener/...,broker/...,controller/...,name
 
 // layers is the order of the folders. A folder imports only folders that follow it, and folders of one layer do not import each other.
 var layers = []string{
-	"cmd/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
+	"cmd/...,examples/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
 	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...",
 	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
 }
