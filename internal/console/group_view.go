@@ -135,7 +135,7 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 	}
 	p.explain(c, p.currentFaults(c.snap, checks), p.InFlight != nil || members.Type == protocol.ConsumePop)
 	p.Charts = []chart{
-		c.newChart("Unread messages", messages, part, "", seriesUnread+in.Group),
+		c.newChart("Lag", messages, part, "", seriesUnread+in.Group),
 		c.newChart("Consumed messages", perSecond, part, "", seriesGroup+in.Group),
 		c.newChart("Oldest unread message", seconds, part, "", seriesAge+in.Group),
 	}

@@ -98,7 +98,7 @@ func overview(_ context.Context, c *call, in *chartQuery) (*overviewPage, error)
 	}
 	p.Charts = []chart{
 		c.newChart("Messages", perSecond, part, "In", seriesIn, "Out", seriesOut, "Refused", seriesFailed),
-		c.newChart("Unread messages", messages, part, "", seriesLag),
+		c.newChart("Lag", messages, part, "", seriesLag),
 		c.newChart("Time to store a message", millis, part, "Median", seriesHalf, "99 %", seriesSlow),
 	}
 	if len(disks) > 0 {

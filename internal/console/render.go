@@ -190,10 +190,10 @@ func (p *printer) functions() template.FuncMap {
 // labels are the texts of the values in selections.
 var labels = map[string]string{
 	kindNormal: "Topics of applications", kindRetry: "Retry topics", kindDead: "Dead-letter topics", kindSystem: "Used by the system",
-	"name": "By name", "rate": "Busiest first", "groups": "Most groups first", "lag": "Most unread first",
+	"name": "By name", "rate": "Busiest first", "groups": "Most groups first", "lag": "Highest lag first",
 	waitsForTime: "delivered later", waitsForCommit: "pending transaction", wasDelivered: "delivered", wasCancelled: "cancelled", wasRolledBack: "rolled back",
 	wasGivenUp: "given up", isUnknown: "delivery unknown",
-	"all": "All groups", "behind": "With unread messages", "faulty": "With faults",
+	"all": "All groups", "behind": "With lag", "faulty": "With faults",
 }
 
 // beyondLimit is the warning at config.StorageLimits.
