@@ -21,8 +21,8 @@ const (
 	// reportLifetime is how long the health report in a heartbeat counts for the verdict. It is longer than
 	// masterTimeout, because the heartbeats of an impaired server may be late.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long a verdict is passed on to brokers. An older verdict means that this controller waits
-	// for its disk, and may no longer be the leader.
+	// verdictLifetime is how long a health verdict is passed on to brokers. If the last verdict is older, this
+	// controller is probably waiting for its disk, and may no longer be the leader.
 	verdictLifetime = time.Second
 )
 
@@ -85,8 +85,9 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the broker to is so much healthier than the broker from that the master should move. This
-// is the only rule that moves masters for their health. No other planned switch goes against it.
+// healthier reports whether the broker `to` is clearly healthier than the broker `from`, so that `to` should replace
+// `from` as master. This is the only rule that moves masters for their health. No other planned switch of the master
+// goes against this rule.
 func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
 	if next != old || next == disabled {
@@ -97,13 +98,13 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 }
 
 // preferable reports whether broker a would be a better master than broker b. That is so if a is healthier. It is also
-// so if both are equally healthy, and only b reports that its copy of the master is incomplete.
+// so if both are equally healthy, and only b reports that its copy of the master's data is incomplete.
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
 }
 
-// electable returns the followers of a group that could become its master now.
+// electable returns those followers that could become the master of broker group g now.
 func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool {
 		return r.ID == g.Master || !g.IsInSync(r.ID) || r.Suspect != "" || !l.runs(now, g, r) ||
@@ -115,8 +116,8 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 // has a lasting symptom. The wait is needed because disks that fill up together are measured up to a second apart.
 const reliefWait = 1500 * time.Millisecond
 
-// relieve returns the switch that moves a group from a running but unhealthy master to a better broker. It returns nil
-// if no such switch is due. It must be called regularly.
+// relieve returns the Handover that replaces the running but unhealthy master of a broker group with a better broker.
+// It returns nil if no such handover is due. It must be called regularly.
 func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	master := g.Replica(g.Master)
 	t := l.timeOf(now, g)
@@ -140,9 +141,10 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. The set consists of the live members, without
-// those for which the master would have to wait. These are the brokers on slow servers, and an unhealthy old master,
-// which has to reopen its store before it can follow. If too few members would remain, all live members stay.
+// startingSet returns the in-sync set with which a new master begins. The set consists of the live members, except the
+// brokers that would slow the new master down. Those are the brokers on slow servers, and the old master if it is
+// unhealthy, because it has to reopen its store before it can follow. If too few members would remain, all live members
+// stay.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -156,9 +158,9 @@ func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []
 	return idsOf(prompt)
 }
 
-// advice returns what the leader tells the brokers of a group about health: which brokers to keep out of the in-sync
-// set, and whether a follower has room on its disk. Followers get the advice, too, so that they already have it when
-// they are elected.
+// advice returns what the leader of the controllers tells the members of a broker group about health: which brokers to
+// keep out of the in-sync set, and whether a follower has room on its disk. Followers get the advice, too, so that they
+// already have it when they are elected.
 func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	if now.Sub(l.judged) > verdictLifetime {
 		return protocol.HealthAdvice{}
@@ -175,8 +177,8 @@ func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	return protocol.HealthAdvice{Judged: true, Avoid: strings.Join(avoid, ","), RoomElsewhere: roomElsewhere}
 }
 
-// checkDesignated returns an error if an operator has chosen a broker that is less healthy than the running master.
-// Such a broker would hand the group back at once.
+// checkDesignated returns an error if an operator has chosen a new master that is less healthy than the running master.
+// The controller would at once make the healthier broker master again.
 func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 	master := g.Replica(g.Master)
 	if master == nil || !l.Alive(now, g, master) || !l.healthier(now, g, master, r) {
@@ -202,7 +204,8 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// With a lease, the shorter log may lack acknowledged messages. So the length of the log counts before the health.
+	// If the broker group uses a master lease, the shorter log may lack acknowledged messages. So the length of the log
+	// is compared first, and the health second.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}
@@ -221,7 +224,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// This is the usual case. It saves the loop below, which would have the same result.
+	// Usually fewer than two servers are late. The loop below would then return false too, so it is skipped.
 	if len(late) < 2 {
 		return false
 	}

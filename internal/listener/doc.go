@@ -2,8 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package listener serves everything that clients need on one port: the name server, all brokers and gRPC. It does the
-// job of the remoting port of RocketMQ's proxy. Unlike that proxy, it keeps no consumer state: group members, queue
-// locks and message leases stay at the brokers.
+// job of the remoting port of RocketMQ's proxy. Unlike that proxy, it keeps no consumer state: the members of consumer
+// groups, queue locks and message leases stay at the brokers.
 //
 // # Terms
 //
@@ -12,8 +12,8 @@
 //   - A group port is an additional port that leads to one broker group. It serves old clients, whose requests do not
 //     name the broker.
 //   - A session is the connection of one client (session.go).
-//   - A link connects a session with one broker group (link.go). It follows the group's master through failovers.
-//   - The directory knows the current master of each group (directory.go).
+//   - A link connects a session with one broker group (link.go). After a failover, the link leads to the new master.
+//   - The directory knows the current master of each broker group (directory.go).
 //   - A peer is the way in which a link reaches the current master: either a function call in this process, or a
 //     connection that belongs to this session alone (peer.go).
 //   - A tunnel is a session that leads to one particular server (tunnel.go). The goddard commands use tunnels, because
@@ -22,9 +22,9 @@
 // # Rules
 //
 //   - The server that executes a request checks the client's rights. A relayed request keeps all of its fields, so its
-//     signature stays valid. Before it relays the first request, the listener sends DECLARE_ORIGIN, which reduces the
-//     rights of the connection to those of the client.
+//     signature stays valid. Before it relays the first request, the listener sends DECLARE_ORIGIN on its connection to
+//     that server. From then on, the connection has only the rights of the client.
 //   - A request that may have reached a broker is never sent again, except for heartbeats (presence.go).
-//   - A request that names no broker either goes to all groups (all_groups.go) or is refused.
+//   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.
 //   - No lock is held during a call to a peer or to a connection.
 package listener

@@ -99,8 +99,8 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	s.unregistrations.add(us, 0)
 }
 
-// Run applies unregistrations, unregisters expired brokers, and tells brokers when the smallest broker id of their
-// group has changed. It blocks until ctx is canceled, and always returns nil.
+// Run applies unregistrations, unregisters expired brokers, and tells brokers when the smallest broker id in their
+// broker group has changed. It blocks until ctx is canceled, and always returns nil.
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })

@@ -28,8 +28,8 @@ import (
 const (
 	// queryWait is the longest time that a query waits for a registration. Java clients give up after 3 s.
 	queryWait = 2 * time.Second
-	// outdatedTime is how long the routes must differ from the controller's decisions before they count as outdated. An
-	// election takes less time.
+	// outdatedTime is how long the routes must disagree with the controller about the masters before they count as
+	// outdated. An election takes less time.
 	outdatedTime = time.Second
 	// clientTime is how long the connection of a client stays open while the routes are outdated.
 	clientTime = 500 * time.Millisecond
@@ -39,8 +39,8 @@ const (
 	pollEvery = 5 * time.Millisecond
 )
 
-// Masters is a function that returns the address of each group's elected master, by broker name. The address is "" if a
-// group has no master. known is false if the controller has no contact with a leader.
+// Masters is a function that returns the address of each broker group's elected master, by broker name. The address is
+// "" if a group has no master. known is false if the controller has no contact with a leader.
 type Masters func() (addrs map[string]string, known bool)
 
 var errNoLeader = errors.New("its controller has no contact with a leader")
@@ -58,10 +58,10 @@ type masterCheck struct {
 	// masters is nil if the process has no controller.
 	masters Masters
 	last    comparison
-	// since is the time from which the route table has differed from the decisions. It is zero while there is no
+	// since is when the route table began to differ from the decisions of the controllers. It is zero while there is no
 	// difference.
 	since time.Time
-	// waitUntil is the time until which queries wait for missing registrations.
+	// waitUntil is when queries stop waiting for missing registrations.
 	waitUntil time.Time
 	// clients holds the ids of the connections that have sent a query.
 	clients map[uint64]struct{}
@@ -87,8 +87,8 @@ func (s *Server) SetMasters(masters Masters) {
 	close(m.set)
 }
 
-// compare compares the route table with the controller's decisions. wait is true if queries should wait for
-// registrations. outdated is the reason why the routes are outdated, or nil.
+// compare compares the route table with the controller's decisions. The result wait is true if queries should wait for
+// registrations. The result outdated is the reason why the routes are outdated, or nil.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,16 +128,16 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 type comparison struct {
 	// noLeader is true if the controller has no contact with a leader, so that its decisions may be old.
 	noLeader bool
-	// noMaster names a group that has registered brokers, but whose master has not registered its topics. It is "" if
-	// there is no such group.
+	// noMaster is the name of a broker group that has registered brokers, but whose master has not registered its
+	// topics. It is "" if there is no such group.
 	noMaster string
-	// absent counts the groups without any registered broker. Such a group may never register, because it may use other
-	// name servers, or no longer exist.
+	// absent counts the broker groups without any registered broker. Such a group may never register, because it may
+	// use other name servers, or no longer exist.
 	absent int
 }
 
-// ownTopics is the number of topics in the first registration of a new master. These topics are named after the
-// master's cluster and its group.
+// ownTopics is the number of topics in the first registration of a new master. One topic has the name of the master's
+// cluster, and the other has the name of its broker group.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters, which are given by broker name.
@@ -156,14 +156,15 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 }
 
 // query returns the router entry for a request whose response depends on the registrations. The entry makes the request
-// wait while registrations are missing. handle may return router.ErrWouldBlock, and is then called again.
+// wait while registrations of brokers are missing. The function handle may return router.ErrWouldBlock, and is then
+// called again.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		// The brokers of a stopping server have unregistered. After an error, clients keep their routes, or ask another
-		// name server.
+		// This server is stopping, so its brokers have unregistered and its routes are incomplete. Return an error
+		// instead of a route: clients then keep their routes, or ask another name server.
 		if wait && m.stopping.Load() {
 			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
 		}
@@ -238,7 +239,7 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		// The field masters needs no lock here, because it does not change after set is closed.
+		// The field masters needs no lock here, because it does not change after the channel masterCheck.set is closed.
 		if masters, known := s.masterCheck.masters(); known {
 			s.table.forgetLostGroups(masters)
 		}
@@ -254,8 +255,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 }
 
 // closeClients closes the connections of RocketMQ clients after clientTime, so that their next query goes to another
-// name server. Go clients change the name server by themselves. The result maps each connection that is to be closed
-// later to the time at which it was first seen. seen is the result of the previous call.
+// name server. Go clients change the name server by themselves. The result holds the connections that a later call must
+// close. It maps the id of each connection to the time when closeClients first saw it. The argument seen is the result
+// of the previous call.
 //
 // If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5
 // connect to every name server every 3 s, and would otherwise continue with this name server.

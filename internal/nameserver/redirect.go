@@ -4,9 +4,9 @@
 package nameserver
 
 // This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. At the cut-over to a
-// mirror, clients keep the addresses of their old name servers. These name servers then pass each query on to the name
-// servers of the mirror. The old brokers stay registered, but no route names them any more, whichever of them is
-// elected master.
+// mirror, clients keep the addresses of their old name servers. The old name servers then pass each query on to the
+// name servers of the mirror. The old brokers stay registered, but they no longer appear in any route, even after they
+// elect a new master.
 
 import (
 	"context"
@@ -54,7 +54,7 @@ type redirector struct {
 	now     atomic.Pointer[redirect]
 }
 
-// redirect is a protocol.Redirect together with the name servers that it names. It is never modified.
+// redirect is a protocol.Redirect together with a client for the name servers of the other site. It is never modified.
 type redirect struct {
 	protocol.Redirect
 	servers *route.NameServers
@@ -89,8 +89,8 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
-// set saves a redirect, and puts it into effect. It refuses a redirect that conflicts with the present one, or that has
-// arrived too late.
+// set saves a redirect, and puts it into effect. It refuses a redirect that conflicts with the present one, or that
+// comes from an earlier 'goddard mirror promote' command than the present redirect.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
@@ -208,8 +208,8 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// The other site has encoded the route in the JSON dialect for this server's version. An old client needs the old
-	// dialect.
+	// The other site has encoded the route as standard JSON, because this server has a new version. A client older than
+	// 4.9.4 needs RocketMQ's old JSON dialect, so encode the route again.
 	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
 		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData

@@ -17,24 +17,24 @@ import (
 // no clock.
 //
 // A registration, an unregistration or a change of permissions can affect a hundred thousand topics. Such a change
-// holds the mutex writing until it is complete, so changes never overlap. It releases mu after every few hundred topics
-// (pauseLocked), so that route queries do not have to wait. A query may therefore see some topics of a registration
-// before the others.
+// holds the mutex routeTable.writing until it is complete, so changes never overlap. It releases mu after every few
+// hundred topics (pauseLocked), so that route queries do not have to wait. A query may therefore see some topics of a
+// registration before the others.
 //
-// These invariants hold whenever writing is not locked:
+// These invariants hold whenever routeTable.writing is not locked:
 //   - Each topic has queues on at least one broker.
-//   - A broker that has queues of a topic is in brokers, and its brokerGroup.topics contains the topic.
-//   - Each broker address in brokers is also in live.
+//   - A broker that has queues of a topic is in routeTable.brokers, and its brokerGroup.topics contains the topic.
+//   - Each broker address in routeTable.brokers is also in routeTable.live.
 type routeTable struct {
 	// writing serializes changes. It is locked before mu.
 	writing vsync.Mutex
-	// steps counts the calls of pauseLocked. writing guards it.
+	// steps counts the calls of pauseLocked. The mutex writing guards this field.
 	steps int
 
 	// mu guards all following fields.
 	mu     vsync.RWMutex
 	topics map[string]*topic
-	// brokers maps each broker name to its group.
+	// brokers maps each broker name to its broker group.
 	brokers map[string]*brokerGroup
 	// clusters maps the name of each cluster to the set of its broker names.
 	clusters map[string]map[string]struct{}
@@ -49,8 +49,8 @@ type routeTable struct {
 	seq uint64
 	// changes counts the changes of brokers so far. See brokerGroup.changed.
 	changes uint64
-	// lost keeps brokerGroup.ordered of each group that has no registered broker at present. The key is the broker
-	// name. lost is nil if the process has no controller.
+	// lost remembers the ordered topics (brokerGroup.ordered) of each broker group that has no registered broker at
+	// present. The key is the broker name. lost is nil if the process has no controller.
 	lost map[string]map[string]int32
 }
 
@@ -82,7 +82,8 @@ type brokerGroup struct {
 	since time.Time
 	// touched is the time of the last registration under this broker name.
 	touched time.Time
-	// changed is the value that routeTable.changes had when a part of data last changed that routes contain.
+	// changed is set to routeTable.changes whenever the field data changes in a way that affects routes. Cached routes
+	// from before that change are invalid.
 	changed  uint64
 	replaced replacementLog
 	// complete is true if the master's registrations list all its topics, so that they also remove deleted topics.
@@ -97,7 +98,7 @@ type liveBroker struct {
 	name       string
 	id         int64
 	lastUpdate time.Time
-	// timeout is the time after lastUpdate at which the registration expires.
+	// timeout is how long the registration stays valid after lastUpdate.
 	timeout       time.Duration
 	version       protocol.DataVersion
 	conn          uint64
@@ -105,7 +106,8 @@ type liveBroker struct {
 	filterServers []string
 	// seq is the value that routeTable.seq had when the broker registered.
 	seq uint64
-	// lacking holds the topics of this registration that a request has since deleted from the route table.
+	// lacking holds the topics that the broker has registered, but that deleteTopic has removed from the route table
+	// since then.
 	lacking map[string]bool
 }
 
@@ -127,12 +129,12 @@ func (t *routeTable) sizes() (topics, brokers int) {
 	return len(t.topics), len(t.live)
 }
 
-// pauseEvery is the number of topics after which a change releases mu for waiting readers, about every 100
-// microseconds.
+// pauseEvery is how many topics a change of the route table handles before it briefly releases mu for waiting readers.
+// That many topics take about 100 microseconds.
 const pauseEvery = 256
 
 // pauseLocked releases mu for a moment, once in every pauseEvery calls. A change that can affect many topics calls it
-// after each topic. The caller holds both writing and mu.
+// after each topic. The caller holds both routeTable.writing and routeTable.mu.
 func (t *routeTable) pauseLocked() {
 	t.steps++
 	if t.steps%pauseEvery == 0 {
@@ -141,7 +143,7 @@ func (t *routeTable) pauseLocked() {
 	}
 }
 
-// lock locks both writing and mu. A change that calls pauseLocked needs both.
+// lock locks both routeTable.writing and routeTable.mu. A change that calls pauseLocked needs both.
 func (t *routeTable) lock() {
 	t.writing.Lock()
 	t.mu.Lock()
@@ -250,8 +252,8 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // still has the topic, the broker's next registration adds it again.
 //
 // abandoned is true if the sender no longer waits for the response. Such a request may have waited while this process
-// was paused, and the topic may have been created again since. So the request is ignored for each broker whose
-// registrations remove deleted topics anyway.
+// was paused, and the topic may have been created again since. So deleteTopic then skips each broker group whose
+// registrations list all of its topics: if the topic is really deleted, the next registration removes it.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -59,7 +59,8 @@ const (
 )
 
 // drainTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
-// because they are answered at once. Acknowledged messages are on disk whatever this limit is.
+// because they are answered at once. The limit cannot cause a loss of acknowledged messages, because they are already
+// on disk.
 const drainTime = 700 * time.Millisecond
 
 // furtherRetry is how long a server waits before it tries again to start the broker of a further group. A further
@@ -113,7 +114,7 @@ type node struct {
 	dialRemote tlsconfig.DialFunc  // connects with the TLS options in Config.Remote
 	key        *clusterkey.Key     // Key.Shared reports whether a cluster key is configured
 	audit      *audit.Log          // nil if the process keeps no audit log
-	process    uint64              // a random id, by which tools recognize the same audit log at different ports
+	process    uint64              // a random id; it shows tools that two ports serve the same audit log
 	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
 	metadata   *metadata.Store
@@ -127,9 +128,11 @@ type node struct {
 	clock      *clock.Clock
 	self       self
 
-	// members wakes Run when servers have joined or left the cluster, or when its broker groups have changed.
+	// members is the channel that wakes Run when servers have joined or left the cluster, or when the cluster's broker
+	// groups have changed.
 	members chan struct{}
-	// grow passes to Run the request of another server that wants to form a cluster with this single server.
+	// grow passes a join request to Run. Another server sends that request to form a cluster with this server, which
+	// has run alone so far.
 	grow chan protocol.ControllerJoinRequest
 	// grown holds the controller's request handlers after this single server has become a cluster.
 	grown atomic.Pointer[map[int32]router.HandlerFunc]
@@ -160,16 +163,17 @@ type node struct {
 	failed chan struct{} // closed when the first part fails
 }
 
-// MinFiles is the lowest limit of open files with which a server starts. With a lower limit, clients could use up the
-// file descriptors that the server needs to reach the other servers. RaiseFileLimit is the advice for the operator.
+// MinFiles is the number of open files that the operating system must allow, or the server does not start. With a lower
+// limit, clients could use up the file descriptors that the server needs to reach the other servers. RaiseFileLimit is
+// the advice for the operator.
 const (
 	MinFiles       = 1000
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 
-// Run starts the roles of cfg, and stops them when ctx ends or a role fails. It stores the ports that it has opened in
-// the configurations of the roles. Run returns after everything has stopped. The error is nil if ctx has ended and all
-// state was saved.
+// Run starts the roles of cfg, and stops them when ctx ends or a role fails. It writes the numbers of the opened ports
+// into the configurations of the roles. Run returns after everything has stopped. The error is nil if ctx has ended and
+// all state was saved.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if limit := vfs.OpenFileLimit(); limit < MinFiles {
 		return fmt.Errorf("this process may open %d files, and needs at least %d: %s",
@@ -487,7 +491,7 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	return p
 }
 
-// stopParts stops roles at the same time, within the remaining drainTime.
+// stopParts stops several roles in parallel. Their requests in progress may take as long as is left of drainTime.
 func (n *node) stopParts(parts ...*part) error {
 	each := func(do func(i int, p *part)) {
 		var running sync.WaitGroup

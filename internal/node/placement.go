@@ -38,7 +38,8 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 const removalPoll = 500 * time.Millisecond
 
 // storedBrokers returns the instance ids of the brokers whose stores are on this disk; see replication.Saved. The key
-// is the name of the broker group, or "" for the server's first store, whose directory does not have a group name.
+// is the name of the broker group, or "" for the server's first store, because the name of that store's directory does
+// not contain the name of a broker group.
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -96,8 +97,8 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 	return a, true
 }
 
-// followAssignment stops the brokers whose groups have left this server, and deletes their stores. It then starts a
-// broker for each assigned group that has none yet.
+// followAssignment stops the brokers whose broker groups have moved away from this server, and deletes their stores. It
+// then starts a broker for each assigned group that has none yet.
 func (n *node) followAssignment(ctx context.Context) error {
 	if !n.assigned() {
 		return nil
@@ -125,7 +126,7 @@ func (n *node) followAssignment(ctx context.Context) error {
 }
 
 // dropBrokers stops the brokers that are not in the assignment, and deletes the stores that the assignment lists as
-// released. It returns an error for each group whose store could not be deleted.
+// released (no longer needed). It returns an error for each broker group whose store could not be deleted.
 func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	first := cmp.Or(n.restored, n.cfg.Broker.Identity.Name)
 	released := func() (groups []string) {
@@ -140,8 +141,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// A group may have left this server and returned since the last call. Its old store is released all the same, so
-	// its broker is stopped here, and starts again with an empty store.
+	// A broker group may have left this server and returned since the last call. The controllers have still released
+	// its old store for deletion, so its broker is stopped here, and starts again with an empty store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -154,7 +155,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Read the stores again: before it stopped, a broker may have registered as a new instance, which is not released.
+	// Read the instance ids from the stores again. Before a broker stopped, it may have registered with a new instance
+	// id. That id is not released, so the store must not be deleted.
 	for _, group := range released() {
 		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // the group number 0 affects only the ports
 		if err == nil {
@@ -193,8 +195,8 @@ func (n *node) stopBroker(b *brokerPart) {
 	b.DropMetrics()
 }
 
-// readiness returns the /readyz check of a broker. A broker that is still copying its group to this server counts as
-// ready, because no client needs that broker yet.
+// readiness returns the /readyz check of a broker. A broker that is still copying the data of its broker group to this
+// server counts as ready, because no client needs that broker yet.
 func (n *node) readiness(b *brokerPart) func() []string {
 	c := n.controller
 	return func() []string {
@@ -207,7 +209,8 @@ func (n *node) readiness(b *brokerPart) func() []string {
 	}
 }
 
-// copying returns the function that reports whether a group is being copied to this server, for broker.Deps.Copying.
+// copying returns the function that reports whether a broker group is being copied to this server, for
+// broker.Deps.Copying.
 func (n *node) copying(group string) func() (moving bool, rate int64) {
 	c := n.controller
 	if c == nil {

@@ -44,7 +44,7 @@ func needGroup(k *auth.Check, group *pb.Resource) {
 	k.Need(auth.Sub, auth.Group, []byte(group.GetName()))
 }
 
-// These interfaces are the ways in which requests name their topic, group or queue.
+// These interfaces match the request types that name a topic, a consumer group or a queue.
 type (
 	withTopic interface{ GetTopic() *pb.Resource }
 	withGroup interface{ GetGroup() *pb.Resource }
@@ -101,7 +101,7 @@ var rightsOfCalls = map[string]callRights{
 	"Telemetry": {"Pub on the topics of a producer; Sub on the topics and the group of a consumer", needSettings},
 }
 
-// needSettings requires the rights for the topics and the group that a client names in its telemetry settings.
+// needSettings requires the rights for the topics and the consumer group that a client names in its telemetry settings.
 func needSettings(k *auth.Check, req any) {
 	settings := req.(*pb.TelemetryCommand).GetSettings()
 	for _, topic := range settings.GetPublishing().GetTopics() {
@@ -130,7 +130,7 @@ func Needs() map[string]string {
 	return needs
 }
 
-// userKey is the context key under which a call stores the name of its authenticated user.
+// userKey is a context key. Its value is the name of the call's authenticated user.
 type userKey struct{}
 
 // userOf returns the authenticated user of a call, or "" if there is none.
@@ -152,7 +152,7 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 }
 
 // authenticate refuses an unknown caller before the request is read. If access control only logs refusals,
-// authenticate does nothing, and admit logs the caller later.
+// authenticate does nothing, and the method admit logs the unknown caller later.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil
@@ -171,7 +171,8 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 }
 
 // admit checks the rights for one request of a call, and returns the user. If req is nil, admit only authenticates the
-// caller. If lasting is not nil, the guard closes it when one of the checked rights is revoked.
+// caller. If the connection lasting is not nil, auth.Guard closes that connection when one of the checked rights is
+// revoked.
 func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
@@ -192,7 +193,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// A session holds the receipt handles and the telemetry stream of its client, so no other user may use its id.
+	// A session holds the receipt handles and the telemetry stream of its client, so no other user may use its client
+	// id.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
@@ -201,8 +203,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	return user, nil
 }
 
-// unauthorized converts an error of the guard to the code UNAUTHORIZED. RocketMQ's proxy uses that code both for an
-// unknown user and for a missing right.
+// unauthorized converts an error of the access check to the code UNAUTHORIZED. RocketMQ's proxy uses that code both for
+// an unknown user and for a missing right.
 func unauthorized(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &refusal{pb.Code_UNAUTHORIZED, e.Remark}
@@ -227,14 +229,15 @@ func (s *service) guardUnary(
 	if err == nil {
 		return handle(context.WithValue(ctx, userKey{}, user), req)
 	}
-	// Clients replace their receipt handle with the one in this response even after a failure, so repeat the old one.
+	// Clients replace their receipt handle with the one in this response even after a failure. So the refusal must
+	// contain the handle from the request.
 	if change, ok := req.(*pb.ChangeInvisibleDurationRequest); ok {
 		return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: change.ReceiptHandle}, nil
 	}
 	return refusedResponse(info.FullMethod, err), nil
 }
 
-// guardedStream checks the rights for each request of a stream. It implements auth.Conn, so the guard can close the
+// guardedStream checks the rights for each request of a stream. It implements auth.Conn, so auth.Guard can close the
 // stream when a right that the stream uses is revoked.
 type guardedStream struct {
 	grpc.ServerStream
@@ -302,8 +305,9 @@ func (s *service) guardStream(
 
 func (c caller) forGuard() auth.Caller { return auth.Caller{Addr: c.addr, User: c.user} }
 
-// checkStored checks that the caller may use the message at a physical offset. The client has sent that offset, so the
-// message may belong to any topic. If the broker has no message there, checkStored returns the error missing.
+// checkStored checks that the caller has the right to perform actions (such as Pub or Sub) on the message at an offset
+// of the commit log. The client has chosen that offset, so the message may belong to any topic. If the broker has no
+// message there, checkStored returns the error that was passed as the argument missing.
 func (s *service) checkStored(
 	ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, missing error,
 ) error {

@@ -15,6 +15,6 @@
 //   - A session is what the proxy knows about one client id.
 //   - Telemetry is the long-lived stream on which a client sends its settings and receives commands.
 //   - A receipt handle identifies one delivery of a message. The client needs the handle to acknowledge the message.
-//   - To renew a handle means to extend the time for which its message is invisible to other consumers. The proxy
-//     renews the handles of a push consumer for as long as that client is alive.
+//   - To renew a handle means to extend the invisible time of its message, so that other consumers do not get the
+//     message. The proxy renews the handles of a push consumer for as long as that client is alive.
 package proxy

@@ -21,9 +21,10 @@ import (
 // presence tells the masters which clients are connected to this proxy.
 //
 // For each topic that its clients send to, the proxy joins a producer group with the topic's name, so that brokers can
-// ask the proxy about open transactions. Goddard's brokers also list each client as a member of the client's own group.
+// ask the proxy about open transactions. Goddard's brokers also list each client as a member of the client's own
+// producer or consumer group.
 type presence struct {
-	id       string // the client id under which the proxy connects to brokers
+	id       string // the client id that the proxy itself uses at the brokers
 	cluster  *cluster
 	sessions *sessions
 	log      *slog.Logger
@@ -43,11 +44,12 @@ type announcement struct {
 	// conn is the connection on which the announcement was sent, or nil if it was not sent. The broker forgets the
 	// announcement when that connection ends.
 	conn *remoting.Conn
-	sent time.Time // when the broker last got everything, and not only the changes
+	sent time.Time // when the broker last got the complete announcement, and not only the changes
 }
 
 const (
-	// announceAgain is how often everything is sent again. Brokers remove a client after 120 s without a heartbeat.
+	// announceAgain is how often each broker gets the complete announcement again. Brokers remove a client after 120 s
+	// without a heartbeat.
 	announceAgain = 30 * time.Second
 	// announcePause is the minimum time between two rounds of announcements, so that one round covers many changes.
 	announcePause = 100 * time.Millisecond
@@ -163,8 +165,8 @@ func (p *presence) announceAll(ctx context.Context) {
 	p.told = wanted
 }
 
-// announce sends a broker the differences between its previous announcement old, which may be nil, and the new
-// announcement a. On a new connection, and after announceAgain, it sends everything.
+// announce tells a broker what has changed. The argument old is the previous announcement, or nil, and the argument a
+// is the new one. On a new connection, and once per announceAgain, the complete announcement is sent.
 func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 	conn, err := a.broker.connect(ctx)
 	if err != nil {

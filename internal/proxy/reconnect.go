@@ -5,8 +5,9 @@ package proxy
 
 // This file lets a push consumer keep its messages when its server restarts, or when it connects to another server.
 //
-// Each renewal stores the client id in the lease at the broker. Each server regularly sends the ids of its push
-// consumers to the brokers. A broker then renews those leases of these clients that no other server has renewed.
+// A broker keeps a lease for each message that a consumer holds. Each renewal stores the client id in that lease. Each
+// server regularly sends the ids of its push consumers to the brokers. A broker then renews the leases of these
+// clients, except the leases that a server has already renewed.
 
 import (
 	"context"
@@ -31,7 +32,8 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// pushConsumers returns, for each group and topic, the ids of the push consumers that have made a call after since.
+// pushConsumers returns, for each consumer group and topic, the ids of the push consumers that have made a call after
+// the given time.
 func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
@@ -46,9 +48,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	return ids
 }
 
-// renewInherited asks the brokers to renew the leases that this server's clients got through another server, or before
-// a restart. A running server renews a lease when half of its time is left. So if only a third is left, no server
-// takes care of that lease. Errors are ignored, because the next round tries again.
+// renewInherited asks the brokers to renew the message leases that this server's clients got through another server, or
+// before a restart. A running server renews a lease when half of its time is left. So if only a third is left, no
+// server takes care of that lease. Errors are ignored, because the next round tries again.
 func (s *service) renewInherited(ctx context.Context) {
 	renewal := s.cfg.Timings.Renewal
 	ctx, cancel := context.WithTimeout(ctx, renewal/12)

@@ -70,8 +70,8 @@ func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
 	return conn, nil
 }
 
-// ask sends a request whose header is the struct fields; see package header. If answer is not nil, ask decodes the
-// header of the response into it.
+// ask sends a request whose header is encoded from the struct in the argument fields; see package header. If answer is
+// not nil, ask decodes the header of the response into it.
 func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
 	if err != nil || answer == nil {
@@ -113,7 +113,7 @@ func (r *remote) Send(
 }
 
 // Pop implements Broker. It ignores the context, because the protocol cannot cancel a request: the broker may lease
-// messages in any case, and the caller must learn of them to release them.
+// messages in any case, and the caller must get those messages so that it can make them visible again.
 func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	result, records, err := r.poll(protocol.PopMessage, req, req.PollTime)
 	if err != nil {
@@ -131,8 +131,8 @@ func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeade
 	return result, nil
 }
 
-// poll sends a request that waits up to pollMs milliseconds for messages. result has the header and the body of the
-// response, and records has the messages that were decoded from that body.
+// poll sends a request that waits up to pollMs milliseconds for messages. The first result has the header and the body
+// of the response. The second result has the messages that were decoded from that body.
 func (r *remote) poll(
 	code int32, fields any, pollMs int64,
 ) (result *protocol.PopResult, records []message.Record, err error) {

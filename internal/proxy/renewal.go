@@ -15,7 +15,7 @@ import (
 // renewal is a message that a push consumer holds, and that the proxy keeps invisible for that consumer.
 //
 // The client knows only the first receipt handle. At Goddard's brokers that handle stays valid. A Java broker returns a
-// new handle for each renewal, so the proxy stores the current one in delivery.
+// new handle for each renewal, so the proxy stores the current handle in the field delivery.
 type renewal struct {
 	delivered time.Time
 	broker    string
@@ -45,7 +45,8 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume adds a renewal under the receipt handle text. The renewal may be new, or one that take has returned.
+// resume adds a renewal to the set. The argument text is the receipt handle that the client knows. The renewal may be
+// new, or one that take has returned.
 func (h *handles) resume(text string, r *renewal) {
 	r.mu.Lock()
 	r.taken = false
@@ -58,8 +59,9 @@ func (h *handles) resume(text string, r *renewal) {
 	h.renewed[text] = r
 }
 
-// take stops renewing the receipt handle text, and returns its current delivery and its renewal. If the handle is not
-// being renewed, take returns the argument given and nil.
+// take stops renewing a receipt handle, which is passed as text. It returns the current delivery of the message, and
+// the removed renewal. If the handle is not being renewed, take returns the delivery that the caller has passed, and
+// nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -136,11 +138,11 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if no more than the duration within is left. It returns false if the
-// client no longer holds the message.
+// renew extends the invisible time of a message if the remaining time is at most the argument `within`. It returns
+// false if the client no longer holds the message.
 //
 // The first renewal of an ordered message happens at once, because it tells the broker which client holds the message.
-// Without that, a crash of this server would break the order.
+// If the broker did not know that client, a crash of this server would break the order of delivery.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -167,7 +169,8 @@ func (s *service) renewalChange() protocol.ChangeInvisibleHeader {
 	return protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Renewal.Milliseconds(), KeepHandle: true}
 }
 
-// releaseAll makes all messages of a client that has left visible again. It works in the background.
+// releaseAll is called when a client has left. It makes all messages that the client holds visible to other consumers
+// again. It works in the background.
 func (s *service) releaseAll(session *session) {
 	all := session.deliveredBefore(time.Now())
 	if len(all) == 0 {

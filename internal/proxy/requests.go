@@ -24,7 +24,7 @@ import (
 )
 
 // description returns the gRPC service description, with handlers that authenticate, read and check each
-// request. These steps are not interceptors of the grpc.Server, because those run only after a request is
+// request. These steps are not interceptors of the grpc.Server, because such interceptors run only after a request is
 // decoded, and apply to health checks too.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
@@ -61,10 +61,11 @@ func (s *service) description(c *calls) *grpc.ServiceDesc {
 	return &desc
 }
 
-// readerKey is the context key under which a unary call stores its *intake.Reader.
+// readerKey is a context key. Its value is the *intake.Reader of a unary call.
 type readerKey struct{}
 
-// reserve reserves size more bytes of memory for the request of a unary call. They are released when the call ends.
+// reserve takes the given number of additional bytes from the memory budget for the request of a unary call. The bytes
+// are released when the call ends.
 func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }

@@ -145,7 +145,7 @@ func (s *Server) serve(l net.Listener) error {
 // After Shutdown, Adopt closes conn instead.
 func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 
-// Evict closes the connections that were opened before a time, so that their clients move to another server.
+// Evict closes the connections that were opened before the given time, so that their clients move to another server.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it renews receipt handles, tells the brokers about clients, and serves the connections
@@ -175,9 +175,9 @@ func (s *service) maintain(ctx context.Context) {
 	}
 }
 
-// Shutdown ends the telemetry streams and the receives that wait for messages. It then answers the other calls in
-// progress, until ctx ends. Messages that were delivered but not acknowledged stay invisible, so that their clients can
-// acknowledge them at another server.
+// Shutdown ends the telemetry streams and the ReceiveMessage calls that wait for messages. It then answers the other
+// calls in progress, until ctx ends. Messages that were delivered but not acknowledged stay invisible, so that their
+// clients can acknowledge them at another server.
 //
 // If ctx ends first, some calls may still wait for a broker in this process. A second call of Shutdown waits for them.
 func (s *Server) Shutdown(ctx context.Context) error {

@@ -16,8 +16,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// This file lets the receives of simple consumers wait at all broker groups of a topic at once. It uses two requests:
-// a pop leases messages, and a notification request waits until the broker has a message, without leasing it.
+// This file lets the receives (ReceiveMessage calls) of simple consumers wait at all broker groups of a topic at once.
+// It uses two requests: a pop leases messages, and a notification request waits until the broker has a message, without
+// leasing it.
 
 const (
 	maxWatches  = 100_000
@@ -25,7 +26,7 @@ const (
 	watchUnused = time.Minute // an unused watch is removed after this time; no receive waits that long
 )
 
-// watchKey identifies a set of receives that wait for the same messages.
+// watchKey identifies a set of receives (ReceiveMessage calls) that wait for the same messages.
 type watchKey struct {
 	group, topic string
 	liteClient   string // the client id if the receives are for lite topics, otherwise ""
@@ -37,7 +38,7 @@ type watchKey struct {
 
 // watch tracks which broker groups may have messages for the receives with one watchKey. These receives share the watch
 // because a notification request cannot be canceled. Otherwise each receive would leave a pending request behind at
-// every group that has no messages.
+// every broker group that has no messages.
 type watch struct {
 	watchKey
 	notify  notifier
@@ -50,16 +51,17 @@ type watch struct {
 	turn    int
 }
 
-// notifier sends a notification request to a source in the background. It passes the result to w.notified, but not
-// before the duration shortest has passed. If wait is false, the request does not wait for messages: it only checks
-// that the broker responds, and makes the broker set the start offsets of a new consumer group.
+// notifier sends a notification request to a source in the background. It passes the result to w.notified, but only
+// after a minimum delay, which is the argument shortest. If wait is false, the request does not wait for messages: it
+// only checks that the broker responds, and makes the broker set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
 // source is the state of a watch for the master of one broker group. watch.mu guards all fields except master.
 type source struct {
 	master *remote
-	// credit is the number of pops that may start. A notification allows one pop, and each pop that finds messages
-	// allows two more. So a single message wakes only a few of the waiting receives, but a backlog soon wakes them all.
+	// credit is the number of pop requests that may still be sent to this master. A notification allows one pop, and
+	// each pop that finds messages allows two more. So a single message wakes only a few of the waiting receives, but a
+	// backlog soon wakes them all.
 	credit   int
 	pops     int   // the number of pops in progress
 	asked    bool  // at least one pop or notification request was sent
@@ -70,7 +72,7 @@ type source struct {
 	failedAt time.Time
 }
 
-// visit is the state of one receive in a watch.
+// visit is the state of one ReceiveMessage call while that call waits in a watch.
 type visit struct {
 	began time.Time
 	// repeats is true if the receive may be the retry of an earlier ordered receive. The broker then returns the same
@@ -125,8 +127,8 @@ func (w *watch) signal() {
 	}
 }
 
-// followLocked updates the sources to match a route. A new source gets credit for one pop, because that pop also sets
-// the start offsets of a new consumer group.
+// followLocked updates the sources to match a route. A new source is allowed one pop without a notification, because
+// that pop also sets the start offsets of a new consumer group.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -175,8 +177,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 				v.tried = append(v.tried, s)
 			}
 		}
-		// Contact every broker at least once. This receive may get its messages elsewhere, and no other may follow.
-		// The broker must know the consumer group nevertheless, to report the group's lag.
+		// Contact every broker at least once. This receive may get its messages from another broker, and it may be the
+		// only receive. Every broker must still learn of the consumer group, so that it can report the group's lag.
 		if !s.asked && s != claimed {
 			s.watched = true
 			w.notify(w, s, false, 0)
@@ -206,8 +208,8 @@ func (w *watch) pause(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the broker has answered, at or after t, with an error that a new master would return
-// too.
+// refusedSince reports whether the broker has refused a request at or after the time t. An error does not count as a
+// refusal if the request can be repeated at the next master; see repeatable.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)

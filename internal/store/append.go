@@ -21,8 +21,8 @@ import (
 // not the hash of its tags, but the time at which the message is due.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 
-// maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, which start with the
-// two prefixes, may have up to maxRetryTopic bytes.
+// maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, whose names start with
+// retryPrefix or deadPrefix, may have up to maxRetryTopic bytes.
 const (
 	maxTopic      = 127
 	maxRetryTopic = 255
@@ -39,10 +39,10 @@ type appender struct {
 	state   State
 	refusal *refusal
 
-	now func() time.Time // returns the time by which messages age; see Store.Now
+	now func() time.Time // returns the current time for computing the age of messages; see Store.Now
 
 	stateCounter commitlog.Counter // takes the place of a queue's counter for state records, which are in no queue
-	rejected     atomic.Int64      // counts the appends that were refused before their method returned
+	rejected     atomic.Int64      // counts the appends that were refused at once, before any write
 }
 
 // Append encodes m and assigns its offsets. It does not wait for the disk: Commit, or a background goroutine, writes
@@ -63,7 +63,7 @@ func (a *appender) Append(m *Message, w Waiter) {
 func (a *appender) Commit() { a.log.Commit() }
 
 // Sync blocks until everything that is written to the log is synced, even with ASYNC_FLUSH. That includes all messages
-// whose waiters were called before.
+// whose Waiter was called before the call of Sync.
 func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 
 // AppendTogether is like Append for several messages, which may be in different topics. The messages are stored next to
@@ -229,8 +229,8 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft fills in the parts of a record that do not depend on its offsets.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	// Recovery takes a record that ends with a zero byte for incomplete (message.Record.EndMissing). So add a separator
-	// behind such properties.
+	// Recovery treats a record as incomplete if its last byte is zero (message.Record.EndMissing). The properties are
+	// the end of the record. So if they end with a zero byte, append the separator 0x02.
 	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -263,8 +263,9 @@ var drafts = sync.Pool{New: func() any { return new(draftList) }}
 // pool.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom blocks until the log can accept a large message of the given size. Other large messages cannot take that
-// room until done is called. AwaitRoom returns at once for a small message, and stops waiting if the log is stuck.
+// AwaitRoom blocks until the log can accept a large message of the given size. The room in the log's memory stays
+// reserved for this message until the caller calls done. AwaitRoom returns at once for a small message, and stops
+// waiting if the log is stuck.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {

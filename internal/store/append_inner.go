@@ -53,7 +53,7 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 
 // innerProperties returns the properties of an inner batch, in the order in which a Java broker writes them. The
 // property INNER_BASE will hold the queue offset of the batch, which is not assigned yet. So its value is a placeholder
-// with the given number of digits, and the result offset is the slice of that placeholder.
+// with the given number of digits, and the second result is the part of properties that holds this placeholder.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)

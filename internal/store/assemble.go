@@ -3,8 +3,8 @@
 
 package store
 
-// assemble creates the parts of the store. The log, the key index and the checkpoint file are open. A part depends only
-// on parts that were created before it, and no part refers to the Store.
+// assemble creates the parts of the store. The commit log, the index of message keys and the checkpoint file must be
+// open already. A part depends only on parts that were created before it, and no part refers to the Store.
 func (s *Store) assemble() {
 	s.queueTable = newQueueTable(s.log, s.deps.Topics, s.sets)
 	s.units = &unitBuilder{delayOf: s.deps.DelayOf, filterBits: s.deps.FilterBits}
@@ -34,7 +34,8 @@ func (s *Store) assembleDispatch() {
 		long:       make(map[*queue]struct{}),
 	}
 	s.checkpoints.threshold.Store(s.config().Flushing.CheckpointBytes)
-	// The log has the address of the dispatcher already, but does not call the dispatcher before Log.Start.
+	// The commit log already has a pointer to the dispatcher. Filling the dispatcher in now is safe, because the log
+	// does not call the dispatcher before Log.Start.
 	*s.dispatcher = dispatcher{
 		cfg:         s.cfg,
 		logger:      s.deps.Logger,

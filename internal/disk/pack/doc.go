@@ -5,14 +5,14 @@
 // docs/internals/formats/consumequeue.md describes the format.
 //
 //   - A stream is the sequence of bytes of one queue.
-//   - A page is a part of a stream with PageSize bytes. It takes the place of a file of package segment, but needs disk
-//     space only for the bytes that were written.
+//   - A page is a piece of a stream, PageSize bytes long. A page does the job that one file does in package segment,
+//     but needs disk space only for the bytes that were written.
 //   - A record holds the new content of a page, or states that the page was removed. Records are only appended, and the
 //     last record of a page is the valid one.
 //
 // Only the position of each page's valid record is kept in memory. Open reads all records to find these positions.
-// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. Records of
-// removals need not be copied, because no older file exists that could contain their pages.
+// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. A record
+// that marks a page as removed need not be copied, because no older file exists that could still contain that page.
 //
 // A crash undoes all changes since the last Sync, or since the last time that a file became full.
 //

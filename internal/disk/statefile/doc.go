@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package statefile stores small state, such as topics, groups, offsets and key-value settings, in files that survive a
-// crash at any moment.
+// Package statefile stores small state, such as topics, consumer groups, offsets and key-value settings, in files that
+// survive a crash at any moment.
 //
 // Write replaces a file completely, and keeps the previous content as a backup, <file>.bak. Load reads the file. If the
 // file is missing or damaged, Load reads the backup.
 //
 // A Journal makes single changes durable without writing the complete file again. A JournaledFile combines a file and a
 // journal: changes go to the journal, and a goroutine writes the complete file from time to time. Each record in that
-// journal carries the version of the stored table.
+// journal carries the data version of the stored state.
 //
 // A Table also combines a file and a journal, but its content has no version, and its owner decides when it is saved.
 // New code should use Table. JournaledFile and Table write the same records to disk, and both write the complete file
@@ -20,8 +20,8 @@
 //
 // # Decisions
 //
-//   - If a file is damaged, its backup is used. If there is no backup either, the broker does not start (file.go). With
-//     an empty table, all consumer groups would silently start from the beginning.
-//   - A file that is valid JSON but lacks its table counts as damaged (statefile.Load and its callers). Every server
-//     writes the table even if it is empty, so the content {} cannot mean "no groups".
+//   - If a file is damaged, its backup is used. If there is no backup either, the broker does not start (file.go). If
+//     the broker started with an empty table of offsets, all consumer groups would silently start from the beginning.
+//   - A file that is valid JSON but lacks the field with its table of entries counts as damaged (statefile.Load and its
+//     callers). Every server writes the table even if it is empty, so the content {} cannot mean "no consumer groups".
 package statefile

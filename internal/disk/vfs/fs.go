@@ -23,7 +23,7 @@ type FS interface {
 	RemoveAll(name string) error
 	// Rename renames a file. If a file with the new name exists, Rename replaces that file.
 	Rename(from, to string) error
-	// Link adds a second name for a file. The name must not exist. Some file systems do not support it.
+	// Link adds a second name for a file. The new name must not exist yet. Some file systems do not support hard links.
 	Link(from, to string) error
 
 	// SyncDir syncs a directory: afterwards, the names in it are durable.
@@ -101,7 +101,8 @@ func DataLost(err error) bool {
 	return no != 0 && (no == euclean || no == enodata)
 }
 
-// Exhausted reports whether err is caused by a lack of disk space or file descriptors, which can end without a restart.
+// Exhausted reports whether err is caused by a lack of disk space or file descriptors, a condition that can end without
+// a restart of the process.
 func Exhausted(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) ||
 		errors.Is(err, syscall.ENFILE)

@@ -9,10 +9,10 @@
 //   - Each server keeps its own events, outside raft (history.go). Reason: the events that matter most happen while
 //     there is no raft leader, and servers without controllers have events too. As a result, the events of a server
 //     that is down are missing until the server returns.
-//   - The server that a tool asks collects the data from the other servers (search.go). Reason: the tool may be able to
-//     reach only one address.
-//   - Only a process with brokers collects from other servers (routes.go). Reason: the process uses the rights of a
-//     server for that, so it must check the caller first, and other processes may not know the users.
+//   - A tool asks only one server, and that server collects the data from the other servers (search.go). Reason: the
+//     tool may be able to reach only one address.
+//   - Only a process with brokers collects from other servers (routes.go). Reason: the collecting process acts with the
+//     full rights of a server, so it must check the caller first, and other processes may not know the users.
 //   - Profiles contain call stacks and counts, but not the arguments of calls (files.go). Reason: a debug bundle is
 //     passed on to other people.
 package diagnostics

@@ -10,5 +10,6 @@
 //   - source.go finds the broker groups of the source, and copies its users and settings.
 //   - requests.go serves the requests for the status and for the cut-over, which is the planned move to the mirror.
 //   - promotion.go chooses the first master of each group after the promotion.
-//   - return.go decides what happens to a data directory that has served clients before it became a mirror.
+//   - return.go decides what happens to a data directory if its server has served clients before, and now starts as a
+//     mirror.
 package mirrorsite

@@ -31,7 +31,7 @@ type promotion struct {
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
-			// The timeout is short, because the source already refuses messages, so clients are waiting.
+			// The timeout is short, because the source cluster already refuses messages, so clients are waiting.
 			short, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			if err := p.site.copyMetadata(short, p.controller); err != nil {
@@ -137,8 +137,8 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server, because clients are already connected to it. It may have been behind by only a few state
-	// records, so ask it once more.
+	// Prefer this server, because clients are already connected to it. Its log may have been shorter by only a few
+	// records of broker state, so ask this server once more to finish copying.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

@@ -6,12 +6,12 @@
 //
 // # Terms
 //
-//   - Kept flag: --mirror names the same site as at the last start. Such a flag may simply be left over from the time
-//     before the promotion.
+//   - Kept flag: a flag --mirror that names the same site as at the last start. Such a flag may simply be left over
+//     from the time before the promotion.
 //   - Demotion: the site renames its files and becomes a mirror again; see package oldsite.
 //   - Conflict: both sites accept messages for the same broker group. Two sites cannot form a majority, so only an
 //     operator can end a conflict.
 //
-// A kept flag never demotes a site that has served clients after the other site was promoted, because that promotion
-// may have been only a disaster recovery test.
+// Suppose that a site has continued to serve clients after the other site was promoted. A kept flag never demotes such
+// a site, because the promotion may have been only a disaster recovery test.
 package siterole

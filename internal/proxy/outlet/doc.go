@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package outlet writes the gRPC responses that contain messages, and releases their memory in the budget when they
-// have been written to the connection.
+// Package outlet writes the gRPC responses that contain messages, and gives their bytes back to the server's memory
+// budget when the responses have been written to the connection.
 //
 // In package grpc, a send only queues the response. If the client does not read, the response stays in memory even
 // after its call has ended. Package grpc does not report when a response is gone, but it returns each buffer to the

@@ -5,6 +5,6 @@
 // consumer group (RocketMQ: AllocateMessageQueueStrategy).
 //
 // A member is identified by its client id. Each member computes its own queues independently. So all clients of a
-// group must arrive at the same assignment, and so must a broker that computes the assignment for them. For this
-// reason, each strategy is a pure function of the queues and the members.
+// consumer group must arrive at the same assignment, and so must a broker that computes the assignment for them. For
+// this reason, each strategy is a pure function of the queues and the members.
 package assign

@@ -160,7 +160,8 @@ func (l *LMQs) assignLocked() {
 	}
 }
 
-// undoLocked gives the queue offsets of a record back to its queues. The caller undoes the newest record first.
+// undoLocked resets the counters of the record's queues, so that the record's queue offsets are assigned again. The
+// caller undoes the newest record first.
 func (e *Entry) undoLocked() {
 	if !e.Queued {
 		return
@@ -195,9 +196,10 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns the chunk of memory that receives the next total bytes of the log, behind the bytes that
-// the chunk has already. Each file must end with a blank record, which marks the rest of the file as unused. If the new
-// bytes leave no room for that record, allocateRecordLocked writes the blank record now and continues in the next file.
+// allocateRecordLocked returns the chunk of memory that receives the next bytes of the log. The argument total is their
+// number. The bytes go after those that the chunk has already. Each file must end with a blank record, which marks the
+// rest of the file as unused. If the new bytes leave no room for that record, allocateRecordLocked writes the blank
+// record now and continues in the next file.
 func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()
@@ -215,8 +217,8 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 	return l.chunkLocked(total)
 }
 
-// chunkLocked returns a chunk of memory with at least need free bytes, and makes sure that the last span of the pending
-// group refers to that chunk.
+// chunkLocked returns a chunk of memory that has at least the given number of free bytes. It also makes sure that the
+// last span (byte range) of Log.pending, the batch of records that waits to be written, refers to that chunk.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
@@ -240,8 +242,8 @@ func (l *Log) newGroupLocked() *group {
 	return g
 }
 
-// encodeLocked assigns the offsets of a draft, encodes the record into dst, and adds an entry for the record to the
-// pending group. now is the store time in milliseconds.
+// encodeLocked assigns the offsets of a draft, encodes the record into dst, and adds an entry for the record to
+// Log.pending, the batch of records that waits to be written. The argument now is the store time in milliseconds.
 func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	if d.Counter != nil {
 		c = d.Counter
@@ -291,7 +293,7 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	return &g.entries[len(g.entries)-1]
 }
 
-// takePendingLocked removes and returns the pending group, or nil if there is none.
+// takePendingLocked removes and returns the batch of records that waits to be written, or nil if there is none.
 func (l *Log) takePendingLocked() *group {
 	g := l.pending
 	l.pending = nil
@@ -307,7 +309,8 @@ func (l *Log) takePending() *group {
 	return l.takePendingLocked()
 }
 
-// recycleGroup keeps the memory of a delivered group, so that a later group can reuse it.
+// recycleGroup keeps the memory of a batch of records that was written and delivered, so that a later batch can reuse
+// that memory.
 func (l *Log) recycleGroup(g *group) {
 	if cap(g.entries) > keepEntries || cap(g.spans) > keepSpans {
 		return

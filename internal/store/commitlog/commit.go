@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// commitRounds is the maximum number of groups that one call of Commit writes, including the records of other
-// goroutines. After that, Commit leaves the remaining work to tickLoop.
+// commitRounds is the maximum number of batches of records (type group) that one call of Commit writes, including
+// batches with the records of other goroutines. After that, Commit leaves the remaining work to tickLoop.
 const commitRounds = 8
 
 // Commit writes the records that were appended so far. If another goroutine is writing, that goroutine also writes
@@ -45,8 +45,8 @@ func (l *Log) Commit() {
 	}
 }
 
-// writeAndSettle writes a group and passes the group to Log.settled. If it returns an error, it has already notified
-// the waiters of the group. The caller holds Log.writing.
+// writeAndSettle writes a batch of records and passes the batch to Log.settled. If it returns an error, it has already
+// notified the waiters of these records. The caller holds Log.writing.
 func (l *Log) writeAndSettle(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -59,7 +59,7 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// deliver makes the records of a group visible to readers, and notifies the waiters of the group.
+// deliver makes a batch of records visible to readers, and notifies the waiters of these records.
 func (l *Log) deliver(g *group, status Status) {
 	l.confirmed.Store(g.end)
 	l.cfg.Dispatch(g.entries, g.end)
@@ -68,7 +68,7 @@ func (l *Log) deliver(g *group, status Status) {
 	l.recycleGroup(g)
 }
 
-// write writes the records of a group to the files. The error is a prepareError if nothing was written.
+// write writes a batch of records to the files of the log. The error is a prepareError if nothing was written.
 func (l *Log) write(g *group) error {
 	l.writeFrom.Store(max(int64(time.Since(l.epoch)), 1))
 	defer func() {
@@ -106,9 +106,9 @@ func (l *Log) write(g *group) error {
 	return nil
 }
 
-// writeFailed notifies the waiters of a group that could not be written. After a temporary error, it also removes the
-// group and all later records from the log in memory. That is safe, because none of these records was acknowledged or
-// visible to readers.
+// writeFailed notifies the waiters of a batch of records that could not be written. After a temporary error, it also
+// removes the batch and all later records from the log in memory. That is safe, because none of these records was
+// acknowledged or visible to readers.
 func (l *Log) writeFailed(g *group, err error) {
 	if !temporary(err) {
 		l.fail(err)
@@ -132,8 +132,8 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// The failed write may have left bytes in the file. Below Log.kept that does no harm, because the file had the same
-	// bytes there before.
+	// The failed write may have left bytes in the file. Below the offset Log.kept these bytes do no harm, because the
+	// file had the same bytes there before.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end
@@ -146,8 +146,8 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// removeRest removes the bytes that a failed write has left behind the end of the log. Otherwise, if the next records
-// were shorter, recovery would find those old bytes behind them. The caller holds Log.writing.
+// removeRest removes the bytes that a failed write has left in the file after the end of the log. Otherwise, if the
+// next records were shorter, recovery would find those old bytes after the new records. The caller holds Log.writing.
 func (l *Log) removeRest() error {
 	if l.rest == 0 {
 		return nil
@@ -203,7 +203,7 @@ func remedy(err error) string {
 	return "check the disk; writing is retried every second"
 }
 
-// notifyWaiters notifies all waiters of a group that were not notified yet.
+// notifyWaiters notifies the waiters of a batch of records, except the waiters that were already notified.
 func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notifying.Lock()
 	defer g.notifying.Unlock()
