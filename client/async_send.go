@@ -40,11 +40,11 @@ type asyncCall struct {
 
 var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
 
-// complete stores the result of a call, frees the call's place in the MaxInFlight limit, and queues its done
+// complete stores the result of a call, stops counting the call towards the MaxInFlight limit, and queues its done
 // function. It does not block. The caller must not use c afterwards.
 func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	c.result, c.err = res, err
-	// Free the place before done runs, because done may send the next message.
+	// Stop counting the call before done runs, because done may send the next message.
 	p.inFlight.end()
 	p.callbacks.add(c)
 }
@@ -65,8 +65,8 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt is an attempt that SendAsync has begun. If the attempt does not succeed, the code of Send continues
-// from it.
+// firstAttempt is the first attempt to send a message, which SendAsync has begun. If the attempt fails, the code of
+// Send handles the error and makes any retries.
 type firstAttempt struct {
 	queue Queue
 	trip  trip // trip.conn is nil if the request was not sent
@@ -88,10 +88,10 @@ type asyncSend struct {
 	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
 	unwatch func() bool
 
-	// users counts the methods that still use this value: begin and answered. The count is needed because the
-	// response or a timeout can arrive while begin is still reading the message body.
+	// users counts how many of the two methods begin and answered still use this asyncSend. The count is needed
+	// because the response or a timeout can arrive while begin is still reading the message body.
 	users atomic.Int32
-	// onAnswer is the method value of answered. It is stored so that it is allocated only once.
+	// onAnswer holds the method answered as a function value. Storing it here saves an allocation for each message.
 	onAnswer func(*remoting.Command, error)
 }
 
@@ -111,8 +111,8 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	}
 	o.async = true
 	r, ok := p.s.routes.Cached(o.topic)
-	// Use a goroutine if the route has to be requested, or if the application has a SelectQueue function, which may
-	// block.
+	// Use a goroutine if the topic's route has to be requested from a name server, or if the application has a
+	// SelectQueue function, which may block.
 	if !ok || len(r.Write) == 0 || p.cfg.selectQueue != nil {
 		own := m.clone() // a copy, because the caller may reuse m for its next message
 		go func() {
@@ -207,8 +207,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	p.attempted(a.out.topic, a.queue.Broker, addr, took, nil)
 }
 
-// leave is called by begin and by answered when they no longer use a. The second call completes the send if the
-// message is stored, and otherwise continues it on a new goroutine.
+// leave is called by the methods begin and answered when they no longer use the asyncSend. The second call completes
+// the send if the message is stored, and otherwise continues it on a new goroutine.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {
 		return
@@ -221,7 +221,7 @@ func (a *asyncSend) leave() {
 		return
 	}
 	a.p.complete(a.call, a.result, nil)
-	// Clear a for the next message, but keep its allocations.
+	// Clear the asyncSend for the next message, but keep its buffers.
 	properties := a.out.header.Properties
 	keys := a.out.keys
 	onAnswer := a.onAnswer

@@ -24,10 +24,10 @@ import (
 
 // Handler processes a message. The message is done when the handler returns nil.
 //
-// If the handler returns an error or panics, the message is delivered again later, to any member of the group.
-// After too many attempts (see [MaxAttempts]), the message is moved to the group's dead-letter queue. To choose the
-// delay, or to give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store the first
-// 512 bytes of the error text with the message, see [Received.FailureReason].
+// If the handler returns an error or panics, the message is delivered again later, to any member of the consumer
+// group. After too many attempts (see [MaxAttempts]), the message is moved to the group's dead-letter queue. To
+// choose the delay, or to give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store
+// the first 512 bytes of the error text with the message, see [Received.FailureReason].
 //
 // A handler must not change the message, because the consumer may pass the same value to a handler again. Handlers
 // run concurrently (see [Concurrency]) and in no particular order, unless the consumer is [Orderly]. The context is
@@ -81,17 +81,17 @@ type Consumer struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// subscriptions holds the subscription of each topic, including the group's retry topic. The values are never
-	// modified.
+	// subscriptions holds the subscription of each topic, including the consumer group's retry topic. The values are
+	// never modified.
 	subscriptions map[string]*protocol.SubscriptionData
 	// queues holds the queues that are assigned to this member.
 	queues map[Queue]*groupQueue
-	// members is the most recent complete list of the group's members.
+	// members is the most recent complete list of the consumer group's members.
 	members memberList
 }
 
-// NewConsumer returns a consumer that joins the group when [Consumer.Run] or [Consumer.Start] is called. At least
-// one [Subscribe] option is required. If options are invalid, the error names all of them.
+// NewConsumer returns a consumer that joins the consumer group when [Consumer.Run] or [Consumer.Start] is called. At
+// least one [Subscribe] option is required. If options are invalid, the error names all of them.
 func NewConsumer(group string, options ...ConsumerOption) (*Consumer, error) {
 	cfg := defaultConsumer()
 	cfg.group = group
@@ -175,8 +175,8 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return errors.Join(err, c.Close())
 }
 
-// Start joins the group and starts to consume. It blocks until queues have been assigned to this member. If a
-// broker does not respond, or if ctx ends during the assignment, the remaining queues are assigned in the
+// Start joins the consumer group and starts to consume. It blocks until queues have been assigned to this member. If
+// a broker does not respond, or if ctx ends during the assignment, the remaining queues are assigned in the
 // background.
 //
 // A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
@@ -272,9 +272,9 @@ func (c *Consumer) subscriptionsNow() map[string]*protocol.SubscriptionData {
 	return maps.Clone(c.subscriptions)
 }
 
-// Close stops the consumer. It waits up to [DrainTimeout] for running handlers, stores the group's progress, and
-// leaves the group. If a handler does not return in time, or if the progress cannot be stored, Close returns an
-// error, and messages may be delivered again. The consumer is closed in any case.
+// Close stops the consumer. It waits up to [DrainTimeout] for running handlers, stores the progress (the consumer
+// offsets), and leaves the consumer group. If a handler does not return in time, or if the progress cannot be stored,
+// Close returns an error, and messages may be delivered again. The consumer is closed in any case.
 //
 // A handler must not call Close, because Close waits for the handler. Cancel the context of [Consumer.Run] instead.
 func (c *Consumer) Close() error {
@@ -285,10 +285,10 @@ func (c *Consumer) Close() error {
 	}
 	c.closed = true
 	c.mu.Lock()
-	c.cancel() // under mu, so that no background goroutine starts afterwards
+	c.cancel() // mu is held, so no background goroutine can start after this call
 	c.mu.Unlock()
 	c.work.Wait()
-	// Store the progress a first time now, in case the process is killed while it waits for the handlers.
+	// Store the consumer offsets before waiting too, in case the process is killed while it waits for the handlers.
 	_ = c.commitAll(c.s.ctx, true)
 	late := c.pool.drain(c.cfg.drain)
 	// Store the progress before canceling the handlers that still run: a handler that returns nil
@@ -342,8 +342,8 @@ func (c *Consumer) assignedQueues() []*groupQueue {
 	return slices.Collect(maps.Values(c.queues))
 }
 
-// heartbeat returns the group and the subscriptions of the consumer, in the form in which heartbeats report them to
-// brokers.
+// heartbeat returns this consumer's part of the heartbeat that is sent to brokers: its consumer group and its
+// subscriptions.
 func (c *Consumer) heartbeat() []protocol.ConsumerData {
 	subscriptions := c.subscriptionsNow()
 	data := protocol.ConsumerData{
@@ -371,7 +371,7 @@ func fromWhere(s Start) protocol.ConsumeFromWhere {
 	return protocol.ConsumeFromFirstOffset
 }
 
-// commitLoop stores the group's progress periodically, at the interval set by CommitInterval, until Close begins.
+// commitLoop stores the consumer offsets periodically, at the interval set by CommitInterval, until Close begins.
 func (c *Consumer) commitLoop() {
 	tick := time.NewTicker(c.cfg.commitInterval)
 	defer tick.Stop()
@@ -389,9 +389,9 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the progress of all queues of this member. For the meaning of last, see [groupQueue.commit].
-// After a network error at a broker, commitAll skips the other queues of that broker, because each of them could
-// take as long as CallTimeout.
+// commitAll stores the consumer offsets of all queues of this member. The parameter last is true when the consumer is
+// giving up the queues, see [groupQueue.commit]. After a network error at a broker, commitAll skips the other queues
+// of that broker, because each of them could take as long as CallTimeout.
 func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)
@@ -413,7 +413,7 @@ func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 }
 
-// membersAt requests the client ids of the group's members from a broker.
+// membersAt requests the client ids of the consumer group's members from a broker.
 func (c *Consumer) membersAt(ctx context.Context, b route.Broker) ([]string, error) {
 	op := fmt.Sprintf("members of group %s", c.cfg.group)
 	addr := b.Addr(protocol.MasterID)

@@ -14,10 +14,10 @@
 //     and brokers store the group's progress (its consumer offsets). If the handler fails, the
 //     message is delivered again later. An [Orderly] consumer handles the messages of each queue in
 //     order. With [Broadcast], every member receives every message (RocketMQ: DefaultMQPushConsumer).
-//   - A [SimpleConsumer] is a member of a group too, but owns no queues. The application asks for
-//     messages and acknowledges each of them (RocketMQ: SimpleConsumer).
-//   - A [Reader] reads the queues of one topic from any position, without joining a group. It suits
-//     tools, replays and pipelines (RocketMQ: DefaultLitePullConsumer).
+//   - A [SimpleConsumer] is a member of a consumer group too, but owns no queues. The application asks for messages
+//     and acknowledges each of them (RocketMQ: SimpleConsumer).
+//   - A [Reader] reads the queues of one topic from any position, without joining a consumer group. It suits tools,
+//     replays and pipelines (RocketMQ: DefaultLitePullConsumer).
 //   - An [Admin] creates topics, finds messages and returns the lag of consumer groups (RocketMQ:
 //     DefaultMQAdminExt).
 //

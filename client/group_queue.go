@@ -30,7 +30,7 @@ type groupQueue struct {
 	queue        Queue
 	subscription *protocol.SubscriptionData
 	start        int64
-	found        bool            // whether the group already had stored progress in this queue
+	found        bool            // whether the consumer group already had a stored offset for this queue
 	room         chan struct{}   // signals that pulling can continue
 	tasks        *taskQueue      // the messages that wait for a worker of the pool
 	ctx          context.Context // the context of the pull requests
@@ -42,7 +42,7 @@ type groupQueue struct {
 	cancelHandlers context.CancelFunc
 
 	// committing is held while the progress is stored, so that the stored progress never moves backwards. It guards
-	// waiting and stored.
+	// the fields waiting and stored.
 	committing vsync.QueuedMutex
 	waiting    bool  // true until the final progress of the queue's previous owner has been loaded
 	stored     int64 // the progress that was last stored, or -1 if that is unknown
@@ -86,8 +86,8 @@ type task struct {
 	result error // the error that the handler returned for the message
 }
 
-// newGroupQueue returns a groupQueue that begins to consume q at the offset start, which is the group's stored
-// progress.
+// newGroupQueue returns a groupQueue that begins to consume q at the offset start, which is the consumer group's
+// stored progress.
 func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData, start int64) *groupQueue {
 	g := &groupQueue{
 		c:            c,
@@ -112,8 +112,8 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 // the queue with Consumer.release.
 //
 // In an orderly consumer, a handler that is still running can advance the progress, because the queue is still
-// locked. In other consumers it cannot, because another member may already own the queue and store its own
-// progress.
+// locked. In other consumers, a running handler cannot advance the progress, because another member may already own
+// the queue and store its own progress.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
@@ -141,8 +141,8 @@ func (q *groupQueue) abandon() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	// The stored progress is unknown, because pull requests store progress too. That includes the pull that the
-	// broker has answered with an offset reset.
+	// It is unknown which progress the broker has stored. Pull requests store progress too, even a pull that the
+	// broker answers with an offset reset.
 	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
@@ -299,7 +299,7 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 }
 
 // skipTo moves the progress from offset 0 to oldest, the offset of the oldest message that the broker still has. It
-// returns false and changes nothing if the group already has progress in the queue.
+// returns false and changes nothing if the consumer group already has progress in the queue.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -337,8 +337,8 @@ func (q *groupQueue) pullFailed(err *Error) {
 }
 
 // waitForRoom waits until a handler has finished and the queue is no longer full. It waits at most pullFullDelay,
-// because two other reasons to continue are not signaled: the consumer was resumed, or its other queues hold fewer
-// messages now.
+// because pulling can also continue after two events that send no signal: Consumer.Resume is called, or the
+// consumer's other queues hold fewer messages.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -349,8 +349,8 @@ func (q *groupQueue) waitForRoom() {
 	}
 }
 
-// full reports whether pulling has to pause because too many messages wait. If it returns true, finish sends a
-// signal on q.room as soon as the queue is no longer full.
+// full reports whether pulling has to pause because too many messages wait. If it returns true, the method finish
+// sends a signal on q.room as soon as the queue is no longer full.
 func (q *groupQueue) full() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -437,9 +437,9 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress if it has changed. last is true when the consumer is giving up the queue. In that
-// case, commit also stores unchanged progress that came from an earlier consumer, because the broker may have lost
-// that progress in a crash.
+// commit stores the progress (the consumer offset) if it has changed. The parameter last is true when the consumer is
+// giving up the queue. In that case, commit also stores unchanged progress that came from an earlier consumer,
+// because the broker may have lost that progress in a crash.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -458,8 +458,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	return nil
 }
 
-// reset stores offset as the group's progress and drops the queue. The next rebalance adds the queue again. reset
-// is called if the offset of a pull is outside the queue, or if the broker requests an offset reset.
+// reset stores offset as the consumer group's progress and drops the queue. The next rebalance adds the queue again.
+// reset is called if the offset of a pull is outside the queue, or if the broker requests an offset reset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

@@ -33,7 +33,8 @@ func (c *Consumer) run(tasks []*task) {
 	defer func() {
 		switch {
 		case q.isFinal():
-			// Ignore the results. The new owner of the queue receives these messages too.
+			// This consumer has given up the queue, so ignore the handler's results. The queue's new owner receives
+			// the same messages again.
 		case c.cfg.orderly:
 			c.finishInOrder(q, tasks, exact)
 		default:
@@ -47,9 +48,9 @@ func (c *Consumer) run(tasks []*task) {
 	exact = c.handleTasks(q, tasks)
 }
 
-// handleTasks calls the handler and stores its result for each message in the message's task. exact is false if the
-// handler returned one error for several messages, so that it is unknown which message has failed. A message that
-// cannot be decompressed becomes a dead letter, because a retry would not help.
+// handleTasks calls the handler and stores its result for each message in the message's task. The return value exact
+// is false if the handler returned one error for several messages, so that it is unknown which message has failed. A
+// message that cannot be decompressed becomes a dead letter, because a retry would not help.
 func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (exact bool) {
 	batch := make([]*Received, 0, len(tasks))
 	for _, t := range tasks {
@@ -115,7 +116,7 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 		handled(err)
 		ended := time.Now()
 		s.rates.addCall(ended, len(batch), err, ended.Sub(began))
-		// The result of a canceled handler means nothing, so it is not traced.
+		// The result of a canceled handler does not show whether the message was processed, so it is not traced.
 		if ctx.Err() == nil {
 			for i, e := range events {
 				c.tracer.handlerFinished(e, errorOf(err, i))
@@ -202,8 +203,8 @@ func (t *task) failedOnce() {
 // finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages
 // after it are put back at the front of the queue.
 //
-// exact is false if the handler returned one error for a whole batch. The messages of that batch are then handled
-// again one by one, so that only the message that really fails can become a dead letter.
+// The parameter exact is false if the handler returned one error for a whole batch. The messages of that batch are
+// then handled again one by one, so that only the message that really fails can become a dead letter.
 func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	for i, t := range tasks {
 		if t.result == nil {
@@ -245,9 +246,9 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	}
 }
 
-// isLastAttempt reports whether the consumer knows that a failed message becomes a dead letter. If MaxAttempts is
-// not set and the consumer is not orderly, the broker applies the group's retry limit, which this function does not
-// know.
+// isLastAttempt reports whether the consumer knows that a failed message becomes a dead letter. If MaxAttempts is not
+// set and the consumer is not orderly, the broker applies the consumer group's retry limit, which this function does
+// not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

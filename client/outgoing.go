@@ -31,17 +31,19 @@ type outgoing struct {
 	// first is the attempt that SendAsync has begun. It is nil for other sends, and after sendOnce has finished the
 	// attempt.
 	first *firstAttempt
-	half  bool // whether this is the half message of a transaction
+	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
 	events []trace.Event
 
-	// The remaining fields are used only for topics with a deduplication window.
+	// The remaining fields are used only for topics with a deduplication window, a period in which brokers store a
+	// repeated message only once.
 
-	// keys holds the business keys of the message. It is not set for a batch.
+	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
-	// home is the broker group to which all attempts go. If it is empty, the keys and the id determine the group.
+	// home is the broker group that receives all attempts to send the message. If home is empty, the message keys and
+	// the message id determine the broker group.
 	home string
-	// places holds the position of each message, if the broker's response reported duplicates.
+	// places holds where each message is stored. It is set only if the broker's response reported duplicates.
 	places []protocol.SentPlace
 }
 
@@ -51,16 +53,16 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 	return &req
 }
 
-// request returns the request that sends the message to q. Unlike command, it does not allocate. The result of
-// either method is valid until the next call of either.
+// request returns the request that sends the message to q. Unlike the method command, it does not allocate. A request
+// from either method is valid only until one of the two methods is called again.
 func (o *outgoing) request(q Queue) remoting.Command {
 	o.header.QueueID = int32(q.ID)
 	o.header.BrokerName = readOnly(q.Broker)
 	return remoting.Command{Code: o.code, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue of the next attempt. If SendAsync has begun an attempt, that is the queue of this
-// attempt. Otherwise it is the result of choose.
+// nextQueue returns the queue of the next attempt. If SendAsync has begun an attempt, nextQueue returns the queue of
+// that attempt. Otherwise it calls the function choose.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

@@ -18,8 +18,9 @@ import (
 // worker. Otherwise it serves the queue with the fewest workers.
 //
 // That order alone is not fair, because a handler cannot be interrupted. A queue with slow handlers would gain a
-// worker whenever the other queues have no task for a moment, until it has all workers. Therefore some workers are
-// reserved for topics and queues that have no worker, even while these have no tasks. See pool.reserved.
+// worker whenever the other queues have no task for a moment. In the end, the slow queue would have all workers.
+// Therefore some workers are reserved for topics and queues that have no worker, even while those topics and queues
+// have no tasks. See pool.reserved.
 //
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
@@ -37,7 +38,8 @@ type pool struct {
 	stopped chan struct{} // closed when all workers have returned
 
 	// idleQueues is the number of active queues that have no worker. idleTopics is the number of topics that have
-	// active queues but no worker. Both include the queues and topics that were announced with expect.
+	// active queues but no worker. A queue is active if a worker may be reserved for it. Both counts include the
+	// queues and topics that are about to be added, see pool.expect.
 	idleQueues, idleTopics int
 }
 
@@ -143,7 +145,8 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 }
 
 // expect reserves workers for the given numbers of topics and queues, which are about to be added. The reservation
-// ends when the caller calls done. Without it, the first queue that is added could get all workers.
+// ends when the caller calls the returned function. Without the reservation, the first queue that is added could get
+// all workers.
 func (p *pool) expect(topics, queues int) (done func()) {
 	add := func(sign int) {
 		p.mu.Lock()
@@ -170,8 +173,9 @@ func (p *pool) setActiveLocked(l *taskQueue, active bool) {
 	p.addIdleLocked(l, 1)
 }
 
-// addIdleLocked adds n to idleQueues if l is idle, and to idleTopics if the topic of l is idle. To keep these
-// counts correct, call it with -1 before a change to l, and with 1 after the change.
+// addIdleLocked adds n to idleQueues if the queue l is active but has no worker. It adds n to idleTopics if the
+// queue's topic has active queues but no worker. To keep these counts correct, call it with -1 before a change to l,
+// and with 1 after the change.
 func (p *pool) addIdleLocked(l *taskQueue, n int) {
 	if l.active && l.workers == 0 {
 		p.idleQueues += n
@@ -250,8 +254,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 	p.ready.Broadcast() // fewer workers are reserved now
 }
 
-// next blocks until there are tasks for the calling worker, and returns them with their queue. done is the queue
-// that the worker has just served, or nil. The returned tasks are nil if the pool is closed.
+// next blocks until there are tasks for the calling worker, and returns them with their queue. The parameter done is
+// the queue that the worker has just served, or nil. The returned tasks are nil if the pool is closed.
 func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -259,8 +263,8 @@ func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 		p.addWorkersLocked(done, -1)
 		p.listLocked(done)
 		if done.serial && len(p.waiting) > 1 {
-			// The serial queue may be ready again, and this worker can serve only one of the waiting queues. Wake
-			// another worker for the others.
+			// A serial queue allows only one worker at a time, so its next task may have become available just now.
+			// This worker can serve only one of the waiting queues, so wake another worker.
 			p.ready.Signal()
 		}
 	}

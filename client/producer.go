@@ -21,8 +21,8 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	// recent remembers queues that have just left a route, so that a sharding key keeps its queue during a short
-	// outage of the broker.
+	// recent remembers queues that have just disappeared from a topic's route. So messages with the same sharding key
+	// still go to the same queue during a short outage of the broker.
 	recent *recentQueues
 	// homes chooses the broker group for each message of a topic with a deduplication window.
 	homes    route.Homes
@@ -70,8 +70,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	waiting := newReplies()
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Binary request headers are preferred, because JSON headers would take a fifth of the CPU time of a send. They
-	// cannot be used without a topic template: a binary header omits empty fields, and brokers require the template
-	// field.
+	// can be used only if the producer names a template for auto-created topics: a binary header omits empty fields,
+	// and brokers require the template field.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -124,8 +124,8 @@ func (p *Producer) Close() error {
 	return nil
 }
 
-// beginSend registers a running send. Close waits until the caller has called end. beginSend returns an error if
-// the producer is closed.
+// beginSend registers a running send. Close waits until the caller has called the returned function. beginSend
+// returns an error if the producer is closed.
 func (p *Producer) beginSend(op string) (end func(), err error) {
 	if !p.register() {
 		return nil, invalid(op, ErrClosed)
@@ -143,8 +143,8 @@ func (p *Producer) register() bool {
 	return !p.closed
 }
 
-// closedError returns the error for sending m with a closed producer. If m is also invalid, it returns that error
-// instead.
+// closedError returns the error for sending m with a closed producer. If m is also invalid, it returns the validation
+// error instead.
 func (p *Producer) closedError(m *Message) *Error {
 	if err := p.cfg.checkMessage(m); err != nil {
 		return invalid(opSend(m), err)
@@ -157,11 +157,11 @@ func (p *Producer) closedError(m *Message) *Error {
 // other brokers, see [SendRetries]. A message with a ShardingKey is sent only once, to the queue of its key.
 //
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
-// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group. The id or the keys
-// of the message determine that group, unless a queue was chosen for the message. While the group does not respond
-// or has no master, Send repeats the attempt until [SendTimeout] has passed. Each call of Send gives the message a
-// new id. So if the application itself sends a message again, only a window that compares keys recognizes the
-// duplicate.
+// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group. The id or the keys of
+// the message determine that broker group, unless a queue was chosen for the message. While the broker group does not
+// respond or has no master, Send repeats the attempt until [SendTimeout] has passed. Each call of Send gives the
+// message a new id. So if the application itself sends a message again, brokers recognize the duplicate only if the
+// topic deduplicates by message key.
 //
 // After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
@@ -336,7 +336,7 @@ func (p *Producer) sendToQueue(
 // attempts.
 //
 // A half message (the uncommitted message of a transaction) is not sent again if it may have been stored. Otherwise
-// the transaction check would find both copies.
+// the broker's transaction check would find two half messages for one transaction.
 func (p *Producer) sendWithRetries(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route,
 ) (SendResult, *Error) {
@@ -397,8 +397,9 @@ func (p *Producer) sendWithRetries(
 	return SendResult{}, last
 }
 
-// tryDeadline returns the deadline of one attempt at the given broker. TryTimeout shortens the attempt only if
-// another broker has not been tried yet, because it would not help to send the message to the same broker again.
+// tryDeadline returns the deadline of one attempt at the given broker. TryTimeout shortens the attempt only if there
+// is another broker left to try. Giving up early would not help if the message could only go to the same broker
+// again.
 func (p *Producer) tryDeadline(
 	now, deadline time.Time, r *route.Route, tried []string, broker string, retries int,
 ) time.Time {
@@ -411,8 +412,8 @@ func (p *Producer) tryDeadline(
 	return deadline
 }
 
-// hasOther reports whether the route r has a writable queue at a broker that is neither the given broker nor in
-// tried.
+// hasOther reports whether the route r has a writable queue at another broker. The given broker and the brokers in
+// the list tried do not count.
 func hasOther(r *route.Route, tried []string, broker string) bool {
 	for _, q := range r.Write {
 		if q.BrokerName != broker && !slices.Contains(tried, q.BrokerName) {
@@ -490,8 +491,8 @@ func (p *Producer) sendOnce(
 // attempted records the outcome of an attempt to send to a broker, so that later messages avoid a broker that has
 // failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// The default fault tolerance ignores the failure of a master that has been replaced since. A
-	// LatencyFaultTolerance of the application is told about every attempt.
+	// By default, a failure is not recorded if the broker group already has a new master. If the application has set
+	// its own LatencyFaultTolerance, every attempt is reported to it.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {
@@ -545,8 +546,8 @@ func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, 
 
 func opQueue(q Queue) string { return "send to queue " + q.String() }
 
-// pick returns the queue for the next attempt. tried holds the brokers of the earlier attempts. Every broker is
-// tried once before any broker is tried again. No broker is tried twice in a row, unless the topic has no other
+// pick returns the queue for the next attempt. The list tried holds the brokers of the earlier attempts. Every broker
+// is tried once before any broker is tried again. No broker is tried twice in a row, unless the topic has no other
 // broker.
 func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	isNew := func(b string) bool { return !slices.Contains(tried, b) }

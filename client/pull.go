@@ -37,8 +37,8 @@ const (
 	pullFound        pullStatus = iota // the response contains messages
 	pullNoNewMessage                   // no new message arrived within PullHold
 	pullNoMatch                        // the filter excluded all messages
-	// pullOffsetIllegal means that the offset is outside the queue, or that the group's offset was reset. The next
-	// pull must start at pullResult.next.
+	// pullOffsetIllegal means that the offset is outside the queue, or that the consumer group's offset was reset.
+	// The next pull must start at pullResult.next.
 	pullOffsetIllegal
 )
 
@@ -54,15 +54,17 @@ type pullRequest struct {
 	queue  Queue
 	group  string
 	offset int64
-	// commit is the group's progress, which the broker stores when it gets the pull. It is -1 if there is nothing
-	// to store.
+	// commit is the consumer offset that the broker stores for the consumer group when it gets the pull. It is -1 if
+	// there is nothing to store.
 	commit int64
-	// inline is true if the request carries the subscription. The broker then needs no heartbeat of the group.
+	// inline is true if the request carries the subscription. The broker then does not need to learn the subscription
+	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
 	// large is the number of messages that this pull may ask for if there is a backlog. See pull_size.go.
 	large int
-	// brokerID selects the master or the slave to pull from. The previous response has suggested it.
+	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
+	// pull.
 	brokerID int64
 }
 
@@ -90,8 +92,9 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// Only a large pull reads its response into a reused buffer. Small pulls take the usual path, on which several
-	// requests share one system call, because that saves them more.
+	// Only a large pull (one that asks for more than the usual batch size) reads its response into a reused buffer.
+	// Small pulls are sent like other requests, so that several share one system call. For small pulls, that saves
+	// more time than a reused buffer would.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)
@@ -167,7 +170,7 @@ func (cfg *pullConfig) header(r *pullRequest, slave bool) *protocol.PullRequest 
 		h.Subscription = []byte(r.subscription.SubString)
 	}
 	h.CommitOffset = max(r.commit, 0)
-	if r.commit >= 0 && !slave { // slaves do not store the progress of groups
+	if r.commit >= 0 && !slave { // slaves do not store consumer offsets
 		h.SysFlag |= protocol.PullCommit
 	}
 	return h

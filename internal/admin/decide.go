@@ -17,15 +17,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Decision is the result of asking the controllers, through a broker, to decide a change. A decided change is part
-// of the cluster's shared metadata, and the brokers apply it by themselves.
+// Decision is the result of Conn.Decide. A change, such as a new topic, is "decided" when the controllers have
+// recorded it in the cluster's shared metadata. The brokers then apply the change by themselves.
 type Decision struct {
 	// Position is the position of the change in the shared metadata. It is empty if the change was not decided.
 	Position string
 	// Groups lists the broker groups that apply the decided change by themselves.
 	Groups []string
-	// Executed holds the responses of the brokers that have made the change directly instead of having it decided.
-	// The key is the address of the broker.
+	// Executed holds the responses of the brokers that have made the change directly instead of passing it to the
+	// controllers. The map key is the address of the broker.
 	Executed map[string]*remoting.Command
 }
 
@@ -50,12 +50,12 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide asks the controllers to decide the change in req for the given brokers. It sends the request to one broker
-// after another, until a broker reports the decision. If all is true, the change is also decided for broker groups
-// that are not registered now.
+// Decide asks the controllers to record the change in req in the cluster's shared metadata, for the given brokers.
+// That is called deciding the change. It sends the request to one broker after another, until a broker reports the
+// decision. If the parameter all is true, the change is also decided for broker groups that are not registered now.
 //
-// If the controllers do not answer, Decide returns an error only if required is true. Any other error means that a
-// broker has refused the change.
+// If the controllers do not answer, Decide returns an error only if the parameter required is true. Any other error
+// means that a broker has refused the change.
 //
 // The caller must have listed the brokers through this Conn before, because that shows whether the cluster has
 // shared metadata.
@@ -79,7 +79,7 @@ func (a *Conn) Decide(
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// None of the given broker groups has a master. Send the request to the master of another group, which
+		// None of the given broker groups has a master. Send the request to the master of another broker group, which
 		// passes it to the controllers without making the change itself. If there is no master at all, the change
 		// fails below.
 		masters, _ := a.Masters(ctx, AllClusters)
@@ -127,20 +127,21 @@ func (a *Conn) Notice(format string, args ...any) {
 	}
 }
 
-// applyWait is the longest time for which a tool waits for a master that is applying a decided change.
+// applyWait is the longest time for which a tool waits for a master to apply a change that the controllers have
+// recorded.
 const applyWait = 2 * time.Minute
 
-// applyGap is the pause between two requests to a master that is still applying a decided change.
+// applyGap is the pause between two requests to a master that is still applying a change from the controllers.
 const applyGap = 10 * time.Millisecond
 
 // ChangeAll makes the change in req on the given masters, and returns the masters that have applied it. If the
 // controllers have decided the change, a broker group without a master is not an error, because its next master
-// applies the change. For the meaning of all, see Decide.
+// applies the change. For the parameter all, see Decide.
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// If some broker group has no master, a deletion requires a decision of the controllers. Otherwise the deletion
-	// would stay half done.
+	// If some broker group has no master, the controllers must record a deletion in the shared metadata. Otherwise
+	// that broker group would keep the topic or consumer group that the others delete.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(all && len(a.Absent(AllClusters)) > 0)
@@ -161,8 +162,8 @@ func (a *Conn) ChangeAll(
 	return done, d, err
 }
 
-// Confirm calls send for each master that has not already made the change during the decision d. It repeats the
-// call while a master is still applying the decided change. It returns the masters that have the change.
+// Confirm calls the function send for each master, except those that d lists as having made the change already. It
+// repeats the call while a master is still applying the decided change. It returns the masters that have the change.
 func (a *Conn) Confirm(
 	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
 ) ([]Broker, error) {

@@ -3,8 +3,8 @@
 
 package broker
 
-// This file tells access control where each request names its topics and groups. If a request is not listed here, its
-// caller needs the right to all topics or all groups.
+// This file tells access control where each request names its topics and consumer groups. If a request is not listed
+// here, its caller must be allowed the request's action on all topics or all consumer groups.
 
 import (
 	"bytes"
@@ -19,7 +19,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// requestRights returns, for each request code, how to find the topics and groups to which the caller needs rights.
+// requestRights returns, for each request code, where the request names its topics and consumer groups. Access
+// control checks the caller's permissions on these.
 func requestRights() map[int32]router.Rights {
 	all := map[int32]router.Rights{}
 	set := func(r router.Rights, codes ...int32) {
@@ -113,8 +114,8 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// needs adds requirements to an access check: the caller must be allowed the actions on each named topic or group. An
-// empty name stands for all topics or all groups.
+// needs adds requirements to an access check: the caller must be allowed the actions on each named topic or consumer
+// group. An empty name stands for all topics or all consumer groups.
 type needs struct {
 	check   *auth.Check
 	actions auth.Actions
@@ -123,15 +124,16 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both requires the actions on a topic and on a consumer group. Use it only for requests that return no messages.
+// both requires that the caller is allowed the actions on the topic and also on the consumer group. Use it only for
+// requests that return no messages.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
 	n.group(group)
 }
 
-// inBody returns a router.Rights.Find function for a request that names its topics and groups in its body. The function
-// decodes the body in the same way as the handler, and passes it to find.
+// inBody returns a router.Rights.Find function for a request that names its topics and consumer groups in its body.
+// The function decodes the body in the same way as the handler, and passes the result to the function find.
 func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoting.Command) {
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 		body := new(T)
@@ -145,7 +147,7 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 }
 
 // needSend returns the router.Rights.Find function for a send whose header fields have the given names. A message can
-// list light message queues (LMQ) that also receive it, and the sender needs the right to those, too.
+// list light message queues (LMQ) that also receive it, and the sender must be allowed to send to those queues too.
 func needSend(
 	topics *topic.Table, topicField, propertiesField, batchField string,
 ) func(*auth.Check, auth.Actions, *remoting.Command) {
@@ -172,8 +174,8 @@ func needSend(
 	}
 }
 
-// needAck requires the rights to the group and the topic from which a message was popped. If the request names a POP
-// retry topic, the right to the original topic is required instead.
+// needAck requires that the caller is allowed the actions on the consumer group and on the topic of a message that
+// was received with POP. If the request names a POP retry topic, the original topic is checked instead.
 func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 	topic, _ := req.Fields.Get("topic")
 	group, _ := req.Fields.Get("consumerGroup")

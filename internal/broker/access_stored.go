@@ -3,9 +3,9 @@
 
 package broker
 
-// This file has the access control for requests that refer to a stored message by its physical offset. The caller needs
-// the right to the topic of the stored message, whichever topic the request names. The gate must not read the disk, so
-// this check runs just before the handler.
+// This file has the access control for requests that refer to a stored message by its physical offset. The caller
+// must be allowed the request's action on the topic of the stored message, whichever topic the request names. Finding
+// that topic may read the disk, which router.Gate must not do. So this check runs just before the handler.
 
 import (
 	"errors"
@@ -88,7 +88,8 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 	return routes
 }
 
-// storedCheck checks the caller's right to the stored message, for all requests with one request code.
+// storedCheck checks that the caller has the needed permission on the topic of the stored message that a request
+// refers to. Each request code has its own storedCheck.
 type storedCheck struct {
 	storedAccess
 	gate    router.Gate
@@ -110,8 +111,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
 	// A message body can be made to look like a record that extends over the following messages, which may belong to
-	// other topics. So a request that returns or copies a record must point at a real one, which its queue refers to.
-	// This also holds for unrestricted callers, because the gRPC endpoint calls as a server on behalf of its clients.
+	// other topics. So a request that returns or copies a record must point at a real record: one that has an entry
+	// in its queue. This also holds for unrestricted callers, because the gRPC endpoint calls as a server on behalf
+	// of its clients.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -124,7 +126,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// Records before logBegin come from the tiered store, which returns only real records.
+	// Records before the offset logBegin come from the tiered store, which never mistakes a message body for a
+	// record.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -147,8 +150,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
-// withRightToParent wraps the handler of a request about a lite group. The wrapper refuses the request unless the
-// caller may see the group's parent topic, because the response contains the names of that topic's lite topics.
+// withRightToParent wraps the handler of a request about a lite group, a consumer group that reads the lite topics of
+// one parent topic. The wrapper refuses the request unless the caller may see the group's parent topic, because the
+// response contains the names of that topic's lite topics.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

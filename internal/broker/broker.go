@@ -79,8 +79,8 @@ type Deps struct {
 	// Boot describes the current boot of the machine. The broker needs it for leases, and to notice a power loss. If it
 	// is nil, the broker asks the operating system.
 	Boot *environ.Boot
-	// Slaves is the port to which slaves connect while this broker is the master. Run serves and closes it. If it is
-	// nil, the broker cannot have slaves.
+	// Slaves is the listener that accepts the connections of slaves while this broker is the master. Run serves and
+	// closes it. If it is nil, the broker cannot have slaves.
 	Slaves net.Listener
 	// Server is the id of this server, see protocol.RegisterReplicaRequest. Groups is the minimum number of broker
 	// groups that each server of the cluster should have.
@@ -98,11 +98,11 @@ type Deps struct {
 
 	// Metadata is this server's copy of the cluster metadata. If it is nil, the broker uses an empty store in memory.
 	Metadata *metadata.Store
-	// Pinned holds the keys of the settings that were given as flags or environment variables. Cluster-wide values do
-	// not override these settings.
+	// Pinned holds the names of the settings that were given as flags or environment variables. Cluster-wide values
+	// do not override these settings.
 	Pinned []string
-	// InFile holds the keys of the settings in the configuration file. A slave does not inherit these settings from its
-	// master.
+	// InFile holds the names of the settings in the configuration file. A slave does not inherit these settings from
+	// its master.
 	InFile []string
 
 	// Gate performs the access control for requests. The broker sets Gate.Key.
@@ -183,7 +183,7 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers. Registrations use separate
 	// connections, because a registration with many topics takes a second. On a shared connection, a server that is
-	// both name server and controller would answer the broker's heartbeats too late.
+	// both name server and controller would answer the broker's heartbeats only after the registration.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -312,7 +312,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// A server that stops asks clients of this language to close their connections, see remoting.Server.Shutdown.
+	// Declare Go as the client's language. When a server shuts down, it asks Go clients to close their connections,
+	// see remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
@@ -332,8 +333,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// createRole creates the part that decides whether the broker is the master. It also adds the callbacks of that part to
-// forStore, the dependencies of the store.
+// createRole creates the component that decides whether the broker is the master. It also adds that component's
+// callbacks to forStore, which holds the dependencies of the store.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
 		Memory:  d.Memory,
@@ -483,7 +484,7 @@ const (
 	// maxEventLoops limits the number of event loops. More loops would only reduce the number of requests that each
 	// loop handles in one batch.
 	maxEventLoops = 16
-	// eventLoopsFrom is the number of connections from which event loops are used. With fewer connections, event loops
+	// eventLoopsFrom is the minimum number of connections for using event loops. With fewer connections, event loops
 	// are not faster than a goroutine for each connection.
 	eventLoopsFrom = 16
 )

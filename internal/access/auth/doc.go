@@ -3,15 +3,16 @@
 
 // Package auth authenticates callers and decides what they may do (RocketMQ: the modules acl and auth).
 //
-// A User has keys, a role and a list of entries. Each Entry allows or denies some actions on some resources. A role
-// is a predefined list of entries. Users come from the cluster's metadata (see Directory) and from RocketMQ's file
-// plain_acl.yml (see PlainFiles).
+// A User has credentials (an access key and a secret key), a role and a list of entries. Each Entry allows or denies
+// some actions on some resources. A role is a predefined list of entries. Users come from the cluster's metadata (see
+// Directory) and from RocketMQ's file plain_acl.yml (see PlainFiles).
 //
-// A Guard holds the rules of a process, which are all its users in a form that is fast to check. When a user
-// changes, the Guard replaces the rules atomically. Each request is authorized by one Check.
+// A Guard holds the rules of a process: all users and their rights, converted to a form that is fast to check. When a
+// user changes, the Guard replaces the rules atomically. Each request is authorized by one Check.
 //
-// Some requests, such as held pulls, stay in effect after their check. The Guard remembers which rights a
-// connection has used for such requests, and closes the connection when the user loses one of these rights.
+// Some requests stay in effect after their check, for example a pull that waits at the broker for new messages. The
+// Guard remembers which rights a connection has used for such requests, and closes the connection when the user loses
+// one of these rights.
 //
 // If access control is off, the process has no Guard.
 package auth

@@ -4,9 +4,9 @@
 // Package router passes each request to the handler for its request code, and sends the response.
 //
 // Each route declares its Access: which action the request performs on which kind of resource, and whether only a
-// master can serve it. Before a request reaches a lane or a handler, the Gate checks that the Caller is allowed
-// this access. With access control, the Gate also authenticates the caller, and checks the caller's rights to the
-// topics and groups that the request names. The Rights of the route describe where the request has these names.
+// master can serve it. Before a request reaches a lane or a handler, the Gate checks that the Caller is allowed this
+// access. With access control, the Gate also authenticates the caller, and checks the caller's rights to the topics
+// and consumer groups that the request names. The route's Rights say where in the request these names are.
 //
 // A lane limits how many requests of one kind run at once, how many may wait, and how long they may wait. RocketMQ
 // does the same with a thread pool, its queue, and BrokerFastFailure. A handler without a lane runs "inline", on

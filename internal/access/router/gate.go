@@ -19,15 +19,16 @@ import (
 // forwarded the request.
 type Caller auth.Caller
 
-// ClusterKey is the key that the servers of a cluster share. *clusterkey.Key implements it.
+// ClusterKey is the secret that the servers of a cluster share, to authenticate each other. *clusterkey.Key
+// implements it.
 type ClusterKey interface {
 	// In reports whether the TLS certificates of a connection prove that its client has the cluster key.
 	In(certs []*x509.Certificate) bool
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
 	Retired(certs []*x509.Certificate) bool
-	// Missing returns the error for a caller at addr that lacks the cluster key. what names the request in the
-	// error. Missing returns nil if the key is not required.
+	// Missing returns the error for a caller at addr that lacks the cluster key. The parameter what is the name of
+	// the request, for the error text. Missing returns nil if the key is not required.
 	Missing(addr netip.AddrPort, what string) error
 }
 
@@ -40,8 +41,8 @@ type Gate struct {
 	// CertUser returns the user that a client's verified TLS certificates identify, or "" if they identify none.
 	// The function may be nil.
 	CertUser func([]*x509.Certificate) string
-	// Decorate, if set, wraps each route when a Router is created. The handlers that it adds run after the gate's
-	// check, at the broker that serves the request.
+	// Decorate, if set, wraps each route when a Router is created. The handlers that it adds run after the Gate has
+	// authorized the request, at the broker that serves the request.
 	Decorate func(Gate, Route) Route
 	// OpenQueries allows every caller to make requests whose action is Known, Get or List. It is meant for a
 	// process that does not know the users of the brokers.
@@ -53,9 +54,9 @@ type Gate struct {
 	OnRefusal func(auth.Refusal)
 }
 
-// Check returns an error unless the authenticated caller c has the access a to all resources of the kinds that a
-// lists, for example to all topics. what names the request in the error. Check does not block, and allocates memory
-// only if it refuses the request.
+// Check returns an error unless the authenticated caller c is allowed the given Access. The permission must cover all
+// resources of each kind that the Access lists, for example all topics. The parameter what is the name of the
+// request, for the error text. Check does not block, and allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
 	if err := g.checkKey(c, a, what); err != nil || !g.guards(a) {
 		return err
@@ -85,7 +86,7 @@ func (g Gate) reported(c Caller, what string, err error) error {
 
 // CheckSecretKeys returns an error unless the caller may read or change the secret keys of users. The check also
 // applies while access control is off or in log-only mode, because the keys remain valid when access control is
-// turned on later. local tells whether the caller runs on the machine of a server.
+// turned on later. The parameter local tells whether the caller runs on the machine of a server.
 func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -98,7 +99,7 @@ func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards reports whether access control applies to a request with the access a.
+// guards reports whether access control applies to a request that needs the given Access.
 func (g Gate) guards(a Access) bool {
 	isQuery := a.Action == Known || a.Action == Get || a.Action == List
 	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
@@ -110,7 +111,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	x.User = ""
 	c, carried := g.caller(x)
 	if certs := x.Conn.PeerCertificates(); len(certs) > 0 && g.Key != nil && g.Key.Retired(certs) {
-		_ = x.Conn.Close() // the other server then reconnects with the new key
+		_ = x.Conn.Close() // the other server then reconnects with the new cluster key
 		return protocol.Errorf(protocol.ServiceNotAvailable, "the cluster key has changed: connect again")
 	}
 	if err := g.checkOrigin(x, c, r); err != nil {
@@ -127,15 +128,17 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// Certified also ignores the certificate of a request that has a user. The check here saves the lookup.
+	// A client certificate identifies the user only if the request names no user. Check.Certified tests that too, but
+	// testing it here avoids looking up the certificate's user.
 	if !c.HasKey && !carried && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
 		}
 	}
 	x.User = k.User()
-	// Tie a lasting request to its connection, so that the connection is closed if the user loses the right. This
-	// is not needed for a request that was forwarded to a master, which holds it for only one second.
+	// Some requests, such as long-polling pulls, stay in effect after this check. Remember their connection, so that
+	// it is closed if the user loses a right that the request needs. This is not needed for a request that was
+	// forwarded to a master, because the master holds such a request for only one second.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -160,12 +163,12 @@ const (
 )
 
 // flagCarried is a request flag. In a request with ForwardedMark, it shows that the forwarding server has set the
-// caller fields. The fields alone prove nothing: replicas of earlier releases forward all fields that a client has
-// sent, including forged ones, but they forward none of the client's flags.
+// header fields that identify the original caller. The fields alone prove nothing: replicas of earlier releases
+// forward all fields that a client has sent, including forged ones, but they forward none of the client's flags.
 const flagCarried = 1 << 16
 
-// Caller returns the caller of a request that the gate has admitted. A request can name a caller other than its
-// sender only if the connection has the cluster key.
+// Caller returns the caller of a request that has passed the Gate's access check. A request can name a caller other
+// than its sender only if the connection has the cluster key.
 func (g Gate) Caller(x *remoting.Exchange) Caller {
 	c, _ := g.caller(x)
 	if x.User != "" {
@@ -174,8 +177,8 @@ func (g Gate) Caller(x *remoting.Exchange) Caller {
 	return c
 }
 
-// caller returns the identity of the caller, as far as the connection proves it. carried is true if the identity
-// comes from the caller fields that another server has added to the request.
+// caller returns the identity of the caller, as far as the connection proves it. The result carried is true if the
+// identity comes from header fields that a forwarding server has added to the request.
 func (g *Gate) caller(x *remoting.Exchange) (c Caller, carried bool) {
 	if o := x.Conn.Origin(); o != nil {
 		return Caller{Addr: o.Addr, HasKey: o.HasKey, Relayed: o.Unproven}, false
@@ -212,8 +215,8 @@ func withoutCaller(fields header.Fields) header.Fields {
 	})
 }
 
-// Carry returns the header fields with which a server forwards a request of the caller c. They are a copy of
-// fields, in which the identity of c replaces any caller fields.
+// Carry returns the header fields for a request that a server forwards on behalf of the caller c. It copies the given
+// fields, removes any caller identity from the copy, and adds the identity of c.
 //
 // Servers that do not know the added fields ignore them. But do not send the fields to a Java broker: it would
 // include them when it verifies the client's signature, and the verification would fail.

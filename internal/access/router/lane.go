@@ -25,8 +25,8 @@ type LaneConfig struct {
 	// MaxWait is the time after which a waiting request is refused with the remark [TIMEOUT_CLEAN_QUEUE]. The value
 	// 0 means no limit.
 	MaxWait time.Duration
-	// ForClient is true if only the client needs the result of the requests. The lane then drops a waiting request
-	// if the client has closed its connection.
+	// ForClient is true if a request is useless once its client can no longer receive the response. The lane then
+	// drops a waiting request if the client has closed its connection.
 	ForClient bool
 }
 

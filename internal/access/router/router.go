@@ -136,8 +136,9 @@ func (r *Router) refuse(x *remoting.Exchange, err error) {
 	x.ReplyTo().Queue(answerOf(err))
 }
 
-// handle calls the handler and sends its response. flush is true on a lane. It is false on the goroutine that reads
-// the connection, because that goroutine flushes the queued responses itself.
+// handle calls the handler and sends its response. The parameter flush is true when a worker of a lane calls handle.
+// It is false when the goroutine that reads the connection calls handle, because that goroutine flushes the queued
+// responses itself.
 func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	x.Memory = x.Conn.Account().Reservation()
 	defer x.Memory.Release()
@@ -224,7 +225,7 @@ func (r *Router) Close(d time.Duration) {
 	}
 }
 
-// RefusalOf returns the response for an error. The response has an empty set of header fields, rather than none.
+// RefusalOf returns the response for an error. Its set of header fields is present but empty.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -6,7 +6,7 @@ package clusteradmin
 // This file implements the planned cut-over, which moves the clients from a cluster (the source) to its mirror. A
 // cut-over takes the same steps as a Takeover, but for all broker groups of a site:
 //
-//  1. Check that each copy can take over. This check is repeated before the fence.
+//  1. Check that the mirror of each broker group can take over. This check is repeated before step 4.
 //  2. Forward: the mirror accepts clients, and forwards to the source the requests that only a master serves.
 //  3. Redirect: the name servers that the clients use return routes to the mirror.
 //  4. Fence: when all clients have the new routes, the source stops storing messages. Forwarded requests wait.
@@ -45,14 +45,15 @@ type CutoverOptions struct {
 	ClientNameServers []string
 	// Settle is the time within which all clients refresh their routes.
 	Settle time.Duration
-	// Stopped lists the Java controllers and DLedger members that the operator declares as stopped. This is needed
-	// if their machines are off, because they then do not refuse connections.
+	// Stopped lists the Java controllers and DLedger members that the operator declares as stopped. A refused
+	// connection normally shows that such a server has stopped. A machine that is off does not refuse connections, so
+	// its servers must be listed here.
 	Stopped []string
 	// Accepted lists the kinds of missing data that the operator accepts in the mirror. See
 	// protocol.AcceptableLacks.
 	Accepted []string
-	// Allow receives the findings about what a move from a Java source would lose. It returns an error to stop the
-	// cut-over.
+	// Allow is called with the data and features that would be lost if the source is a Java cluster. Allow returns an
+	// error to stop the cut-over.
 	Allow func(migration.Findings) error
 	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
 	// concurrently.
@@ -63,10 +64,10 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	undoID    string // the id of the latest undo that this command knows, see protocol.LeadMirrorHeader
+	undoID    string // the id of the latest known call of Undo, see protocol.LeadMirrorHeader
 	token     int64  // the fencing token that Run sends
 
-	saving   vsync.Mutex // guards redirect while the groups are promoted in parallel
+	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
 	redirect protocol.Redirect
 }
 
@@ -114,11 +115,11 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Include the groups that are already promoted, because they may not have a master yet.
+	// Include the broker groups that are already promoted, because they may not have a master yet.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote all groups in parallel, because the operator may stop the Java servers in any order.
+	// Promote all broker groups in parallel, because the operator may stop the Java servers in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -170,7 +171,8 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// awaitCopy waits until every server of the mirror has copied the tables and is at most SmallLag bytes behind.
+// awaitCopy waits until every server of the mirror has copied the source's metadata tables (such as topics and
+// consumer groups), and its log is at most SmallLag bytes behind the source's log.
 func (c *Cutover) awaitCopy(ctx context.Context) error {
 	stalls := stalls{}
 	for round := 0; ; round++ {
@@ -244,8 +246,8 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	})
 }
 
-// promote fences a broker group at the source, so that the group stores no more messages there. It then makes the
-// mirror of the group elect a master.
+// promote makes a broker group stop storing messages at the source, which is called fencing. It then makes the mirror
+// of that broker group elect a master.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
 	// Do not let a cancellation interrupt the next steps. Between the fence and the election, neither site stores
@@ -276,8 +278,8 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	return nil
 }
 
-// isJava reports whether the source of a group is a Java broker. It asks the source first, because a mirror that
-// has just started does not know the kind of its source yet.
+// isJava reports whether the source of a mirrored broker group is a Java broker. It asks the source first, because a
+// mirror that has just started does not know the kind of its source yet.
 func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
 	if _, settings, err := c.sourceMaster(ctx, g.Name); err == nil {
 		return !runsGoddard(settings)
@@ -285,8 +287,8 @@ func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
 	return g.SourceKind != protocol.MirrorOfGoddard
 }
 
-// Undo moves the clients back to the source. That is possible only until the mirror has been promoted for one of
-// the groups.
+// Undo moves the clients back to the source. That is no longer possible once the mirror of any broker group has been
+// promoted.
 func (c *Cutover) Undo(ctx context.Context) error {
 	if i := slices.IndexFunc(c.Mirror.Groups, isPromoted); i >= 0 {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
@@ -308,8 +310,8 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// End the fences again, because a fence or a redirect of a concurrent cut-over command may have arrived in the
-	// meantime.
+	// Call unfence again, because a concurrent cut-over command may have fenced the source or redirected its clients
+	// in the meantime.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
@@ -320,8 +322,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	return c.setPhase(ctx, protocol.MirrorFollowing)
 }
 
-// unfence ends the fences and the redirects of the source. If a later undo has started, unfence changes nothing and
-// returns an error, because a new cut-over may have followed that undo.
+// unfence lets the source store messages again, and stops redirecting its clients to the mirror. If another undo has
+// started after this one, unfence changes nothing and returns an error, because a new cut-over may have followed that
+// undo.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
 	// Retry for a while, because the server that responds may not know about this undo yet.

@@ -7,9 +7,9 @@
 // Every server with the setting backupURL has a Scheduler. A Scheduler stores nothing, because the archive shows
 // when the last backup was made. The schedulers ask each other for their state, so they need no controller.
 //
-// When a backup is due and none is running, the responding server with the lowest address makes the backup. Servers
-// whose last attempt has failed are chosen last. During a network partition, two servers may each make a backup,
-// which is safe.
+// When a backup is due and none is running, one server makes it: of the servers that respond, the one with the lowest
+// address. Servers whose last attempt has failed are chosen last. During a network partition, two servers may each
+// make a backup, which is safe.
 //
 // RocketMQ has no counterpart.
 package schedule

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package compact keeps the last message of each key of a compacted topic after retention has removed that message from
-// the log. The messages are kept in files that are called segments. See docs/develop/compacted-topics.md, and package
-// compactfile for the format.
+// Package compact implements compacted topics. Such a topic keeps the newest message for each message key, even after
+// retention has removed that message from the log. The messages are kept in files that are called segments. See
+// docs/develop/compacted-topics.md, and package compactfile for the format.
 //
 //   - The key of a message is the whole value of its property KEYS.
 //   - A tombstone is a message with an empty body. It deletes its key.
-//   - A copy appends messages to the segments of their queue, before retention removes them from the log (copy.go).
+//   - The copy step appends messages to the segments of their queue, before retention removes them from the log
+//     (copy.go).
 //   - A merge rewrites the segments of a queue without the replaced messages and the tombstones (merge.go).
 //   - A gap is a range of queue offsets that is neither in the segments nor in the log. A new replica can have a gap.
 //   - A fetch reads a queue from the master. A replica fetches if it has a gap or a damaged segment (fetch.go).
@@ -18,8 +19,8 @@
 //	segments        |= = =  =  = =|===========|
 //	log                                    |=====================|
 //
-// Each broker of a group compacts its own log. So compaction replicates no state, and a new master has nothing to take
-// over. The other brokers of the group may be Java brokers or earlier releases.
+// Each broker of a broker group compacts its own log. So compaction replicates no state, and a new master has nothing
+// to take over. The other brokers of the broker group may be Java brokers or earlier releases.
 //
 // A message that is only in the log never replaces a message in a segment, because the election of a new master may
 // still remove the newer message from the log.

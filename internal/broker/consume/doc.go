@@ -16,8 +16,9 @@
 //
 // # Reading
 //
-// If the first message of a pull is in the in-memory tail of the log, the pull is served inline, on the goroutine that
-// read the request. Otherwise the pull reads files, and runs on the pull lane (Reader.inMemory).
+// If the first message of a pull is in the in-memory tail of the log, the pull is served inline, on the goroutine
+// that read the request. Otherwise the pull reads files, and runs on the pull lane, the worker pool for pulls
+// (Reader.inMemory).
 //
 // Store.Read reads the entries of the queue, filters them by the hash code of their tag, and copies the records
 // unchanged from the log. It reads messages that lie close together on disk with one pread (store/read_cold.go). With
@@ -26,17 +27,17 @@
 //
 // # Held pulls
 //
-// When a message arrives, PendingPulls.Arrived resumes the held pulls whose filter matches its tag. The other pulls of
-// the queue are resumed after 3 s (DefaultMissDelay). Every message resumes a pull with an SQL92 expression. The
-// goroutine that resumes the pull evaluates the expression, never the goroutine that writes the log. If no message
-// matches, the pull is held again. Pulls with expensive expressions run on a few goroutines of their own.
+// When a message arrives, PendingPulls.Arrived resumes the held pulls whose filter matches its tag. The other pulls
+// of the queue are resumed after 3 s (DefaultMissDelay). A pull that has an SQL92 expression is resumed by every
+// message. The goroutine that resumes the pull evaluates the expression, never the goroutine that writes the log. If
+// no message matches, the pull is held again. Pulls with expensive expressions run on a few goroutines of their own.
 //
 // Code that holds a pull must take three steps in this order, or it can miss a message: hold the pull, check whether a
 // message has arrived, and if so call PendingPulls.Wake. A held Pull belongs to PendingPulls until Resume is called.
 //
 // # Decisions
 //
-//   - If only messages arrive that the filter of a pull excludes, the pull is answered after 3 s
+//   - If a pull's filter excludes all messages that arrive, the pull is answered after 3 s
 //     (longpoll.DefaultMissDelay). Reason: the consumer's offset must advance past these messages.
 //   - A pull is served inline only if its first message is in memory (Reader.inMemory). Reason: reads from disk must
 //     not delay the other requests of the connection.

@@ -23,7 +23,7 @@ import (
 type Request struct {
 	protocol.PullRequest
 	Peer    Peer
-	Account *budget.Account // is charged for the messages until the reply has them; may be nil
+	Account *budget.Account // counts the messages' memory until the Reply has them; may be nil
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
 	// Inline means that the calling goroutine must not block. A pull that would block fails with ErrWouldBlock.
@@ -58,8 +58,8 @@ var ErrWouldBlock = errors.New("the pull would block")
 
 // pulling is the state of one attempt to serve a pull. The values are pooled.
 type pulling struct {
-	// req is the request, with the offset of this attempt. Its byte slices point into the buffer of the request or, for
-	// a held pull, into the field names.
+	// req is the request, with the offset of this attempt. Its byte slices point into the buffer of the request or,
+	// for a held pull, into pulling.names.
 	req     Request
 	reply   Reply
 	held    *heldPull // nil in the first attempt
@@ -67,11 +67,11 @@ type pulling struct {
 	topic   *topic.Config
 	group   *group.Config
 	filter  Filter
-	puller  offset.Puller // its Client is set only if the group consumes in broadcasting mode
+	puller  offset.Puller // its Client is set only if the consumer group consumes in broadcasting mode
 	cold    bool          // true if the attempt counts as a read from disk
 	read    store.ReadRequest
-	limited bool          // true if the group has a rate limit
-	pause   time.Duration // how long the rate limit allows no message, or 0
+	limited bool          // true if the consumer group has a rate limit
+	pause   time.Duration // how long the pull must wait because of the rate limit, or 0
 	wasRead bool          // true if the field result comes from a read of the store
 	result  store.ReadResult
 	answer  Result
@@ -131,8 +131,9 @@ func (h *Reader) serve(p *pulling) error {
 	if err != nil {
 		return err
 	}
-	// As in RocketMQ, a pull commits its offset even if the response is an offset reset. The client commits the new
-	// offset right afterwards. Clients must not commit for GroupSysTrans, whose offsets belong to the broker.
+	// As in RocketMQ, the consumer offset in a pull request is stored even if the response tells the client to reset
+	// its offset. The client commits the new offset right afterwards. Clients must not commit for the system consumer
+	// group GroupSysTrans, whose offsets belong to the broker.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -170,8 +171,8 @@ func (h *Reader) serve(p *pulling) error {
 	return nil
 }
 
-// find sets p.result, usually by reading the store. If slow is true, find has read nothing: the filter is so slow that
-// the pull must run on a separate goroutine, where it does not delay other pulls.
+// find sets p.result, usually by reading the store. If the result slow is true, find has read nothing: the filter is
+// so slow that the pull must run on a separate goroutine, where it does not delay other pulls.
 func (h *Reader) find(p *pulling) (slow bool, err error) {
 	first := p.held == nil
 	heldSlow := !first && p.held.Slow
@@ -217,8 +218,8 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 	return false, nil
 }
 
-// throttle limits the read to the number of messages that the group's rate limit allows. It reports whether the pull
-// has to wait.
+// throttle limits the read to the number of messages that the consumer group's rate limit allows. It reports whether
+// the pull has to wait.
 func (h *Reader) throttle(p *pulling) bool {
 	p.limited = h.d.Rates.Limits(p.group.GroupName)
 	if p.limited {
@@ -253,12 +254,13 @@ func (h *Reader) inMemory(p *pulling) bool {
 	return outside || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 }
 
-// setPulled records how far the group has read the queue, and through which connection.
+// setPulled records how far the consumer group has read the queue, and through which connection.
 func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt returns the description of this pull that the offset table stores. next is the offset of the following pull.
+// pullAt returns the record of this pull for the table of consumer offsets. The parameter next is the offset of the
+// following pull.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
 }
@@ -271,18 +273,19 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 	p.result = store.ReadResult{Status: store.OffsetReset, Next: offset, Min: first, Max: end}
 }
 
-// setNoMessage sets a result without messages, which makes the consumer pull again. One use is a consumer that does not
-// read its connection. If such a consumer had thousands of held pulls, thousands of responses full of messages would
-// otherwise wait in memory.
+// setNoMessage sets a result without messages, which makes the consumer pull again. It is used, for example, when a
+// consumer has stopped reading from its connection. If such a consumer had thousands of held pulls, thousands of
+// responses full of messages would otherwise wait in memory.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset prevents a wrong offset correction. Normally, a read outside the queue makes the consumer continue at
-// another offset. But the consumer may have received messages from another broker that this broker lacks, or has not
-// made readable yet. If that is possible, keepOffset changes the result to that of a pull at the end of the queue.
+// keepOffset keeps a consumer at its offset when moving it could be wrong. Normally, a read outside the queue makes
+// the consumer continue at another offset. But the consumer may have read from another broker, and this broker may
+// lack those messages or may not have made them readable yet. If that is possible, keepOffset changes the result to
+// that of a pull at the end of the queue.
 func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
@@ -313,7 +316,8 @@ func (h *Reader) complete(p *pulling) {
 	}
 	if p.cfg.SlaveRead {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
-		// Do not refer a rate-limited group to a slave, because the slave would allow the same rate a second time.
+		// Do not tell a rate-limited consumer group to pull from a slave. The slave applies the limit separately, so
+		// the consumer group would get twice its rate.
 		if r.SuggestSlave && !p.limited {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}

@@ -38,8 +38,8 @@ func refusalOf(err *protocol.Error) *pullRefusal {
 	return &pullRefusal{Error: *err}
 }
 
-// admit returns a refusal if an attempt to serve a pull is not allowed. Otherwise it sets the topic, group, filter and
-// read request of p, and returns nil.
+// admit returns a refusal if an attempt to serve a pull is not allowed. Otherwise it sets the topic, consumer group,
+// filter and read request of p, and returns nil.
 func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	if h.d.Refusal != nil {
 		if err := h.d.Refusal(); err != nil {
@@ -69,7 +69,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 		p.read.Filter = &p.filter
 	}
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// A group sees only its own messages in a retry topic. Other readers, such as tools, see all messages.
+		// In a retry topic, a consumer group sees only its own retried messages. Other readers, such as tools, see
+		// all messages.
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
@@ -122,7 +123,7 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 	return nil
 }
 
-// readable returns a refusal if the group or topic of a pull does not exist or may not be read.
+// readable returns a refusal if the consumer group or topic of a pull does not exist or may not be read.
 func readable(p *pulling) *pullRefusal {
 	group := p.req.Group
 	topic := p.req.Topic
@@ -144,7 +145,7 @@ func readable(p *pulling) *pullRefusal {
 // recheck repeats the checks whose outcome can have changed while the pull was held.
 func (h *Reader) recheck(p *pulling) *pullRefusal {
 	cfg := p.cfg
-	// Use Get, which creates nothing, because the topic or the group may have been deleted meanwhile.
+	// Use Get, which creates nothing, because the topic or the consumer group may have been deleted meanwhile.
 	p.topic, p.group = h.d.Topics.Get(p.held.Topic), h.d.Groups.Get(p.held.group)
 	if !protocol.CanRead(cfg.Perm) {
 		return forbidPull(protocol.ForbiddenBroker, "the broker[%s] pulling message is forbidden", cfg.IP)
@@ -169,7 +170,8 @@ func groupOffline() *pullRefusal {
 	return refusePull(protocol.SubscriptionNotExist, "the consumer's group info not exist%s", protocol.HelpSuffix)
 }
 
-// subscription sets the filter of a pull, from the subscription in the request or from the heartbeats of the group.
+// subscription sets the filter of a pull, from the subscription in the request or from the heartbeats of the consumer
+// group's members.
 //
 // Members may have different subscriptions for a while, for example during a deployment. Each pull is then filtered by
 // the subscription of its own member, because the group's subscription could skip messages that this member wants.
@@ -203,7 +205,8 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error
-	// Only the group's SQL92 expression is registered, so the member's own expression has to be parsed.
+	// Only the SQL92 expression of the consumer group is registered. This member has its own expression, so parse it
+	// here.
 	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) {
 		p.filter, err = h.d.Filters.Parse(group, topic, []byte(own.ExpressionType), []byte(own.SubString))
 	} else {

@@ -82,12 +82,13 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 	return held
 }
 
-// hold decides whether a pull is held instead of answered, and reports whether it has held the pull. wait is true if
-// the attempt found no message and the client wants to wait.
+// hold decides whether a pull is held instead of answered, and reports whether it has held the pull. The parameter
+// wait is true if the attempt found no message and the client wants to wait.
 //
-// A pull that was held before is held again in only two cases: its group has reached its rate limit, or it has an SQL92
-// expression that matched no message. In the second case the next attempt continues behind these messages. So the
-// expression is evaluated once for each message, and never on the goroutine that reports an arrival.
+// A pull that was held before is held again in only two cases: its consumer group has reached its rate limit, or it
+// has an SQL92 expression that matched no message. In the second case the next attempt continues after the messages
+// that did not match. So the expression is evaluated once for each message, and never on the goroutine that reports
+// an arrival.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
 	switch {
@@ -101,7 +102,7 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		// answer soon, so that the client's offset advances past the skipped messages
+		// Answer soon, so that the client's offset advances past the skipped messages
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
