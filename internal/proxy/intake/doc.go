@@ -5,7 +5,7 @@
 //
 // Package grpc would buffer and decode a whole request before the server sees any part of it, and two bytes of protobuf
 // can become a struct of hundreds of bytes. A Reader therefore reserves the announced size of a request before it reads
-// the request, and counts the entries in the request's repeated fields before it decodes them.
+// the request, and counts the values and nested messages in the request before it decodes them.
 //
 // If the memory budget has no room for a request, the request waits and is not read. Package grpc still buffers up to
 // one flow control window for each waiting call. So the window is small, and only a limited number of calls may wait.
