@@ -12,11 +12,12 @@ import (
 )
 
 // Gate returns the access control of the broker's ports. An endpoint in this process that calls the broker directly
-// must check its own callers with this gate.
+// must use the returned Gate to check the rights of its own callers.
 func (b *Broker) Gate() router.Gate { return b.gate }
 
 // routes returns the routes of the main port and of the fast port. A route's Inline handler runs on the goroutine that
-// reads the connection, and so does the handler of a route without a lane. These handlers must not block.
+// reads the connection, and so does the handler of a route that has no lane (a pool of worker goroutines). These
+// handlers must not block.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes

@@ -417,8 +417,8 @@ func (b *Broker) registered(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		resp, err := handle(x)
 		if err == nil {
-			// Wait on a new goroutine, not on the lane. Otherwise a name server that does not respond would delay all
-			// admin requests.
+			// Wait on a new goroutine, not on a worker goroutine of the admin requests. Otherwise a name server that
+			// does not respond would delay all admin requests.
 			reply := x.ReplyTo()
 			go func() {
 				ctx, cancel := context.WithTimeout(b.background.Context(), registerWait)

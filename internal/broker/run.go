@@ -85,8 +85,8 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	b.pendingPulls.Close()
 	b.Pop().EndPolls()
 	b.ports.drain(ctx)
-	// The background tasks stop only now, because the drained requests may have waited for slaves or for another
-	// master.
+	// The background tasks stop only now, because the requests that were still in progress may have needed them while
+	// waiting for slaves or for another master.
 	b.background.Stop()
 	b.ports.close()
 	return b.close()

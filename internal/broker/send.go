@@ -8,7 +8,7 @@ package broker
 // A send runs on the goroutine that read the request. That goroutine decodes and checks the message, chooses the topic
 // in which it is stored, and appends it to the log. The store calls back when the message is written or synced, as
 // flushDiskType requires, and the callback answers the client. A send that may have to create a topic or wait for the
-// disk runs on the send lane instead.
+// disk runs on a pool of worker goroutines instead, the send lane.
 //
 // Not supported: static topics.
 
@@ -68,8 +68,8 @@ func sendSettings(c *Config) produce.Settings {
 	}
 }
 
-// Sender returns the part that stores the messages of clients. It is for an endpoint in this process, which must first
-// check its callers with Broker.Gate.
+// Sender returns the component that stores the messages of producers. An endpoint in this process, such as gRPC, can
+// call it directly, but must first check the rights of its callers with Broker.Gate.
 func (b *Broker) Sender() *produce.Sender { return b.sender }
 
 // sendHandler serves sends of new messages.
@@ -84,7 +84,8 @@ func (h *sendHandler) serveInline(x *remoting.Exchange) (*remoting.Command, erro
 	return h.serve(x, true)
 }
 
-// serveOnLane handles a request for which serveInline returned router.ErrWouldBlock.
+// serveOnLane runs on a worker goroutine, where it may block. It handles a request for which serveInline returned
+// router.ErrWouldBlock.
 func (h *sendHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
@@ -154,10 +155,10 @@ type sendAnswer struct {
 
 var sendAnswers = sync.Pool{New: func() any { return new(sendAnswer) }}
 
-// maxKeptIDs is the size, in bytes, of the largest buffer for message ids that is returned to the pool.
+// maxKeptIDs limits the buffers for message ids that are reused. A buffer with more bytes is not returned to the pool.
 const maxKeptIDs = 4 << 10
 
-// Appended implements store.Waiter. It queues the response at the connection.
+// Appended implements store.Waiter. It adds the response to the connection's output, which Flush writes later.
 func (w *sendWaiter) Appended(a *store.Appended) {
 	r := sendAnswers.Get().(*sendAnswer)
 	w.pending.Finish(a, &r.result)

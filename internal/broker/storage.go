@@ -43,8 +43,8 @@ func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 	return err
 }
 
-// openTables opens the files in the config directory. They hold the settings of topics and groups, the offsets of
-// consumers, and the progress of delayed messages.
+// openTables opens the files in the config directory. They hold the settings of topics and consumer groups, the offsets
+// of consumers, and the progress of delayed messages.
 func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	dir := filepath.Join(cfg.Store.Root, "config")
@@ -178,7 +178,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Consumers: b.members.Consumers,
 		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
 		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		// Only heartbeats cause a call of LogEnd, and the store is open by then.
+		// The store is not open yet. That is safe, because LogEnd is called only for the heartbeats of clients, which
+		// arrive later.
 		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
 	return nil
@@ -265,8 +266,8 @@ func (c *TopicConfig) traceTopic() string {
 	return ""
 }
 
-// addLocalTables adds the parts that are not replicated to the list of tables in b.state. Each broker of a group keeps
-// its own copy of these parts.
+// addLocalTables adds the state that is not replicated, such as statistics, to the list of tables in b.state. Each
+// broker of a broker group keeps this state for itself.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	lost := &unconsumed{
 		logger: b.log,
@@ -297,7 +298,8 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		Expired: lost.removed,
 		Cleaned: lost.report,
 		RemoveTopic: func(name string) {
-			// Skip lite topics. They have no counters of their own, and each removal searches all counters.
+			// Skip lite topics. They have no counters of their own, and removing the counters of a topic requires a
+			// search through all counters.
 			if stats.CountedAs(name) == name {
 				b.stats.RemoveTopic(name)
 				b.metrics.removeTopic(name)
@@ -337,11 +339,12 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	return b.role.LogOpened(b.store)
 }
 
-// startRole applies the state records of the log to the tables, and gives the broker its first role.
+// startRole applies the changes that the log records for the tables (topics, offsets and so on), and gives the broker
+// its first role.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// The offset table must also see the topic creations that are replayed now. A replayed deletion marks the groups
-	// that read the topic, and the creation that follows clears the mark. If the mark stayed, the next start would send
-	// these groups back to the first message.
+	// The offset table must also see the topic creations that are replayed now. A replayed deletion marks the consumer
+	// groups that read the topic, and the creation that follows clears the mark. If the mark stayed, the next start
+	// would send these groups back to the first message.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})
@@ -352,8 +355,8 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	return b.role.Start()
 }
 
-// filterBits returns the bit map of the SQL92 filters that match a message, or nil unless enableCalcFilterBitMap is
-// set. The result may use the memory of dst.
+// filterBits returns the bit map of the SQL92 filters that match a message. It returns nil if enableCalcFilterBitMap is
+// off. The result may use the memory of dst.
 func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte {
 	if !b.cfg.Load().Filter.Bits {
 		return nil

@@ -6,8 +6,9 @@
 // A [Budget] has a limit, which is the memory of the whole process. Caches and tables get fixed shares of the limit,
 // see [Part]. Another share, the capacity, is for requests and responses in progress.
 //
-// Each connection has an [Account], and each request or response has a [Reservation] in that account. Code that reads a
-// request or messages reserves the bytes first. It releases them when the peer has received the response.
+// Each connection has an [Account], and each request or response has a [Reservation] in that account. Before code reads
+// a request or stored messages into memory, it reserves the bytes that they need. It releases these bytes when the peer
+// has received the response.
 //
 // # Rules
 //
@@ -15,9 +16,9 @@
 //     holds half of the capacity gets no more memory.
 //   - Owners that wait for memory get equal numbers of bytes (fair queuing). A new reservation does not overtake
 //     reservations that wait.
-//   - The reserve is extra memory beyond the capacity. Accounts that hold at most SmallBytes share half of the reserve
-//     without waiting, which serves heartbeats, acknowledgements and clients with little traffic. Account.TryControl
-//     may use the whole reserve.
+//   - The reserve is extra memory beyond the capacity. Accounts that hold at most SmallBytes can use half of the
+//     reserve without waiting. This keeps heartbeats, acknowledgements and clients with little traffic working.
+//     Account.TryControl may use the whole reserve.
 //   - While memory is short, the budget closes connections that hold memory and have made no progress for StallTime.
 //     The connection that holds the most is closed first.
 //   - A caller that waits for memory should hold none. Otherwise callers that each have a part of what they need could

@@ -71,7 +71,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	}
 }
 
-// These are the ids of the groups under which the help lists the commands.
+// These are the ids of the sections in the help's list of commands.
 const (
 	groupServers  = "servers"
 	groupMessages = "messages"
@@ -85,8 +85,8 @@ func Commands() *cobra.Command {
 	return root
 }
 
-// newRoot returns the root command. The variable that began points to becomes true when the arguments have been
-// accepted and a command starts to run. Run uses that variable to tell invalid arguments from a failed command.
+// newRoot returns the root command. The second result points to a variable that becomes true when the arguments have
+// been accepted and a command starts to run. Run uses that variable to tell invalid arguments from a failed command.
 func newRoot() (root *cobra.Command, began *bool) {
 	began = new(bool)
 	root = &cobra.Command{
@@ -156,7 +156,7 @@ func newRoot() (root *cobra.Command, began *bool) {
 	return root, began
 }
 
-// addTo adds commands to the root command, in one group of the help.
+// addTo adds commands to the root command, and lists them in one section of the help.
 func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 	for _, c := range commands {
 		c.GroupID = group
@@ -168,5 +168,5 @@ func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 // Tests use it to run several servers in one process. Such servers do not handle the signals of the process and do not
 // tune its garbage collector.
 //
-// The commands bench, doctor, proxy and user import ignore env and always use the real machine.
+// The commands "bench", "doctor", "proxy" and "user import" ignore env and always use the real machine.
 func WithEnv(ctx context.Context, env environ.Env) context.Context { return command.WithEnv(ctx, env) }

@@ -3,13 +3,13 @@
 
 // Package config loads configuration files, environment variables and flags into the Config struct of each package.
 //
-// A key is the name in the `rmq` tag of a field of a Config, and is the same as in RocketMQ. A setting is a key with
-// its value as text. A layer is a list of settings from one source. Later layers override earlier ones, in this order:
-// defaults, file, changes made by requests, environment, flags. JavaOptions describes where -D properties fit in. The
-// result records the source of each value.
+// A key is the name of a setting, such as listenPort. It is written in the `rmq` tag of a Config field, and is the same
+// as in RocketMQ. A setting is a key with its value as text. A layer is a list of settings from one source. Later
+// layers override earlier ones, in this order: defaults, file, changes made at run time by admin requests, environment,
+// flags. JavaOptions describes where -D properties fit in. The result records the source of each value.
 //
 // A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
-// errors, except in files, for which lenient.go has the rules.
+// errors, except in configuration files. lenient.go has the rules for these files.
 //
 // RocketMQ: MixAll.properties2Object and object2Properties, Configuration, and the start-up classes.
 //

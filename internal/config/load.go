@@ -17,10 +17,11 @@ import (
 // Target is a Config struct that Load fills.
 type Target struct {
 	Config any // a pointer to the Config of a package, which holds the default values
-	// Except lists keys that this target ignores. If two roles run in one process, a key such as listenPort must apply
-	// to only one of them.
+	// Except lists the names of the settings that this target ignores. If two roles run in one process, a key such as
+	// listenPort must apply to only one of them.
 	Except []string
-	// Extra is true if the settings belong to the process instead of a role. Print omits those that are not set.
+	// Extra is true if the settings belong to the process instead of a role. Print omits such settings unless they are
+	// set.
 	Extra bool
 }
 
@@ -37,10 +38,11 @@ const (
 	FromFlag        Source = "flag"
 )
 
-// isLenient reports whether an invalid value from the source is only a warning, because RocketMQ starts with it.
+// isLenient reports whether an invalid value from this source causes a warning instead of an error. RocketMQ starts
+// despite such a value, so Goddard must start, too.
 func (s Source) isLenient() bool { return s == FromFile || s == FromJavaOptions }
 
-// Setting is a key with its value, and the place where it was set.
+// Setting is the name (key) and the value of a setting, and the place where it was set.
 type Setting struct {
 	KV
 	Where string // for example "broker.conf:12", "GODDARD_BROKER_NAME" or "--set"
@@ -58,7 +60,8 @@ type Layer struct {
 	Lost []Lost
 }
 
-// Lost is a setting that was lost because of a mistake in its source, such as a stray backslash. Why names the mistake.
+// Lost is a setting that the author wrote, but that was not read because of a mistake such as a stray backslash. The
+// field Why describes the mistake.
 type Lost struct {
 	Setting
 	Why string
@@ -80,7 +83,7 @@ type Loaded struct {
 	origins     map[place]origin
 	defaults    map[place]string
 	warned      map[string]bool
-	unsupported map[string]Setting // settings that ask for a protection that Goddard lacks, by key
+	unsupported map[string]Setting // settings that turn on a safety feature that Goddard lacks, by name
 }
 
 // place identifies one setting of one Config.
@@ -122,7 +125,7 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A setting that a request has saved must not keep the server from starting again.
+			// A setting that an admin request has changed at run time must not keep the server from starting again.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -139,8 +142,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects reports whether the key of s controls a safety or security feature that Goddard does not have. If the value
-// turns that feature on, protects records s for Unsupported. A later value of the same key replaces the record.
+// protects reports whether the setting s controls a safety or security feature that Goddard does not have. If the value
+// turns that feature on, protects remembers s, so that the method Unsupported reports it. A later value of the same
+// setting replaces the remembered value.
 func (l *Loaded) protects(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {
@@ -168,8 +172,8 @@ func (l *Loaded) Unsupported() []string {
 	return out
 }
 
-// lay applies a setting to all targets that have its key. taken reports whether there was such a target, and extra
-// whether Target.Extra was set for one of them.
+// lay applies a setting to all targets that have its key. The result "taken" is true if there was such a target. The
+// result "extra" is true if Target.Extra was set for one of them.
 func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 	for _, t := range l.targets {
 		forOtherTarget := layer.Only != nil && layer.Only != t.Config
@@ -210,7 +214,8 @@ func (l *Loaded) misread(s Setting, why string) {
 	}
 }
 
-// notApplied handles a key that no target has. It adds a warning, or returns an error if the key must not be ignored.
+// notApplied handles a setting that none of the target Config structs has. It adds a warning, or returns an error if
+// the setting must not be ignored.
 func (l *Loaded) notApplied(source Source, s Setting) error {
 	if known := knownKeys()[s.Key]; known != nil {
 		l.Warnings = append(l.Warnings, s.Where+": "+known.noEffect(s.Key))
@@ -239,8 +244,9 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets a setting to its default if a line of the validation error faults mentions its key. It returns the
-// validation error that remains afterwards.
+// discard resets a setting to its default if the validation has rejected it. The parameter faults is the validation
+// error, and a setting counts as rejected if a line of that error contains its name. discard returns the validation
+// error that remains afterwards.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {
@@ -257,8 +263,8 @@ func (l *Loaded) discard(at place, faults error) error {
 	return faults
 }
 
-// nameMisread appends to an error the warnings about the settings that the error mentions. A value that was not read
-// as written may be the cause of the error.
+// nameMisread finds the settings that an error mentions, and appends the warnings about these settings to the error. A
+// value that was not read as written may be the cause of the error.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)
@@ -274,9 +280,9 @@ func (l *Loaded) nameMisread(err error) error {
 	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
 }
 
-// Unused returns a warning for each setting that differs from its default, but that other settings make ineffective or
-// cap. A Config reports such settings with the method Unused() map[string]string. That map has the reason for each key,
-// worded to follow "KEY=VALUE" in a sentence.
+// Unused returns a warning for each setting that the user has changed from its default, but whose effect other settings
+// cancel or limit. A Config reports such settings with the method Unused() map[string]string. That map has the reason
+// for each key, worded to follow "KEY=VALUE" in a sentence.
 func (l *Loaded) Unused() []string {
 	var warnings []string
 	for _, t := range l.targets {
@@ -298,7 +304,7 @@ func (l *Loaded) Unused() []string {
 }
 
 // NameChangesFile extends an error that mentions a setting which a request has changed. It appends the name of the file
-// in which that change is saved, because the user would search the configuration file in vain.
+// that stores this change, because the user would not find the value in the configuration file.
 func (l *Loaded) NameChangesFile(err error) error {
 	if err == nil {
 		return nil
@@ -321,7 +327,8 @@ func (l *Loaded) NameChangesFile(err error) error {
 	return fmt.Errorf("%w; %s", err, strings.Join(changed, "; "))
 }
 
-// Source returns the kind of source and the place from which a target has its value for a key.
+// Source returns where the target's value of a setting came from: the kind of source, and a place such as
+// "broker.conf:12".
 func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 	if o, ok := l.origins[place{t.Config, key}]; ok {
 		return o.source, o.where
@@ -330,7 +337,7 @@ func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 }
 
 // Print writes the settings of a target as a sorted properties file. A comment above a line names the source of the
-// value, and a line without a comment has the default value. Passwords, keys and the secrets in URLs are hidden.
+// value, and a line without a comment has the default value. Passwords, secret keys and the secrets in URLs are hidden.
 func (l *Loaded) Print(w io.Writer, t Target) error {
 	var out strings.Builder
 	for _, kv := range List(t.Config) {
@@ -345,7 +352,7 @@ func (l *Loaded) Print(w io.Writer, t Target) error {
 	return err
 }
 
-// keysOf returns the set of all keys that at least one of the targets accepts.
+// keysOf returns the names of all settings that at least one of the targets accepts.
 func keysOf(targets []Target) map[string]bool {
 	keys := map[string]bool{}
 	for _, t := range targets {

@@ -3,15 +3,15 @@
 
 // Package console implements the web console, which consists of HTML pages and of the JSON API under /api/v1.
 //
-// An operation is one request of the API. It is implemented as a function that takes a struct of parameters and
-// returns a struct with the result. The table in operations.go lists all operations. Everything else is derived
-// from that table: the routes, the decoding of parameters, the check of the user's role, the audit log, the OpenAPI
-// document, and the pages. A page shows the result of a GET operation with a template from web/, and has the path
-// of the operation without /api/v1. HTML forms send the same requests as programs do.
+// An operation is one request of the API. It is implemented as a function that takes a struct of parameters and returns
+// a struct with the result. The table in operations.go lists all operations. Everything else is derived from that
+// table: the routes, the decoding of parameters, the check of the user's role, the audit log, the OpenAPI document, and
+// the pages. A page shows the result of a GET operation with a template from web/. The path of the page is the path of
+// the operation without /api/v1. HTML forms send the same requests as programs do.
 //
 // The watcher asks the brokers for rates, lag and disk usage every few seconds. Its latest result is called the
-// snapshot. Lists are searched and sorted in the snapshot. The history stores the numbers of the last two weeks for
-// the charts.
+// snapshot. Lists are searched and sorted in the snapshot. The history stores these measurements for the last two
+// weeks, and the charts show them.
 //
 // The console is a role of a server. It reaches the cluster only over the network, so it also works with RocketMQ's
 // brokers (RocketMQ: rocketmq-dashboard).

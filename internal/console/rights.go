@@ -3,9 +3,9 @@
 
 package console
 
-// The role of a user decides which operations the user may call. With access control, the user's deny entries also
-// apply. The console has to check those entries itself, because it sends its requests to the brokers with the
-// rights of a server.
+// The role of a user decides which operations the user may call. With access control, the user's ACL entries that deny
+// access also apply. The console has to check those entries itself, because it sends its requests to the brokers with
+// the rights of a server.
 
 import (
 	"encoding/json"
@@ -20,7 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// names holds the parameters of an operation that contain the names of topics and groups.
+// names holds the parameters of an operation that contain the names of topics and consumer groups.
 type names struct {
 	Topic string `json:"topic"`
 	Group string `json:"group"`
@@ -30,12 +30,13 @@ type names struct {
 	DeadLetter bool `json:"deadLetter"` // whether the operation copies a message of Topic
 }
 
-// require adds the rights that the operation needs to the check k. An operation that can reach a message of any
-// topic needs the right to all topics, which an empty name stands for.
+// require adds the rights that the operation needs to the check k. An operation that can reach a message of any topic
+// needs its action, such as Sub or Pub, to be allowed on all topics. An empty topic name means all topics.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		if name == protocol.TopicTrace && actions == auth.Sub {
-			// Trace messages contain the keys and tags of all topics, so require the right to all topics.
+			// Trace messages contain the message keys and tags of all topics, so require the right to read (Sub) all
+			// topics.
 			name = ""
 		}
 		k.Need(actions, auth.Topic, []byte(name))
@@ -55,7 +56,7 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "POST /messages/{topic}/{place}/resend":
 		topic(auth.Sub, n.Topic)
 		if protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic) || protocol.IsSystemTopic(n.Topic) {
-			// The copy goes to the topic of the original message, which can be any topic.
+			// The resent message goes to the topic of the original message, which can be any topic.
 			n.Topic = ""
 		}
 		topic(auth.Pub, n.Topic)
@@ -103,8 +104,8 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 }
 
-// caller returns the guard, and the user of the call in the form that the guard checks. restricted is false if the
-// user's role alone decides, so that the guard does not have to be asked.
+// caller returns the auth.Guard that checks ACL entries, and the user of the call as an auth.Caller. The result
+// "restricted" is false if the user's role alone decides about access, so that no ACL check is needed.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
@@ -113,7 +114,8 @@ func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool)
 	return guard, auth.Caller{Addr: c.remote, User: c.user.Name}, restricted
 }
 
-// checkRights returns an error if the user's entries do not allow the operation o with the parameters in.
+// checkRights returns an error if the user's ACL entries do not allow the operation o. The argument "in" holds the
+// parameters of the operation.
 func (c *call) checkRights(o *operation, in any) error {
 	guard, caller, restricted := c.caller()
 	if !restricted {

@@ -5,13 +5,13 @@
 // (DLedgerController).
 //
 // The controllers of a cluster use raft to agree on a State. The State changes only by events, and State.Apply is a
-// pure function. Liveness decides when a master has failed and which broker succeeds it. Its methods use neither a
-// clock nor the network. Package broker/replication is the counterpart in the brokers.
+// pure function. The type Liveness decides when a master has failed and which broker succeeds it. Its methods use
+// neither a clock nor the network. Package broker/replication is the counterpart in the brokers.
 //
 // # Terms
 //
-//   - The in-sync set of a group lists its in-sync replicas: the brokers that have every acknowledged message. Only
-//     these brokers can be elected.
+//   - The in-sync set of a broker group lists its in-sync replicas: the brokers that have every acknowledged message.
+//     Only these brokers can be elected.
 //   - An epoch is the number of a master's term of office. Each election begins a new epoch.
 //   - The registration number of a broker counts the starts of its process.
 //   - A suspect broker may have lost messages that it had confirmed.
@@ -61,12 +61,13 @@
 //
 // # Decisions
 //
-//   - The controllers recognize a broker by random texts that it has drawn at its last starts, and not by a counter
-//     (State.register). Reason: a broker that was restored from a backup could reach the expected counter by starting
-//     twice.
-//   - A change of the in-sync set that was refused once is always refused (State.alter). Reason: the sender may forget
-//     a refused request, although copies of the request may still arrive. For the same reason, the leader does not
-//     refuse a request that would leave a master alone, but adds the followers to it (registry.proposeSet).
+//   - The controllers recognize a broker by random strings, and not by a counter. The broker generates a new string at
+//     each start (State.register). Reason: a broker that was restored from a backup could reach the expected counter by
+//     starting twice.
+//   - A change of the in-sync set that was refused once is always refused (State.alter). Reason: the master forgets a
+//     refused request, but delayed duplicates of that request may still arrive. For the same reason, the leader does
+//     not refuse a master's request to be the only member of the set, but adds the followers to the requested set
+//     (registry.proposeSet).
 //   - If only one broker of a new group has messages, that broker becomes the first master. If several have messages,
 //     an operator decides (Liveness.chooseFirst). Reason: the other brokers copy the master's log, and their own
 //     messages may differ from it.
@@ -74,15 +75,16 @@
 //     later (addresses.go). Reason: all servers may have moved at once, and raft messages name their receiver by id.
 //   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
 //     elect the broker with the longest log (Liveness.allLostMemory). Reason: ASYNC_FLUSH accepts this loss.
-//   - Without a placement, a group has no fixed preferred master. A server hands a group over to a server that has at
-//     least two masters fewer (spread.go). Reason: each such switch makes the difference smaller, so masters never move
-//     back and forth, for any number of servers and groups.
+//   - Without a placement (State.Placement), a broker group has no fixed preferred master. If one server runs at least
+//     two masters more than another, one of its masters moves to the other server (spread.go). Reason: each such switch
+//     makes the difference smaller, so masters never move back and forth, for any number of servers and groups.
 //   - With a placement, each group has a preferred master (placement/masters.go). Reason: a server with too many
-//     masters may share no group with a server that has too few.
+//     masters may have no broker group in common with a server that has too few, so no master could move directly
+//     between them.
 //   - The flag --replicas applies only when a cluster is created (newPlacement). Reason: a changed flag or an upgraded
 //     Helm chart must not delete replicas, and servers with different flags must not work against each other.
-//   - A cluster of two servers has one voter, and a cluster of three has three (voters). Reason: with two voters, both
-//     would have to run.
+//   - A cluster of two servers has one voter, and a cluster of three has three (voters). Reason: with two voters, a
+//     majority would need both servers, so the failure of either would stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
 //   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not read the
@@ -91,7 +93,7 @@
 //     may have lost its disk. In that case the controllers of its old cluster send it messages, and it joins that
 //     cluster.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
-//     was started with the wrong data directory could name a wrong master to them.
+//     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old
 //     id, and has forgotten that vote.
 package controller

@@ -17,11 +17,12 @@ import (
 
 // State is the data that raft replicates. All controllers of a cluster apply the same events to it in the same order.
 type State struct {
-	// ID is the random id of the cluster. With it, a controller recognizes the messages of another cluster.
+	// ID is the random id of the cluster. A controller uses it to detect messages that come from another cluster.
 	ID string `json:"id"`
 	// Cluster is the name of the broker cluster.
 	Cluster string `json:"cluster"`
-	// DefaultGroup is the name of the first broker group of each server whose settings name no group.
+	// DefaultGroup is the default name of a server's first broker group. It applies if the server's settings name no
+	// broker group.
 	DefaultGroup string `json:"defaultGroup"`
 	// GroupCount is the number of broker groups on each server, see ServerGroups. It is 0 until the number is decided.
 	GroupCount int `json:"groupCount"`
@@ -31,13 +32,14 @@ type State struct {
 	Nodes []Node `json:"nodes"`
 	// Removed lists the ids of the servers that were removed from the cluster. The newest is last.
 	Removed []uint64 `json:"removed"`
-	// Former lists the clusters that this cluster continues, one for each call of Recover. The newest is last.
+	// Former lists the earlier clusters from which this cluster was recovered. Each call of Recover adds one entry. The
+	// newest is last.
 	Former []Former `json:"former"`
 
-	// Placement assigns the groups to servers. If it is nil, every server has every group.
+	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released lists the instances of the brokers that were moved off their servers, see Assignment.Released. The
-	// newest is last.
+	// Released lists the instance strings (Replica.Instance) of the brokers that were moved off their servers, see
+	// Assignment.Released. The newest is last.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is nil unless the cluster was created as a mirror of another cluster.
@@ -45,16 +47,18 @@ type State struct {
 
 	// Metadata holds topics, consumer groups, settings and users. It is nil until all controllers understand it.
 	Metadata *Metadata `json:"metadata,omitempty"`
-	// RefuseOlder stops the versions that do not know Metadata, and is set together with Metadata. Such a version would
-	// drop Metadata from a snapshot, and its state would then differ from that of the other controllers. JSON keys
-	// match in any case, so that version reads this key as groupCount, finds a text instead of a number, and stops.
+	// RefuseOlder keeps versions of Goddard that do not know the field Metadata from loading this state. It is set
+	// together with Metadata. Such a version would drop Metadata from a snapshot, and its state would then differ from
+	// that of the other controllers. Go ignores upper and lower case in JSON keys, so that version reads this key as
+	// groupCount, finds a text instead of a number, and stops.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
 	// Format is the data format of the last finished upgrade, or the format with which an empty cluster was created. 0
 	// means that no format above dataformat.LastAutomatic is in use.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 stops the versions that do not know Format, and is set together with Format. Such a version reads
-	// this key as defaultGroup, finds a number instead of a text, and stops.
+	// RefuseFormat4 keeps versions of Goddard that do not know the field Format from loading this state. It is set
+	// together with Format. Such a version reads this JSON key as defaultGroup, finds a number instead of a text, and
+	// stops.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -71,7 +75,8 @@ type Group struct {
 	InSync []int64 `json:"inSync"`
 	// SetEpoch is the version of the in-sync set. It increases with each change of InSync.
 	SetEpoch int32 `json:"setEpoch"`
-	// MaxEpoch is the highest epoch with which a broker has registered. The next election uses a higher epoch.
+	// MaxEpoch is the highest epoch that a broker has reported in its registration. The next election uses a higher
+	// epoch.
 	MaxEpoch int32 `json:"maxEpoch"`
 	// NextID is the id that the next new broker gets.
 	NextID int64 `json:"nextId"`
@@ -93,8 +98,8 @@ type Replica struct {
 	// Registration counts the starts of the broker's process. It is 0 for a RocketMQ broker, which copies messages but
 	// is never elected.
 	Registration int64 `json:"registration"`
-	// Instance is the random text that the registered process drew at its start. For a RocketMQ broker, it is the check
-	// code with which that broker applied for its id.
+	// Instance identifies the registered process of the broker. It is a random string that the process generated at its
+	// start. For a RocketMQ broker, it is the check code that the broker sent when it requested its id.
 	Instance string `json:"instance"`
 	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
 	Server string `json:"server"`
@@ -124,7 +129,7 @@ type Node struct {
 // MaxGroups is the highest number of broker groups in a cluster in which every server has every group.
 const MaxGroups = 16
 
-// ServerGroups returns the names of the broker groups of which each server of the cluster has a broker: the default
+// ServerGroups returns the names of the broker groups that have a broker on every server of the cluster: the default
 // group, then broker-b, broker-c and so on.
 func (s *State) ServerGroups() []string {
 	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
@@ -141,7 +146,8 @@ func (s *State) setNode(n Node) {
 	s.Nodes = slices.Insert(s.Nodes, i, n)
 }
 
-// removeNode removes a server, and remembers its id in Removed. No first election waits for that server any longer.
+// removeNode removes a server, and remembers its id in Removed. A broker group that has not elected its first master
+// yet stops waiting for that server.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -182,7 +188,8 @@ func (s *State) Group(name string) *Group {
 	return s.Groups[i]
 }
 
-// searchGroup returns the index at which Groups has a name, or would have it, and whether the group exists.
+// searchGroup returns the index of the named broker group in Groups, and whether the group exists. For a missing group,
+// the index is the position at which to insert it.
 func (s *State) searchGroup(name string) (int, bool) {
 	return slices.BinarySearchFunc(s.Groups, name, func(g *Group, name string) int {
 		return strings.Compare(g.Name, name)
@@ -238,7 +245,8 @@ const (
 	maxPrevious = 1000
 )
 
-// check returns an error if a broker cannot register with these values. newest is the newest epoch of its group.
+// check returns an error if a broker cannot register with these values. The parameter newest is the newest epoch of the
+// broker's group.
 func (e *Register) check(newest int32) error {
 	host, port, err := net.SplitHostPort(e.Addr)
 	switch {
@@ -305,20 +313,21 @@ func (s *State) hasRoom() error {
 	return nil
 }
 
-// maxEpoch is the highest epoch with which a broker may register, unless its group already has a higher epoch. The
-// numbers above maxEpoch are reserved for later elections.
+// maxEpoch is the highest epoch that a broker may report in its registration, unless its group already has a higher
+// epoch. The numbers above maxEpoch are reserved for later elections.
 const maxEpoch = 1 << 30
 
-// Register is the event that a broker process has started (request code 1003). Replica describes most of the fields.
+// Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Replica describes
+// most of the fields.
 type Register struct {
 	Cluster, Group string
 	// ID is the id of the broker. It is 0 for a new broker, to which the controller assigns an id.
 	ID   int64
 	Addr string
-	// Instance is the random text that the process drew at its start. It is "" for a RocketMQ broker.
+	// Instance is a random string that the broker's process generated at its start. It is "" for a RocketMQ broker.
 	Instance string
-	// Previous lists the instances of the broker's earlier processes: the last one that the controllers admitted, and
-	// all later ones.
+	// Previous lists the Instance strings of the broker's earlier processes. It begins with the last process that the
+	// controllers admitted, and includes all later processes.
 	Previous []string
 	Suspect  string
 	Epoch    int32
@@ -349,13 +358,15 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	// The broker is new, or its group was removed. If the request is a repetition, its instance is known.
+	// The broker is new, or its group was removed. If the request is a retry, the group already has a broker with this
+	// Instance.
 	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
 	switch {
 	case r == nil:
-		// A broker of a mirror has copied its messages from the same source as the master, so they do not differ.
+		// A broker of a mirror has copied its messages from the same source as the master, so its messages do not
+		// differ from those of the master.
 		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch
 		if e.LogEnd > 0 && g.Epoch > 0 && !copied {
 			return g, nil, protocol.Errorf(protocol.ControllerInvalidReplicas,
@@ -370,9 +381,9 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // The request is a repetition.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// Either the broker's store is a copy or an old backup, or this request is late. In the first case, the process
-		// will register again as suspect. Nothing changes until then, because a late request must not affect the
-		// present process.
+		// Either the broker's store is a copy or an old backup, or this request is a delayed request of an earlier
+		// process. In the first case, the process will register again as suspect. Nothing changes until then, because a
+		// delayed request must not affect the present process.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -430,7 +441,7 @@ func (g *Group) withInstance(instance string) *Replica {
 	return nil
 }
 
-// ApplyID is the event that a RocketMQ broker applies for an id (request code 1013).
+// ApplyID is the event that a RocketMQ broker applies for an id (request CONTROLLER_APPLY_BROKER_ID, 1013).
 type ApplyID struct {
 	Cluster, Group string
 	ID             int64
@@ -461,7 +472,7 @@ func (s *State) applyID(e *ApplyID) error {
 	return nil
 }
 
-// Alter is the event that a master changes the in-sync set (request code 1001).
+// Alter is the event that a master changes the in-sync set (request CONTROLLER_ALTER_SYNC_STATE_SET, 1001).
 type Alter struct {
 	Group  string
 	Master int64
@@ -471,7 +482,8 @@ type Alter struct {
 	InSync []int64
 	// SetEpoch is the version of the in-sync set that the master wants to replace.
 	SetEpoch int32
-	// Registrations maps the id of each broker that joins the set to the registration number that the master knows.
+	// Registrations maps the id of each broker that joins the set to that broker's Replica.Registration, as far as the
+	// master knows it.
 	Registrations map[int64]int64
 }
 
@@ -565,7 +577,7 @@ func (s *State) elect(e *Elect) (*Group, error) {
 	return g, nil
 }
 
-// Remove is the event that an operator removes brokers from a group (request code 1011).
+// Remove is the event that an operator removes brokers from a group (request CLEAN_BROKER_DATA, 1011).
 type Remove struct {
 	Group string
 	// IDs lists the brokers to remove. If it is empty, the whole group is removed.

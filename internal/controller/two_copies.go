@@ -13,19 +13,21 @@ import (
 )
 
 const (
-	// loneRequestWait is how long the leader holds a master's request to continue alone, so that the followers can time
-	// out at the leader, too. It must stay below one second, after which the master would regard itself as isolated.
+	// loneRequestWait is how long the leader delays a master's request to continue without followers. In that time, the
+	// leader can notice by itself that the followers are gone. The value must stay below one second, because a master
+	// that waits longer regards itself as isolated.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap is the time without a request to continue alone after which the followers count as recovered.
+	// loneRequestGap is a timeout. If the master has not asked to continue alone for this long, its followers count as
+	// recovered.
 	loneRequestGap = 3 * time.Second
-	// strandedAfter is the time without progress of any follower after which another broker becomes the master.
+	// strandedAfter is a timeout. If no follower has copied anything for this long, another broker becomes the master.
 	strandedAfter = 4 * time.Second
-	// unreachableAfter is the time without progress after which the followers count as gone. A new master has not
-	// helped by then, so the brokers cannot reach each other.
+	// unreachableAfter is a timeout. If no follower has copied anything for this long, the followers count as gone. By
+	// then, a change of the master has not helped, which shows that the brokers cannot reach each other.
 	unreachableAfter = 10 * time.Second
 )
 
-// loneMaster records the recent requests of a group's masters to continue without followers.
+// loneMaster records the recent requests of a broker group's masters to continue without followers.
 type loneMaster struct {
 	// asked is the time of the last request.
 	asked time.Time
@@ -35,19 +37,21 @@ type loneMaster struct {
 	logEnds map[int64]int64
 	// progress is the time at which the log of a follower last grew, plus the time that a slow disk needs to sync.
 	progress time.Time
-	// relieved is the epoch whose master was told to hand over, or 0 if no master was.
+	// relieved is the epoch of the master that was told to hand its role over to another broker. It is 0 if no master
+	// was told to.
 	relieved int32
 }
 
 // Keep returns the followers that must stay in the in-sync set although their master has asked to continue alone. For
-// any other change of the set, it returns nil. trust is false if this controller may be cut off itself. A late
-// heartbeat then does not prove that a follower is gone.
+// any other change of the set, it returns nil. The parameter trust is false if this controller itself may be cut off
+// from the network. A missing heartbeat then does not prove that a follower is gone.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// A master with a lease does not wait for all members of the set, so kept followers would only fall further behind.
+	// A master with a lease does not wait for all members of the in-sync set. So followers that stayed in the set would
+	// only fall further behind.
 	if master.Lease {
 		return nil
 	}
@@ -68,7 +72,8 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	return kept
 }
 
-// noteLoneRequest records a request to continue alone, and whether a follower has made progress since the last request.
+// noteLoneRequest records a master's request to continue without followers, and whether a follower has made progress
+// since the last request.
 func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	m := l.lone[g.Name]
 	if m == nil || now.Sub(m.asked) > loneRequestGap {
@@ -98,8 +103,8 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	return max(m.asked.Sub(m.progress), 0)
 }
 
-// stranded reports whether the master of a group should hand over because its followers receive nothing from it. If the
-// next master has the same problem, stranded returns false for that master.
+// stranded reports whether the master of a group should hand its role over to another broker, because its followers
+// receive nothing from it. If the next master has the same problem, stranded returns false for that master.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -111,9 +116,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	return m.relieved == g.Epoch
 }
 
-// proposeSet proposes the in-sync set that a master has asked for at the time requested. It adds the followers that
-// have to stay, see Keep. It does not refuse the request, because only a new version of the set makes delayed copies of
-// the request invalid. Masters of all releases use the set in the response, and not the set that they asked for.
+// proposeSet proposes the in-sync set that a master has asked for. The parameter "requested" is the time of that
+// request. proposeSet adds the followers that have to stay, see Keep. It does not refuse the request, because delayed
+// duplicates of the request stay valid until the set gets a new version. Masters of all releases use the set in the
+// response, and not the set that they asked for.
 func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
@@ -124,7 +130,8 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(requested) < loneRequestWait {
-		// Retry soon at first, because the end of a follower's process is noticed within milliseconds.
+		// Make the first pauses between retries short, because the end of a follower's process is noticed within
+		// milliseconds.
 		pause := min(max(now.Sub(requested), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return

@@ -14,14 +14,15 @@ import (
 )
 
 // A broker of a mirror first copies its source, which is a broker group of another cluster. It registers with its own
-// controllers only after the promotion:
+// controllers only after the promotion, which ends the copying:
 //
 //	mirror ──promotion──> register ──> like any other broker, see failover
 //
 // The copied log counts as the epoch protocol.MirrorEpoch. So the first master and its followers find the common part
 // of their logs in the same way as after any election.
 
-// attachMirror passes the store to the mirror's follower, if there is one. It is called when the store is open.
+// attachMirror passes the store to Deps.Mirror, which copies the source. It does nothing if Deps.Mirror is nil. It is
+// called when the store is open.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
 		m.Attach(mirror.Member{
@@ -33,7 +34,7 @@ func (f *failover) attachMirror() {
 	}
 }
 
-// runMirror copies the source until the promotion, or until ctx ends.
+// runMirror copies the broker group of the other cluster (the source) until the mirror is promoted, or until ctx ends.
 func (f *failover) runMirror(ctx context.Context) error {
 	if !f.mirroring.Load() {
 		return nil
@@ -47,8 +48,8 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether the whole log was copied from the source, and no master of this cluster has written to
-// it.
+// endsInMirror reports whether the whole log was copied from the source of the mirror, and no master of this cluster
+// has written to it.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
@@ -85,8 +86,8 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The request goes out in the name of the mirror. The gRPC endpoint has already checked its caller, and the
-		// source knows only the mirror's credentials.
+		// Send the request as the mirror's own request, not as a forwarded one, because the source knows only the
+		// mirror's credentials. The gRPC endpoint has already checked the original caller.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -47,27 +47,28 @@ type Deps struct {
 	Broker func() registration.Broker
 	// Identity returns the role and id with which the broker runs, and those that are configured for its next start.
 	Identity func() (running, configured Identity)
-	// Assign sets both results of Identity.
+	// Assign sets the role and id of the broker. It changes both the running and the configured Identity.
 	Assign func(Identity) error
 
 	// Server is the id of the server. See protocol.RegisterReplicaRequest.
 	Server string
 	// Groups is the lowest number of broker groups that each server of the cluster should have.
 	Groups int
-	// Copying reports whether the group is being moved to this server, and returns the rate limit for the copy (see
-	// replication.Membership.Rate). It may be nil.
+	// Copying reports whether a replica of the broker group is being moved to this server, and returns the rate limit
+	// for copying its log (see replication.Membership.Rate). It may be nil.
 	Copying func() (moving bool, rate int64)
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. It may be
 	// nil.
 	ClockOffset func() time.Duration
-	// Tier reports whether the group has messages in tiered storage, and whether this broker is configured for tiered
-	// storage.
+	// Tier reports whether the broker group has messages in tiered storage, and whether this broker is configured for
+	// tiered storage.
 	Tier func() (needed, configured bool)
-	// Mirror copies the group from another cluster. It is nil if the group was never mirrored.
+	// Mirror copies the broker group from another cluster. It is nil if the group was never mirrored.
 	Mirror *mirror.Follower
 
 	Key *clusterkey.Key
-	// Slaves is the replication port. If it is nil, the broker can have no slaves.
+	// Slaves is the listener of the replication port, to which slaves connect. If it is nil, the broker can have no
+	// slaves.
 	Slaves     net.Listener
 	Client     *remoting.Client
 	Registrar  *registration.Registrar
@@ -75,8 +76,8 @@ type Deps struct {
 	Background *background.Group
 	// Isolated is called repeatedly while Role.Isolation returns an error.
 	Isolated func()
-	// Reopened is the reason why the broker is being opened again. It is nil when the process opens the broker for the
-	// first time.
+	// Reopened is the error that Role.Run returned to have the broker closed and opened again. It is nil when the
+	// process opens the broker for the first time.
 	Reopened *ReopenError
 	// Inherit adopts the settings of a master, before the master's log is copied. If it fails, the log is not copied.
 	Inherit func(ctx context.Context, master inherit.Call) error
@@ -89,7 +90,7 @@ type Role struct {
 	mode mode
 }
 
-// member holds the parts of a Role that are the same in both modes.
+// member holds the parts of a Role that are the same with and without controllers.
 type member struct {
 	d     Deps
 	log   *slog.Logger
@@ -110,14 +111,15 @@ func (m *member) formats() protocol.Formats {
 	return protocol.Formats{Format: dataformat.Current, StoredFormat: m.d.Format.Stored()}
 }
 
-// mode is the authority that decides the role of the broker. static follows the settings, and failover follows the
-// controllers.
+// mode decides whether the broker is a master or a slave. It has two implementations: the type static follows the
+// settings, and the type failover follows the controllers.
 type mode interface {
 	// open reads the files of the mode, and completes the options of the store and of replication.
 	open(*store.Deps, *replication.MasterOptions, *replication.FollowerOptions) error
 	// logOpened is called when the log has been recovered.
 	logOpened() error
-	// start is called when the tables are complete.
+	// start gives the broker its first role. It is called when the broker's tables (topics, offsets and so on) are
+	// loaded.
 	start() error
 	// closed is called after the store was closed without an error.
 	closed() error
@@ -130,8 +132,8 @@ type mode interface {
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
-	// update determines, at a master, which messages may be acknowledged and read, and what new messages have to wait
-	// for. It does not block.
+	// update recomputes two things at a master: which messages may be acknowledged and read, and what a new message
+	// must wait for before it is acknowledged. It does not block.
 	update()
 	// applyIdentity puts changes of the settings brokerRole and brokerId into effect. It reports whether there were any
 	// changes. It does not block.
@@ -142,7 +144,7 @@ type mode interface {
 	settling() bool
 	// inSync reports whether the follower with the given id counts as in sync. behind is its lag in bytes.
 	inSync(id, behind int64) bool
-	// unready returns the reason why the broker is not a full member of its group, or "" if it is one.
+	// unready returns the reason why the broker is not a full member of its broker group, or "" if it is a full member.
 	unready() string
 	// leave makes another broker the master before this broker stops.
 	leave()
@@ -150,8 +152,8 @@ type mode interface {
 	forwarding
 }
 
-// New returns the role of a broker whose store is not open yet. It completes forStore, which the caller then passes to
-// store.Open. If the broker has controllers, its identity must be that of a slave with the id UnknownID.
+// New returns the role of a broker whose store is not open yet. It fills in more fields of forStore, which the caller
+// then passes to store.Open. If the broker has controllers, its identity must be that of a slave with the id UnknownID.
 func New(d Deps, forStore *store.Deps) (*Role, error) {
 	m := &member{d: d, log: d.Logger, state: d.State}
 	r := &Role{member: m, mode: newStatic(m)}
@@ -224,8 +226,8 @@ func (r *Role) Run(ctx context.Context) error {
 // called State.CatchUp. The connections of clients stay open, because requests that the slave was forwarding wait for
 // the promotion.
 //
-// promote calls ready when the tables are complete. The first result of ready is the reason why the master accepts no
-// messages yet, or nil.
+// promote calls the function ready when the broker's tables are complete. If ready returns a *protocol.Error, the
+// master accepts no messages yet, and that error is the reason.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -275,9 +277,9 @@ func reopenForQueueType(err error) error {
 // from the old master.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker follows a master, but has not copied the master's tables since it was opened.
-// This matters after a master has lost its disk, because clients with an old route still take that server for the
-// master.
+// LacksTables reports whether the broker follows a master, but has not copied the master's tables (topics, offsets and
+// so on) since this broker was opened. This matters after a master has lost its disk, because clients with an old route
+// still take that server for the master.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -303,7 +305,7 @@ func (r *Role) SettingsChanged() { r.mode.update() }
 // role. It reports whether there were any changes. It does not block.
 func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 
-// Unready returns the reason why the broker is not a full member of its group, or "" if it is one.
+// Unready returns the reason why the broker is not a full member of its broker group, or "" if it is a full member.
 func (r *Role) Unready() string { return r.mode.unready() }
 
 // Leave makes another broker of the group the master before this broker stops. Without controllers, it does nothing.
@@ -312,13 +314,14 @@ func (r *Role) Leave() { r.mode.leave() }
 // ReopenError is returned by Role.Run if the broker must be closed and opened again.
 type ReopenError struct {
 	Reason string
-	// truncate is true if the log has to be cut at end.
+	// truncate is true if the log has to be cut at the offset in the field end.
 	truncate bool
 	// end is the physical offset at which the log has to end. -1 means that no part of the log can be used.
 	end int64
-	// old is true if the master once had the same messages, and has removed them.
+	// old is true if this broker's log is only outdated: the master once had the same messages, and has removed them.
 	old bool
-	// suspect is the reason why this broker may lack something that it has confirmed, or "" if there is none.
+	// suspect is the reason why this broker may lack messages that it has confirmed earlier, or "" if there is no such
+	// reason.
 	suspect string
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// adviceLifetime is how long the advice of the controllers stays valid. It is longer than the election of a new
-	// leader. Advice has to expire, because the next leader may run a release that gives none.
+	// adviceLifetime is how long the advice of the controllers stays valid. It is longer than the controllers need to
+	// elect a new leader. Advice has to expire, because the next leader may run a release that gives no advice.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -71,7 +71,8 @@ func (f *failover) measure(ctx context.Context) error {
 	return nil
 }
 
-// healthReport returns the report for a heartbeat. Unlike measure, it does not wait for the disk.
+// healthReport returns the health report that the broker sends with a heartbeat. Unlike the method measure, it does not
+// wait for the disk.
 func (f *failover) healthReport() health.Report {
 	f.vitals.mu.Lock()
 	r := f.vitals.report

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package snapshot is the master's side of a backup. A snapshot consists of a copy of the state files in memory, and
-// the range of the log that belongs to those files. The backup command reads both in parts, and writes them to the
-// archive itself: see package backup.
+// Package snapshot is the master's side of a backup. A snapshot consists of an in-memory copy of the state files
+// (topics, offsets and so on), and the range of the log that belongs to those files. The backup command reads both in
+// parts, and writes them to the archive itself: see package backup.
 //
 // The master reads the state files first. The end of the log at that moment becomes the end of the snapshot. The master
-// returns the snapshot when the log is committed up to that end. So a restored store is in the same condition as the
-// store of a slave that has lost its master.
+// returns the snapshot only when the log is committed up to the end of the snapshot. So a restored store is in the same
+// condition as the store of a slave that has lost its master.
 package snapshot

@@ -5,17 +5,17 @@
 // a replica group.
 //
 // The package uses these terms:
-//   - A table is one part in the list, see Table. Examples are topics, groups, deletions, queue ends, offsets,
+//   - A table is one part in the list, see Table. Examples are topics, consumer groups, deletions, queue ends, offsets,
 //     delayed messages, transactions, timers, the catalog of tiered storage, and POP leases.
 //   - A copy is the transfer of all tables, page by page, from the master to a slave that has just connected.
-//   - A record is a change of a table that the master writes to the message log, see package statelog. A slave
-//     applies the records that follow its copy.
+//   - A record is a change of a table that the master writes to the message log, see package statelog. A slave first
+//     copies the tables, and then applies the records that were written later.
 //   - A broker leads while it is the master. It then changes the tables itself, instead of applying records.
 //
 // # The contract
 //
-// Every table answers the same questions through the fields of its Table value. Each operation goes through the
-// whole list, so a part that is added with State.Add takes part in all operations.
+// Every table answers the questions below through the fields of its Table value. Each operation goes through the whole
+// list, so a part that is added with State.Add takes part in all operations.
 //
 //	question                          fields of Table                          operation
 //	how is it copied?                 Kind, Page, Restore, Apply, CaughtUp     replica copy: State.Follow
@@ -30,8 +30,8 @@
 //	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
 //	what if a deletion arrives late?  RemoveBefore                             State.RemoveBefore
 //
-// Tables are copied, start to lead, and are closed in the order of the list. So a table may rely on the tables
-// before it. Each table needs a test case in test/contract.
+// Three operations go through the tables in the order of the list: copying, becoming the master, and closing. So a
+// table may rely on the tables before it. Each table needs a test case in test/contract.
 //
 // Two rules hold for all tables:
 //   - A missing file must not be treated as an empty table. A replica with a lost or outdated file copies the

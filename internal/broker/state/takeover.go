@@ -3,10 +3,10 @@
 
 package state
 
-// This file checks whether a copy (a slave or a mirror) can take over from its master without losing data. The
-// check has two parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master. A
-// planned move of the master is allowed only if both find nothing. After a master has failed, the check excludes no
-// candidate, and the new master only logs what it lacks.
+// This file checks whether a slave or a mirror can take over from its master without losing data. The check has two
+// parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master. A planned move of the
+// master is allowed only if both find nothing. After a master has failed, the check does not stop any broker from
+// becoming the master. The new master only logs which data it lacks.
 
 import (
 	"cmp"
@@ -27,8 +27,9 @@ func (s *State) Lacks() []protocol.Lack {
 	return lacks
 }
 
-// Compare compares the tables with those of the master, and returns the reasons against a takeover that Lacks
-// cannot find. It blocks while it sends requests to the master.
+// Compare compares this broker's tables with those of the master. It returns further reasons why this broker cannot
+// replace the master, which Lacks cannot find without asking the master. It blocks while it sends requests to the
+// master.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")

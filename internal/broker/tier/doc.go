@@ -5,7 +5,7 @@
 // short time. See docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
 //
 //   - An object holds the records of one topic from a range of the log. The records are grouped into blocks by queue,
-//     and the object has an index of their keys.
+//     and the object has an index of their message keys.
 //   - The catalog lists the objects of a broker group. It is a replicated table (package state), so a replica knows the
 //     content of the archive without accessing the archive.
 //   - The place is the directory of the broker group in the archive. The place records which cluster owns it, and only
@@ -19,8 +19,8 @@
 // An object is in use only when the catalog lists it. A master that was replaced can still upload objects, but cannot
 // add them to the catalog. The next master deletes such objects.
 //
-// A broker removes a log file only if two conditions hold. The catalog on the broker's own disk must list all tiered
-// messages of that file, and the archive must not report their objects as missing.
+// A broker removes a log file only if two conditions hold. First, the catalog on the broker's own disk must list
+// objects for all tiered messages of that file. Second, the archive must not report any of these objects as missing.
 //
 // The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before
 // cache.mu, and neither of these two is held together with any other lock.

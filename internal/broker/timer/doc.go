@@ -25,12 +25,13 @@
 //
 //   - Scheduler.Cancel stores a cancellation in the same slot as the message that it cancels. When a slot is loaded,
 //     its cancellations are read first.
-//   - If the clock is set back, a new message can be due before the progress. Such messages wait in a separate queue.
+//   - If the clock is set back, a new message can be due earlier than the last delivered message. Such messages wait in
+//     a separate queue.
 //   - A message that cannot be read or stored when it is due is added to a later slot.
 //
 // For a message that was moved to a later slot, or that arrived after its due time, the due time does not show whether
-// the message was delivered. Index.late tracks these messages. It holds back the progress that slaves and retention see
-// until these messages are delivered.
+// the message was delivered. Index.late tracks these messages. Until they are delivered, the progress that is reported
+// to slaves and to retention does not move past them.
 //
 // Due times refer to Deps.Clock, which an operator can change. Code that compares with a due time must use
 // Scheduler.Now.

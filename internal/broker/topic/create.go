@@ -20,13 +20,13 @@ type FirstSend struct {
 	Addr     string // the address of the sender, for log messages
 }
 
-// AutoCreate returns the topic of a message, and creates the topic if the template allows that. It returns nil if the
-// topic does not exist and may not be created. AutoCreate blocks until the topic is on disk, even if another goroutine
-// creates it. After an error, the topic is not on disk.
+// AutoCreate returns the topic of a message, and creates a missing topic if the template topic (usually TBW102) allows
+// that. It returns nil if the topic does not exist and may not be created. AutoCreate blocks until the topic is on
+// disk, even if another goroutine creates it. After an error, the topic is not on disk.
 //
 // The error is a *protocol.Error if the broker has the maximum number of topics, or if Options.Known refuses the topic.
 //
-// Unlike RocketMQ, AutoCreate does not change the template if autoCreateTopicEnable is off. So the setting can be
+// Unlike RocketMQ, AutoCreate does not change the template topic if autoCreateTopicEnable is off. So the setting can be
 // turned on again without a restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
@@ -91,18 +91,19 @@ func (t *Table) fullLocked() error {
 	return err
 }
 
-// EnsureRetry returns the retry topic of a group, and creates the topic if it is missing. It does not wait for the
-// disk, so call WaitDurable before you store a message in the topic.
+// EnsureRetry returns the retry topic of a consumer group, and creates the topic if it is missing. It does not wait for
+// the disk, so call WaitDurable before you store a message in the topic.
 //
-// As in RocketMQ, an existing topic gets the given value of order, and any queues that it lacks. Otherwise messages
-// would be sent to queues that no member reads. The other settings of the topic do not change.
+// As in RocketMQ, an existing topic is updated: its order flag is set to the parameter order, and missing queues are
+// added. Otherwise messages would be sent to queues that no consumer of the group reads. The other settings of the
+// topic do not change.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
-// EnsureRetryIf is like EnsureRetry, but creates the topic only if exists reports that the group still exists.
-// Otherwise it returns nil. exists is called with the table's lock held. Both methods return nil for a group whose name
-// does not allow a retry topic.
+// EnsureRetryIf is like EnsureRetry, but creates the topic only if the callback exists reports that the consumer group
+// is still there. Otherwise it returns nil. The callback runs while the lock of the topic table is held. Both methods
+// return nil for a group whose name does not allow a retry topic.
 func (t *Table) EnsureRetryIf(
 	exists func(group string) bool, group string, queues int32, order bool, sysFlag int32,
 ) *Config {
@@ -160,8 +161,8 @@ func (t *Table) Ensure(c *protocol.TopicConfig) (*Config, error) {
 	return created, t.settle(n, c.TopicName)
 }
 
-// EnsureDLQ returns the dead-letter topic of a group, and creates the topic with one queue if it is missing. It blocks
-// like Ensure.
+// EnsureDLQ returns the dead-letter topic of a consumer group, and creates the topic with one queue if it is missing.
+// It blocks until the topic is on disk.
 func (t *Table) EnsureDLQ(group string) (*Config, error) {
 	if err := nametable.CheckRetries(group); err != nil {
 		return nil, err

@@ -15,8 +15,9 @@
 // After a crash, recovery ignores the messages of unknown topics. So every sender waits until the topic is on disk
 // (topic.Table.WaitDurable), even if another request is creating the topic.
 //
-//   - A change is made in memory and appended to the journal under one lock, so that both have the same order. The wait
-//     for the disk comes after the unlock, because JournaledFile needs the same lock to write the file.
+//   - A change is made in memory and appended to the journal under one lock, so that memory and journal see the changes
+//     in the same order. The wait for the disk comes after the unlock, because JournaledFile needs the same lock to
+//     write the file.
 //   - A topic that Table.Get returns may not be on disk yet. Before you store a message in the topic, check
 //     Table.Durable, or call Table.WaitDurable where blocking is allowed.
 //

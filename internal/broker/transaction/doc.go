@@ -6,7 +6,7 @@
 // A message that is sent in a transaction is first stored as a half message in RMQ_SYS_TRANS_HALF_TOPIC, where
 // consumers do not see it. When the transaction ends, the broker stores an op message in RMQ_SYS_TRANS_OP_HALF_TOPIC,
 // which contains the queue offset of the half message. After a commit, the broker also stores the final message, which
-// consumers receive, directly before the op message.
+// is the message that consumers receive. It is directly before the op message in the log.
 //
 // The consumer group CID_RMQ_SYS_TRANS commits an offset in both topics. The transactions of all half messages below
 // the committed offset have ended.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package versioned stores a table in a JSON file with a journal of changes. The table has a data version, which is a
-// counter with a timestamp that each change advances. Name servers and clients compare versions to notice changes.
+// Package versioned stores a table in a JSON file with a journal of changes. The table has a data version, which
+// consists of a counter and a timestamp. Each change advances the version. Name servers and clients compare versions to
+// notice changes.
 //
 // [Table] holds what the tables of topics and of consumer groups have in common: loading, recording changes, and
 // listing entries. Tables of other shapes use [Read], [Replay] and [WriteTable] directly.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package backupcmd implements the command backup, which creates, lists, verifies, prunes and restores backups. Package
-// backup does the work.
+// Package backupcmd implements the command "goddard backup", which creates, lists, verifies, prunes and restores
+// backups. Package backup does the work.
 package backupcmd

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package bench generates load on a broker and measures throughput and latency. It implements the commands goddard
-// bench produce and goddard bench consume, and works with any RocketMQ broker.
+// Package bench generates load on a broker and measures throughput and latency. It implements the commands "goddard
+// bench produce" and "goddard bench consume", and works with any RocketMQ broker.
 //
-// To use little CPU time itself, the package encodes a request once, and overwrites only the bytes that differ before
-// each send.
+// To use little CPU time itself, the package encodes a request once. Before each send, it overwrites only the bytes
+// that differ.
 //
 // The depth is the number of requests that are in flight on each connection. There are two ways to generate load:
 //

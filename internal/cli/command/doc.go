@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package command holds what the commands of all subjects share, apart from the formatting of output.
+// Package command holds the code that all commands of the goddard program share, apart from the formatting of output.
 //
 //   - Connection and ClusterFlags are the flags that select a cluster. They open the connection, and their Explain
 //     methods add a remedy to an error.
-//   - A context is a name under which a user has stored the address and the credentials of a cluster. See ReadContexts.
+//   - A context holds the address and the credentials of a cluster. A user saves it with a name. See ReadContexts.
 //   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
 //   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
 //     tree.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inspect reads the files of a message store without a broker. It does the work of goddard dump, which prints
-// the files, and of goddard verify, which compares the files with each other.
+// Package inspect reads the files of a message store without a broker. It does the work of "goddard dump", which prints
+// the files, and of "goddard verify", which compares the files with each other.
 //
 // The package opens files read-only, does not trust the sizes that it reads from them, and continues after damaged
 // parts. Its memory use does not depend on the size of the commit log: it needs one block for each file and a few KiB

@@ -192,10 +192,12 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 // runs alone or beside a name server.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
-// hasData reports whether a process with these roles needs a data directory. Only a proxy that runs alone does not.
+// hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,
+// except a proxy that runs alone.
 func (r roles) hasData() bool { return r != roles{proxy: true} }
 
-// nameServerDefault returns the end of the help for --nameserver, which names the default if there is one.
+// nameServerDefault returns the last part of the help text of --nameserver. That part names the default value, if there
+// is one.
 func (r roles) nameServerDefault() string {
 	if r.nameServer {
 		return " (default: the one in this process)"
@@ -322,8 +324,8 @@ func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 	return layer, nil
 }
 
-// defaultHost returns the host on which the ports listen if no setting names a host. That is 127.0.0.1, because access
-// control is off by default.
+// defaultHost returns the host that the ports listen on if no setting names a host. It is normally 127.0.0.1, because
+// access control is off by default.
 //
 // The ports listen on all addresses in two cases. First, the server is started in RocketMQ's way, with a configuration
 // file or in place of a start script. Second, the server joins a cluster on other machines.
@@ -338,8 +340,8 @@ func (f *serverFlags) defaultHost() string {
 	return "127.0.0.1"
 }
 
-// listenSettings adds the settings bindAddress and listenPort for the address HOST:PORT to a layer. The parameter where
-// names the flag or variable that the address came from, for error messages.
+// listenSettings adds the settings bindAddress and listenPort for the address HOST:PORT to a layer. The parameter
+// "where" is used in error messages. It names the flag or variable that the address came from.
 func listenSettings(layer *config.Layer, where, addr string) error {
 	host, port, err := splitListen(where, addr)
 	if err != nil {

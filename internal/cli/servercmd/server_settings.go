@@ -33,7 +33,7 @@ type settings struct {
 	extras    extras
 	proxyFile proxyFile
 	java      config.JavaOptions
-	// targets lists the structs that receive settings: first those of the roles, then the extras.
+	// targets lists the structs that receive settings: first those of the roles, then those in the field extras.
 	targets  []config.Target
 	loaded   *config.Loaded
 	warnings []string
@@ -41,7 +41,8 @@ type settings struct {
 
 	// firstKey is true if the server must create an administrator when there is none.
 	firstKey bool
-	// accessFault is the reason why access control cannot be enforced. It prevents a start, but not a reload.
+	// accessFault is the reason why access control cannot be enforced, or nil. The server does not start with this
+	// error, but a running server can still reload its settings.
 	accessFault error
 
 	// bootLines is true if the startup banner must end with the lines that RocketMQ's servers print after a start.
@@ -53,7 +54,7 @@ type settings struct {
 // load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
 // configuration file, the changes made at run time, the environment and the flags.
 //
-// A server can run a broker for each of several broker groups. The parameter own holds the settings in which such an
+// A server can run a broker for each of several broker groups. The parameter "own" holds the settings in which such an
 // additional broker differs from the first broker. They override all other sources.
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
@@ -139,9 +140,9 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns the sources of settings. A layer holds the settings from one source. The changes made at run time
-// override the layers in below, and the layers in above override those changes. The settings in own form the last layer
-// of above.
+// layers returns the sources of settings. A layer holds the settings from one source. The first result, "below", has a
+// lower priority than the changes made at run time. The second result, "above", has a higher priority. The settings in
+// the parameter "own" form the last layer of "above".
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -165,8 +166,8 @@ func (f *serverFlags) layers(
 	return below, above, nil
 }
 
-// applyLayers loads the settings into s.targets: first the layers in below, then the changes made at run time, and then
-// the layers in above.
+// applyLayers loads the settings into s.targets: first the layers in the parameter "below", then the changes made at
+// run time, and then the layers in the parameter "above".
 func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
 	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
 		return err
@@ -175,8 +176,8 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 		return err
 	}
 	// The changes made at run time are stored in a file whose path is a setting itself. So that file can be read only
-	// after the other layers have been loaded. The layers in above are then applied again, because they take
-	// precedence.
+	// after the other layers have been loaded. The layers in the parameter "above" are then applied again, because they
+	// take precedence.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -405,9 +406,9 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 }
 
 // nameServersOf returns the name servers in NAMESRV_ADDR. As in RocketMQ, the configuration file overrides this
-// variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: a variable for client commands must not
-// connect the broker to another cluster.
-// The Java property rocketmq.namesrv.addr overrides the variable, and follows the same rules.
+// variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: the user may have set it for client
+// commands, and it must not connect the broker to another cluster. The Java property rocketmq.namesrv.addr overrides
+// the variable, and follows the same rules.
 func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}
@@ -423,7 +424,8 @@ func nameServersOf(environ []string, java config.JavaOptions, r roles) config.La
 }
 
 // checkReach returns an error if the broker listens on the loopback address by default while its name server is on
-// another machine. That name server would send clients to 127.0.0.1, which is their own machine.
+// another machine. That name server would give clients the address 127.0.0.1, and they would connect to their own
+// machine instead of the broker.
 func (s *settings) checkReach() error {
 	b := s.node.Broker
 	if b == nil || b.Identity.IP != "" || !isLocal(b.Identity.Bind) {

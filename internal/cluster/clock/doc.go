@@ -7,9 +7,10 @@
 //
 //   - The machine time is what the clock of a machine shows. It is only a measurement, and may jump or drift.
 //   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock. It is corrected
-//     only as far as the machine times of most servers demand. If all servers answer, the result is the median of their
-//     machine times.
-//   - The agreed time is settled when it rests on more than the machine time at the start of the process.
+//     only if the machine times of most servers differ from it, and only by the smallest amount needed. If all servers
+//     answer, the result is the median of their machine times.
+//   - The agreed time starts as the machine time at the start of the process. It is called settled once it is based on
+//     more than that single reading.
 //
 // As a result, wrong clocks on a minority of the servers have no effect, and a server that is cut off from the others
 // keeps its agreed time. A server that starts takes the agreed time of another server whose time is settled. If there

@@ -10,8 +10,8 @@
 //     Current.
 //   - The stored format is the format of a data directory. It rises just before the first record of a new kind is
 //     written or copied, and it never falls.
-//   - The finished format is the limit for the stored format. While the limit is not raised, the previous version of
-//     Goddard can still open the directory. Package broker/upgrade raises the limit.
+//   - The finished format is the highest value that the stored format may reach. Until this limit is raised, the
+//     previous version of Goddard can still open the directory. Package broker/upgrade raises the limit.
 //   - A member is another broker of the replica group. A member that reports no format understands the format Base.
 //   - A peer is a member that has a replication connection to this broker.
 //

@@ -10,21 +10,21 @@
 //
 // # Terms
 //
-//   - A symptom is a measured value that is bad in itself, or much worse than at the other brokers of the group.
+//   - A symptom is a measured value that is bad in itself, or much worse than at the other brokers of the broker group.
 //   - A server is impaired if it is blamed for a lasting symptom. Only a minority of the servers can be impaired at a
 //     time.
 //   - The probation is the time that an impaired server must run without symptoms before it counts as healthy again.
 //   - The floor of a measurement is its lowest value in the last few seconds.
 //
-// A verdict never decides which messages are safe. It only chooses among the masters and in-sync sets that the rules of
-// replication allow.
+// A verdict never decides which messages are safe. The rules of replication decide which masters and in-sync sets are
+// allowed, and a verdict only chooses among them.
 //
 // # Decisions
 //
-//   - Times are compared only within a broker group (symptomOf). Reason: the brokers of a group write the same log, so
-//     high load does not look like a fault.
-//   - The floor of a broker is compared with the mean values of the other brokers. Reason: an overloaded machine has
-//     high peaks, whereas a faulty machine is slow in every second.
+//   - Measured durations are compared only within a broker group (symptomOf). Reason: the brokers of a group write the
+//     same log, so high load does not look like a fault.
+//   - A broker's floor, its lowest recent value, is compared with the mean values of the other brokers. Reason: an
+//     overloaded machine has high peaks, whereas a faulty machine is slow in every second.
 //   - The Meter times the real writes of the log, and makes no test writes. Reason: an idle server delays nobody, and
 //     its disk should stay idle.
 //   - A master is not blamed for lagging followers if the followers of another master have lagged recently (Judge).

@@ -11,11 +11,11 @@
 //
 //   - An entry is a JSON value that is identified by a kind and a key.
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
-//   - A recorded deletion is an entry without a value (a tombstone). From it, a server that was offline learns that
-//     something was deleted, and is not merely unknown to the cluster.
+//   - A recorded deletion is an entry without a value (a tombstone). It lets a server that was offline tell a deleted
+//     entry from an entry that the cluster never had.
 //   - The source of a Store is the id of the table that the Store is a copy of.
-//   - An import takes place when the source of a Store is not the table of its cluster. The Store then adds those of
-//     its entries that the cluster's table lacks.
+//   - An import takes place when a Store was not copied from the table of its present cluster. Entries that the Store
+//     has and the cluster's table lacks are then added to the cluster's table.
 //
 // RocketMQ has no counterpart, because each of its brokers has its own tables. See docs/operate/metadata.md.
 package metadata

@@ -13,14 +13,15 @@ import (
 	"slices"
 )
 
-// maxDeletions is the number of recorded deletions above which a table forgets the older half of them.
+// maxDeletions limits the recorded deletions (tombstones) in a table. If there are more, the older half is dropped.
 const maxDeletions = 30_000
 
 // Table holds the entries of the metadata. The outcome of Apply depends only on the table and the change, so all
 // controllers get the same result. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
-	// forgotten is the revision up to which recorded deletions may have been dropped.
+	// forgotten is the revision of the newest recorded deletion (tombstone) that was dropped to save space. Deletions
+	// with this or a lower revision may be missing from the table.
 	forgotten int64
 	entries   map[name]*Entry
 	size      int
@@ -40,8 +41,8 @@ func (t *Table) Apply(c *Change) error {
 	return err
 }
 
-// decide checks a change, and returns the entries that it would store. They have the next revision. decide does not
-// modify the table.
+// decide checks a change, and returns the entries that the change would store. These entries already carry the table's
+// next revision. decide does not modify the table.
 func (t *Table) decide(c *Change) ([]Entry, error) {
 	var changed []Entry
 	seen := make(map[name]bool, len(c.Ops)+len(c.Imports))
@@ -92,8 +93,8 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 	return changed, nil
 }
 
-// accepts reports whether the import of an entry takes effect. That is so if the table lacks the entry, or has imported
-// it earlier from an older copy of the same source.
+// accepts reports whether the import of an entry takes effect. The import takes effect if the table lacks the entry, or
+// has imported an older revision of the entry from the same source.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -103,11 +104,12 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin marks all entries as imported from source, which is the id of the table that this table continues. Later
-// imports from newer copies of that table then replace the entries. If keep is true, an entry that already has an
-// origin keeps it.
+// SetOrigin marks all entries as imported from an earlier table, which this table replaces. The parameter source is the
+// id of the earlier table. If newer revisions of its entries are imported later, they replace the marked entries. If
+// the parameter keep is true, an entry that already has an origin keeps it.
 //
-// Origins take up room in the table. Topics and groups are marked last, and stay unmarked if the table is full.
+// Origins take up room in the table. Topics and consumer groups are marked last, and stay unmarked if the table is
+// full.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
@@ -122,8 +124,8 @@ func (t *Table) SetOrigin(source string, keep bool) {
 	}
 }
 
-// merge stores the changed entries, and advances the table to the given revision. changed must hold every entry that
-// has changed up to that revision.
+// merge stores the changed entries, and advances the table to the given revision. The parameter changed must hold every
+// entry that has changed up to that revision.
 func (t *Table) merge(revision int64, changed []Entry) {
 	if t.entries == nil {
 		t.entries = make(map[name]*Entry, len(changed))
@@ -183,7 +185,8 @@ func (t *Table) collect(keep func(*Entry) bool) []Entry {
 type Update struct {
 	Source   string `json:"source,omitempty"`
 	Revision int64  `json:"revision"`
-	// Forgotten is the revision up to which the table may have dropped recorded deletions.
+	// Forgotten is the revision of the newest recorded deletion (tombstone) that the table has dropped to save space.
+	// Deletions with this or a lower revision may be missing from Entries.
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Whole is true if Entries holds all entries of the table, and not only the changed entries.
 	Whole   bool    `json:"whole,omitempty"`
@@ -202,7 +205,7 @@ func (t *Table) Since(revision int64) Update {
 	return u
 }
 
-// check returns an error if the update is invalid, so that no table can have produced it.
+// check returns an error if the update is invalid, which means that no table can have produced it.
 func (u *Update) check() error {
 	if u.Revision < 0 || u.Revision > math.MaxInt64/2 {
 		return errors.New("the revision of the metadata is invalid")

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package migration holds the rules for moving from a Java broker to Goddard. The rules say what would not carry over,
-// and what an operator can do about it.
+// Package migration holds the rules for moving from a Java broker to Goddard. The rules say which data and features
+// would be lost in the move, and what an operator can do about it.
 //
 // # Terms
 //

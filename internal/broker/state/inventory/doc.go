@@ -19,8 +19,9 @@
 //
 // A line that is missing or only partly written also accepts any content. So a crash never makes a file look lost.
 //
-// Earlier releases replace state files without updating the inventory. They write the file retention.json in each
-// run, which shows that such a release has used the store. In that case, all lines are ignored.
+// Earlier releases replace state files without updating the inventory. So all lines of the inventory are ignored after
+// such a release has used the store. The file retention.json shows this case, because these releases write it in each
+// run.
 //
 // The journals of state files also have lines in the inventory. See journal.go.
 //

@@ -4,9 +4,8 @@
 // Package statelog keeps the tables of all brokers in a replica group the same. The tables hold topics, consumer
 // groups, offsets, queue locks, and the progress of delayed and timed messages.
 //
-// The master writes each change of a table to its message log, as a state record. Slaves apply the committed
-// records in the order of the log. So a change survives exactly the same failures as the messages before and after
-// it.
+// The master writes each change of a table to its message log, as a state record. Slaves apply the committed records in
+// the order of the log. So a change of a table is exactly as safe from failures as the messages next to it in the log.
 //
 //	master   table ──change──> Recorder ──> log ──committed──> response
 //	                                         │
@@ -20,11 +19,12 @@
 // # Decisions
 //
 // The reasons for this design are:
-//   - A slave that connects first copies the complete tables (broker/state/copy.go), and the master writes records
-//     only from the first such request on. Reason: a broker without slaves writes nothing, and a slave does not
-//     need to know which changes it has missed.
-//   - A record contains the complete new state of an item, and the Applier applies it again if in doubt. Reason:
-//     positions in the log are then sufficient, and brokers do not have to agree on version numbers.
+//   - A slave that connects first copies the complete tables (broker/state/copy.go), and the master writes no records
+//     until the first slave has asked for the tables. Reason: a broker without slaves writes nothing, and a slave does
+//     not need to know which changes it has missed.
+//   - A record contains the complete new state of an item, and the Applier applies it again if it is unsure whether the
+//     record was applied. Reason: positions in the log are then sufficient, and brokers do not have to agree on version
+//     numbers.
 //   - The deletion of a topic removes the topic's queues only after the deletion is committed (State.removeQueues).
 //     Reason: an election can undo an uncommitted deletion, but it cannot bring back removed queues.
 package statelog
