@@ -8,8 +8,9 @@
 // the files in the data directory. run.go runs the background tasks and stops the broker.
 //
 // Most of the work happens in the packages below this one. Package role decides whether the broker is the master.
-// Package state keeps the tables of all brokers in a group equal. Packages produce and consume store and read messages,
-// so their handlers in this package only decode requests and encode responses.
+// Package state keeps the tables (topics, consumer offsets and so on) equal on all brokers of a broker group. Packages
+// produce and consume store and read messages, so their handlers in this package only decode requests and encode
+// responses.
 //
 // Terms:
 //
@@ -21,12 +22,12 @@
 //
 // # Rules for handlers
 //
-//   - Some values are pooled. A sending returns to its pool in done, a sendWaiter in Flush, and a laterReply in Flush
-//     or Answer. Nothing may use the value afterwards, not even a log line.
+//   - Some values are pooled. A value of the type sending returns to its pool in its method done, a sendWaiter in
+//     Flush, and a laterReply in Flush or Answer. Nothing may use the value afterwards, not even a log line.
 //   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
-//   - The function passed to nametable.Table.GetOrPut must not use the table.
-//   - ConnClosed may be called before a client has joined its group. So code that stores something for a connection
-//     must check Conn.Closed afterwards.
+//   - The function passed to nametable.Table.GetOrPut must not call methods of the same Table.
+//   - ConnClosed may be called before a client has joined its consumer group or producer group. So code that stores
+//     something for a connection must check Conn.Closed afterwards.
 //   - store.Message.NoWait decides whether a send waits for the disk. The property WAIT does not: send-backs and
 //     delayed messages have WAIT=false, and still wait.
 //   - Read the settings with Live.Load at each use. Live.Configured returns the settings that the next start will use.
@@ -66,17 +67,18 @@
 //
 // # Decisions
 //
-//   - Names are looked up in a table of 1024 copy-on-write parts (nametable/table.go). Reason: lookups take no lock and
-//     allocate nothing.
-//   - Groups, settings and topics are immutable snapshots (group.Consumers, config.Live, topic.Config). Reason: a
-//     request sees one state from beginning to end.
-//   - A pull that auto-creates a group does not wait until the group is on disk (group.Table.Find). Reason: all such
-//     groups have the same settings, and offsets do not depend on the group's entry.
+//   - The names of topics and consumer groups are looked up in a table of 1024 copy-on-write parts
+//     (nametable/table.go). Reason: lookups take no lock and allocate nothing.
+//   - The members of consumer groups, the settings and the topics are immutable snapshots (group.Consumers,
+//     config.Live, topic.Config). Reason: a request sees one state from beginning to end.
+//   - A pull that auto-creates a consumer group does not wait until the group is on disk (group.Table.Find). Reason:
+//     all such groups have the same settings, and offsets do not depend on the group's entry.
 //   - State files are opened only after the data directory is locked (storage.go). Reason: opening renames a damaged
 //     file, and without the lock that file could belong to a running broker.
-//   - The generation of an offset is a position in the log (offset/generation.go). Reason: the creation of a topic
-//     already has such a position, and positions keep growing across elections without a separate counter.
+//   - The generation of a consumer offset tells a re-created topic from the deleted topic of the same name. The
+//     generation is a position in the log (offset/generation.go). Reason: the creation of a topic already has such a
+//     position, and positions keep growing across elections without a separate counter.
 //   - The broker registers with each name server on a separate goroutine (package registration). Changes during a
-//     registration are combined in the next one, and after a broken connection everything is registered again. Reason:
-//     a slow name server does not delay the others, and a restarted name server has all routes immediately.
+//     registration are combined in the next registration, and after a broken connection everything is registered again.
+//     Reason: a slow name server does not delay the others, and a restarted name server has all routes immediately.
 package broker

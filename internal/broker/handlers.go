@@ -155,15 +155,15 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 	}
 }
 
-// applySettings passes changed settings to the parts that keep a copy of them. keys holds the names of the changed
-// settings.
+// applySettings passes changed settings to the parts of the broker that keep their own copy of a setting. The parameter
+// keys holds the names of the changed settings.
 func (b *Broker) applySettings(keys []string) error {
 	if slices.Contains(keys, "brokerPermission") || changesMappedAddress(keys) {
 		b.topics.Advance()
 		b.registrar.BrokerChanged()
 	}
 	if slices.Contains(keys, "registerNameServerPeriod") {
-		b.registrar.BrokerChanged() // register now, so that the next wait uses the new period
+		b.registrar.BrokerChanged() // register with the name servers now, so that the new interval applies at once
 	}
 	if slices.Contains(keys, "namesrvAddr") {
 		b.nameServers.SetAddresses(b.cfg.Load().Names.Addrs)

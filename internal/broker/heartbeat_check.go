@@ -3,8 +3,8 @@
 
 package broker
 
-// The broker passes the contents of heartbeats on to other members of a group and to tools, which fail on unknown
-// values. So the broker limits the size of a heartbeat, and replaces invalid values before it stores them.
+// The broker passes the contents of heartbeats on to other members of a consumer group and to admin tools, which fail
+// on unknown values. So the broker limits the size of a heartbeat, and replaces invalid values before it stores them.
 
 import (
 	"cmp"
@@ -18,18 +18,18 @@ import (
 const (
 	maxHeartbeatGroups = 10_000  // the most producer and consumer groups that one client may be in
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow 255 bytes, but make the name
-	// longer for their trace producers.
+	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow 255 bytes, but derive a longer
+	// name from it for the producer that sends their message traces.
 	maxProducerGroup = 1 << 10
-	// maxSubscriptionBytes limits the subscriptions of one consumer group, including an overhead for each topic and
-	// tag.
+	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions of one consumer group. The size includes an
+	// overhead for each topic and tag.
 	maxSubscriptionBytes = 1 << 20
 	// maxMembersSize limits the memory, in bytes, for the groups and subscriptions of all clients together.
 	maxMembersSize = 256 << 20
 )
 
-// checkHeartbeat returns an error if a heartbeat has no client id, or if its contents are too large for the responses
-// that will repeat them.
+// checkHeartbeat returns an error if a heartbeat has no client id, or if its contents are too large. The broker later
+// has to include these contents in responses, such as the list of a consumer group's members.
 func checkHeartbeat(hb *protocol.HeartbeatData) error {
 	switch n := len(hb.ConsumerDataSet) + len(hb.ProducerDataSet); {
 	case hb.ClientID == "":

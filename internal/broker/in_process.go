@@ -16,14 +16,15 @@ import (
 )
 
 // InProcess lets the gRPC endpoint call a broker in the same process, without a connection. The endpoint has already
-// checked the rights of its client, so the gate treats these calls as requests of a server.
+// checked the rights of its client, so the broker's access check treats these calls like requests from another server
+// of the cluster.
 //
 // All methods except Pop ignore the context of the caller. They wait until the store answers or the broker has stopped.
 type InProcess struct{ b *Broker }
 
 // Master returns the broker for calls within this process. ok is false if the broker is not the master, refuses writes
-// because of a cut-over to a mirror, or is stopping. The caller must then send its request over the network, where it
-// is forwarded to the master.
+// because of a cut-over to a mirror, or is stopping. The caller must then send its request over the network, so that
+// the request can be forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
 	ok = b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
@@ -35,8 +36,8 @@ var (
 	popAccess  = router.Sub.On(router.Topic | router.Group).AtSettledMaster()
 )
 
-// begin checks the access for a call, and registers the call so that Shutdown waits for it. If begin returns nil, the
-// caller must call background.Done.
+// begin checks that a call is allowed the given kind of access, and registers the call so that Shutdown waits for it.
+// If begin returns nil, the caller must call background.Done.
 func (p InProcess) begin(from netip.AddrPort, access router.Access, what string) error {
 	if err := p.b.Gate().Check(router.Caller{Addr: from, User: auth.ServerUser}, access, what); err != nil {
 		return err
@@ -80,8 +81,8 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 }
 
 // popHere is like pop.Service.Pop, but also returns when the broker has stopped. That is necessary because a lease may
-// wait for the slaves until the store is closed. If ctx carries a budget.Reservation, popHere adds the bytes of the
-// messages to it.
+// wait for the slaves until the store is closed. If ctx carries a budget.Reservation (a part of the memory budget),
+// popHere adds the size of the messages to that reservation.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult
@@ -89,7 +90,7 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// The pop gets its own reservation, because it may still run after this call has returned.
+	// The pop gets its own memory reservation, because the pop may still run after this call has returned.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

@@ -17,10 +17,10 @@ type lanes struct {
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
-	query       *router.Lane // runs queries by key and by message id
+	query       *router.Lane // runs queries by message key and by message id
 	admin       *router.Lane
 	// stats runs admin requests that read many queues. It is separate from the admin lane, so that these requests do
-	// not delay changes.
+	// not delay the admin requests that change something.
 	stats     *router.Lane
 	heartbeat *router.Lane // runs heartbeats that create a consumer group
 	offset    *router.Lane // runs searches for offsets by time

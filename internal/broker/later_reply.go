@@ -13,9 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// laterReply sends a result of package produce or consume as the response to a request. The values are pooled, so that
-// a request allocates nothing. Flush and Answer return the laterReply to the pool. If the request fails before either
-// can be called, the handler calls release.
+// laterReply sends a result of package produce or consume as the response to a request. Values of this type are pooled,
+// so that a request allocates nothing. Flush and Answer return the laterReply to the pool. If the request fails before
+// Flush or Answer can be called, the handler calls release.
 type laterReply struct {
 	to      remoting.ReplyTo
 	inline  bool // true if the request is handled on the goroutine that read it

@@ -54,8 +54,8 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 		return offsetAnswer(offset), nil
 	}
 	if h.role.LacksTables() {
-		// This broker has not copied the offsets yet. After "not found", the group would start at the end of the queue
-		// and miss messages.
+		// This broker has not copied the master's consumer offsets yet. If it answered "not found", the consumer group
+		// would start at the end of the queue and miss messages.
 		return nil, role.ErrFollower
 	}
 	if !req.SetZeroIfNotFound {
@@ -83,9 +83,8 @@ var resetPending = &remoting.Command{
 	EmptyFields: true,
 }
 
-// isBrokerGroup reports whether the broker itself commits the offsets of a consumer group. That is the group that
-// tracks transactions. At the next start, all transactions before its offset count as ended, so nobody else may change
-// the offset.
+// isBrokerGroup reports whether a consumer group is the system group that tracks transactions. Only the broker itself
+// may commit the offset of that group, because at the next start all transactions before the offset count as ended.
 func isBrokerGroup[T string | []byte](group T) bool { return string(group) == protocol.GroupSysTrans }
 
 var errBrokerGroup = protocol.Errorf(protocol.NoPermission,
@@ -139,8 +138,8 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	return h.whenCommitted(x), nil
 }
 
-// hasAmbiguousKey reports whether the key "topic@group", under which RocketMQ's file stores an offset, would be read
-// back as another topic and group.
+// hasAmbiguousKey reports whether the text "topic@group" would be split into a different topic and consumer group when
+// it is read back. RocketMQ's offset file uses that text as the key of an offset.
 func hasAmbiguousKey(topic string, group []byte) bool {
 	if !strings.Contains(topic, "@") {
 		return false
@@ -149,8 +148,8 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted arranges for a commit to be answered when the slaves have it, and returns nil. If there is nothing to
-// wait for, it returns the response instead.
+// whenCommitted delays the response to an offset commit until the slaves have the new offset, and returns nil. If there
+// is nothing to wait for, it returns the response instead.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {
 		return okEmpty

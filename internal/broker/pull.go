@@ -37,7 +37,8 @@ func (b *Broker) newPullHandler() *pullHandler {
 	})}
 }
 
-// newReadFilters returns the part that turns subscriptions into message filters for reads.
+// newReadFilters returns the consume.Filters of the broker, which turn the subscriptions of consumers into message
+// filters.
 func (b *Broker) newReadFilters() *consume.Filters {
 	return consume.NewFilters(consume.FilterDeps{
 		Settings:    derived(b.cfg, pullSettings),

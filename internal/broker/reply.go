@@ -4,8 +4,8 @@
 package broker
 
 // This file handles SEND_REPLY_MESSAGE (324) and SEND_REPLY_MESSAGE_V2 (325), which carry the reply in a request-reply
-// call. The broker pushes the reply (code 326) to the client that sent the request message. With
-// storeReplyMessageEnable, it also stores the reply in <cluster>_REPLY_TOPIC.
+// call. The broker pushes the reply with PUSH_REPLY_MESSAGE_TO_CLIENT (326) to the client that sent the request
+// message. With storeReplyMessageEnable, it also stores the reply in <cluster>_REPLY_TOPIC.
 
 import (
 	"errors"
@@ -143,7 +143,8 @@ func (r *reply) pushed(err *protocol.Error) {
 	r.finish()
 }
 
-// finish marks the push or the store as finished. The second call sends the response to the sender of the reply.
+// finish marks one of the two steps, pushing or storing the reply, as finished. The second call sends the response to
+// the sender of the reply.
 func (r *reply) finish() {
 	if r.unfinished.Add(-1) == 0 {
 		r.to.Send(sendResponse(r.result))

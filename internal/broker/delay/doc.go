@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package delay delivers messages that have a delay level when they are due.
+// Package delay delivers each message that has a delay level, as soon as its delay has passed.
 //
 // A delay level is a fixed delay. A message with a delay level waits in the topic SCHEDULE_TOPIC_XXXX, which has one
 // queue for each level. The messages of one level become due in the order in which they were stored. So the progress of
@@ -11,9 +11,10 @@
 //
 // # Delivery
 //
-// In these queues, each entry holds the due time of its message in place of the hash of the tags. The Scheduler runs
-// one redelivery.Follower for each level, which reads the level's queue. A redelivery.Deliverer appends the messages
-// that are due to their real topic, and waits until they are on disk. Only then does the offset of the level advance.
+// In the queues of SCHEDULE_TOPIC_XXXX, each entry holds the due time of its message in place of the hash of the tags.
+// The Scheduler runs one redelivery.Follower for each level, which reads the level's queue. A redelivery.Deliverer
+// appends the messages that are due to their real topic, and waits until they are on disk. Only then does the offset of
+// the level advance.
 //
 // Changing messageDelayLevel does not affect messages that are already waiting, because their due times are in their
 // queue entries.

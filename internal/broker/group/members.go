@@ -34,7 +34,8 @@ type Membership struct {
 	Unchanged bool
 	// Fingerprint is the client's hash of its subscriptions. It is 0 in heartbeat V1.
 	Fingerprint int32
-	// Notify is the group's setting whether members are notified when its members or topics change.
+	// Notify is a setting of the consumer group. If it is true, the broker notifies the members when the group's
+	// members or subscribed topics change.
 	Notify bool
 	Size   int // the memory that the subscriptions need, in bytes
 }
@@ -51,9 +52,9 @@ type MembersOptions struct {
 	MaxSize func() int
 }
 
-// Members holds the connected clients by group: consumers with their subscriptions, and producers. A client is
-// identified by its connection, so a client that reconnects is listed twice until its old connection is closed. A
-// heartbeat that changes nothing takes only the lock of its group.
+// Members holds the connected clients of each consumer group and producer group, and the subscriptions of the
+// consumers. A client is identified by its connection, so a client that reconnects is listed twice until its old
+// connection is closed. A heartbeat that changes nothing takes only the lock of its group.
 //
 // Lock order: consumerGroup.mu or producerGroup.mu, then Members.mu.
 type Members struct {
@@ -70,7 +71,7 @@ type Members struct {
 	size      int             // the memory that all memberships need, in bytes
 }
 
-// connGroups holds the groups that were joined through one connection.
+// connGroups holds the consumer groups and producer groups that the client of one connection has joined.
 type connGroups struct {
 	consumers map[*consumerGroup]struct{}
 	producers map[*producerGroup]struct{}
@@ -90,8 +91,9 @@ func NewMembers(o MembersOptions) *Members {
 	}
 }
 
-// Join adds a client to a consumer group, or updates its membership from a heartbeat. known is false if the client must
-// send its subscriptions, because its fingerprint differs from that of the group or the subscriptions are not known.
+// Join adds a client to a consumer group, or updates its membership from a heartbeat. The result is false if the client
+// must send its subscriptions in full. That is the case if the broker does not have them, or if the client's
+// Fingerprint differs from that of the group.
 func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 	for {
 		g, _ := m.consumers.GetOrPut(ms.Group, func() *consumerGroup { return newConsumerGroup(ms.Group) })
@@ -134,8 +136,8 @@ func (m *Members) Disconnect(conn Peer) {
 }
 
 // Expire removes the clients whose heartbeats have timed out, and closes their connections. It does not notify the
-// other members, which notice the change at their next rebalance. Unlike in RocketMQ, a connection stays open if it has
-// recent heartbeats for another group.
+// other members of their consumer groups, who notice the change at their next rebalance. Unlike in RocketMQ, a
+// connection stays open if it has recent heartbeats for another group.
 func (m *Members) Expire(now time.Time) {
 	defer m.summarize(now)
 	before := now.Add(-m.o.Expiry())
@@ -198,7 +200,8 @@ func (m *Members) known(conn Peer) bool {
 const (
 	// membershipSize is the memory, in bytes, that a client needs for each of its groups, without the subscriptions.
 	membershipSize = 1 << 10
-	// smallClient is the memory, in bytes, up to which the groups and subscriptions of a client are never refused.
+	// smallClient is a size in bytes. If the groups and subscriptions of a client need no more memory than this, Full
+	// never refuses the client's heartbeat.
 	smallClient = 64 << 10
 )
 
@@ -227,7 +230,8 @@ func (m *Members) resize(c *member, size int) {
 	c.size = size
 }
 
-// note lets f change the set of groups of a connection. Disconnect uses this set to find the groups to leave.
+// note calls f to change the set of consumer groups and producer groups that a connection has joined. Disconnect uses
+// this set to find the groups to leave.
 func (m *Members) note(conn Peer, f func(*connGroups)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

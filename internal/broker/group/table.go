@@ -23,12 +23,12 @@ import (
 // Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of an auto-created group. Some clients allow 255 characters, but the
-// names of the retry and dead-letter topics, which add a prefix, must also fit into 255 characters.
+// maxAutoCreated is the maximum length of the name of an auto-created consumer group. Some clients allow 255
+// characters, but the names of the retry and dead-letter topics, which add a prefix, must also fit into 255 characters.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
-// maxConfigBytes is the maximum size of the settings of a group as JSON. The limit exists because slaves have to copy
-// the settings.
+// maxConfigBytes is the maximum size of the settings of a consumer group as JSON. The limit exists because slaves have
+// to copy the settings.
 const maxConfigBytes = 64 << 10
 
 // Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
@@ -39,19 +39,20 @@ type Options struct {
 	Logger *slog.Logger
 	// AutoCreate reports whether a missing group is created at its first use (autoCreateSubscriptionGroup).
 	AutoCreate func() bool
-	// Limit returns the number of groups from which no more groups are auto-created (autoCreateSubscriptionGroupLimit).
-	// If it is nil, there is no limit.
+	// Limit returns a number of consumer groups (autoCreateSubscriptionGroupLimit). When the broker has that many
+	// groups, it stops auto-creating groups. If Limit is nil, there is no limit.
 	Limit func() int
 	// CreateSystem reports whether system groups are auto-created even if AutoCreate is off (enableCreateSysGroup).
 	CreateSystem func() bool
-	// LMQ makes all groups with an LMQ name exist without being created (enableLmq).
+	// LMQ enables light message queues (enableLmq). Every consumer group whose name starts with %LMQ% then counts as
+	// existing, although it was never created.
 	LMQ bool
 	// Now returns the current time. If it is nil, the table uses time.Now.
 	Now func() time.Time
 
-	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It
-	// must neither block nor use the table. Committed blocks until the slaves have all recorded changes. Both may be
-	// nil.
+	// Record is called with each change, in the order of the changes, so that the slaves can pass the changes to Apply.
+	// Record must neither block nor call methods of the Table. Committed blocks until the slaves have all recorded
+	// changes. Both functions may be nil.
 	Record    func(change []byte)
 	Committed func() error
 
@@ -69,7 +70,8 @@ type Table struct {
 	stored *versioned.Table[Config] // holds the data version, the state file and the journal
 
 	mu vsync.Mutex // is held during each change
-	// forbidden maps each group to its forbidden operations by topic, as bits. The inner maps are never modified.
+	// forbidden maps a consumer group and then a topic to a bit mask of the operations that the group may not perform
+	// on that topic. The inner maps are never modified.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
 }
@@ -97,7 +99,7 @@ func Open(o Options) (*Table, error) {
 	return t, nil
 }
 
-// predefined lists the groups that exist on every broker.
+// predefined lists the consumer groups that exist on every broker.
 var predefined = []string{
 	protocol.GroupTools, protocol.GroupFilterServer, protocol.GroupSelfTestConsumer, protocol.GroupONSProxy,
 	protocol.GroupONSPull, protocol.GroupONSPermission, protocol.GroupONSOwner, protocol.GroupSysTrans,
@@ -113,7 +115,7 @@ func (t *Table) addPredefined() (added bool) {
 	return added
 }
 
-// Get returns the settings of a group, or nil if it does not exist. It never creates a group.
+// Get returns the settings of a consumer group, or nil if it does not exist. It never creates a group.
 func (t *Table) Get(name string) *Config {
 	if t.isLMQ(name) {
 		return protocol.NewSubscriptionGroupConfig(name)
@@ -121,7 +123,7 @@ func (t *Table) Get(name string) *Config {
 	return t.names.Get(name)
 }
 
-// Exists reports whether a group exists.
+// Exists reports whether a consumer group exists.
 func (t *Table) Exists(name string) bool { return t.Get(name) != nil }
 
 // GetBytes is like Get, without allocating a string.
@@ -132,15 +134,15 @@ func (t *Table) GetBytes(name []byte) *Config {
 	return t.names.GetBytes(name)
 }
 
-// isLMQ reports whether a name belongs to a group for light message queues (LMQ). These groups have the default
-// settings, are not listed, and cannot be changed (RocketMQ: LmqSubscriptionGroupManager).
+// isLMQ reports whether a name belongs to a consumer group for light message queues (LMQ). These groups have the
+// default settings, are not listed, and cannot be changed (RocketMQ: LmqSubscriptionGroupManager).
 func (t *Table) isLMQ(name string) bool {
 	return t.o.LMQ && protocol.IsLMQ(name) && nametable.ValidGroup(name)
 }
 
-// Find returns the settings of a group. If the group is missing and auto-creation is allowed, Find creates it with
-// default settings. Otherwise it returns nil. Find does not wait until a new group is on disk; Flush does that
-// (RocketMQ: findSubscriptionGroupConfig).
+// Find returns the settings of a consumer group. If the group is missing and auto-creation is allowed, Find creates it
+// with default settings. If the group is missing and cannot be auto-created, Find returns nil. Find does not wait until
+// a new group is on disk; Flush does that (RocketMQ: findSubscriptionGroupConfig).
 func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
 		return c
@@ -148,13 +150,15 @@ func (t *Table) Find(name string) *Config {
 	return t.create(name)
 }
 
-// FindFor is like Find, but creates no group for a client that has closed its connection, because the group may have
-// been deleted after the close. It does not allocate a string for an existing group.
+// FindFor is like Find, but creates no consumer group for a client that has closed its connection. An operator may have
+// deleted the group since then, and an old request must not bring it back. FindFor does not allocate a string for an
+// existing group.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
-	// Check this after the lookup, so that a group that was deleted after the close is never created again.
+	// Check the connection only after the lookup. Otherwise the client could disconnect and the group could be deleted
+	// between the two steps, and this request would create the group again.
 	if client.PeerClosed() {
 		return nil
 	}
@@ -185,8 +189,8 @@ func (t *Table) create(name string) *Config {
 	return c
 }
 
-// Full returns a *protocol.Error if the broker has so many groups that no more are auto-created. Otherwise it returns
-// nil.
+// Full returns a *protocol.Error if the broker has so many consumer groups that no more are auto-created. Otherwise it
+// returns nil.
 func (t *Table) Full() error {
 	if t.o.Limit == nil || t.names.Len() < t.o.Limit() {
 		return nil
@@ -203,7 +207,7 @@ func (t *Table) changed(c *Config) {
 	}
 }
 
-// creatable reports whether the name is allowed for an auto-created group.
+// creatable reports whether the name is allowed for an auto-created consumer group.
 func creatable(name string) bool {
 	if len(name) <= protocol.MaxGroupLength {
 		return protocol.CheckGroup(name) == nil
@@ -211,7 +215,7 @@ func creatable(name string) bool {
 	return len(name) <= maxAutoCreated && protocol.CheckTopic(protocol.RetryTopic(name)) == nil
 }
 
-// Update creates groups or replaces their settings. The caller must have checked the names. If the error is a
+// Update creates consumer groups or replaces their settings. The caller must have checked the names. If the error is a
 // *protocol.Error, nothing has changed. After any other error, the changes are in effect but may be lost in a crash.
 func (t *Table) Update(list ...*Config) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(c *Config) bool { return t.isLMQ(c.GroupName) })
@@ -259,8 +263,8 @@ func checkSize(c *Config) error {
 	return nil
 }
 
-// Delete removes the settings of a group. It returns false if the group does not exist. If auto-creation is on, the
-// next heartbeat of a member creates the group again.
+// Delete removes the settings of a consumer group. It returns false if the group does not exist. If auto-creation is
+// on, the next heartbeat of a member creates the group again.
 func (t *Table) Delete(name string) (bool, error) {
 	t.mu.Lock()
 	if t.names.Get(name) == nil {
@@ -273,23 +277,27 @@ func (t *Table) Delete(name string) (bool, error) {
 	return true, t.settle(n, "deletion")
 }
 
-// putLocked stores a group and advances the version. It returns the number of the change in the journal.
+// putLocked stores the settings of a consumer group, and advances the table's data version. It returns the number of
+// the change in the journal.
 func (t *Table) putLocked(c *Config) uint64 {
 	t.names.Put(c.GroupName, c)
 	return t.appendLocked(change{Group: c})
 }
 
-// deleteLocked removes a group with its forbidden topics. It returns the number of the change in the journal.
+// deleteLocked removes a consumer group, and the list of topics that are forbidden to it. It returns the number of the
+// change in the journal.
 func (t *Table) deleteLocked(name string) uint64 {
 	t.names.Delete(name)
 	t.setForbiddenLocked(name, nil)
 	return t.appendLocked(change{Deleted: name})
 }
 
-// appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
+// appendLocked advances the table's data version, and adds a change to the journal. It returns the number of the change
+// in the journal.
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
-// settle blocks until the change with the number n is on disk and the slaves have it. what names the change in errors.
+// settle blocks until change number n of the journal is on disk and the slaves have it. The parameter what describes
+// the change in error messages.
 func (t *Table) settle(n uint64, what string) error {
 	if err := t.stored.WaitDurable(n); err != nil {
 		return fmt.Errorf("save the %s of a consumer group: %w", what, err)

@@ -7,7 +7,7 @@
 // The package uses these terms:
 //   - The rate is the limit of a consumer group, which comes from the group's quota.
 //   - The demand is the number of messages that the consumer group could have received from one broker in the last
-//     round.
+//     round (see below).
 //   - A share is the part of the rate that one broker group may deliver.
 //
 // The brokers work in rounds. In each round, a broker asks the masters of the other broker groups for their demand.

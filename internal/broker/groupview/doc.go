@@ -6,12 +6,13 @@
 //   - Which topics does the group consume?
 //   - Which messages are unread, and which are in flight?
 //   - What has happened to a particular message?
-//   - What would a change of the group's position do?
+//   - What would a reset of the group's offsets do?
 //
 // Admin requests and metrics get this information only from this package.
 //
-// A lite group counts as a consumer of all lite topics of its parent topic, even those to which no client currently
-// subscribes. It does not count as a consumer of the parent topic's own queues.
+// A lite group is a consumer group that is bound to a parent topic of lite topics. It counts as a consumer of all these
+// lite topics, even those to which no client currently subscribes. It does not count as a consumer of the parent
+// topic's own queues.
 //
 // The package stores nothing. It reads the offset table, the leases of package pop, and the store.
 package groupview

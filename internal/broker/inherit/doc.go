@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inherit passes on the settings that belong to the data. A replica or a mirror takes these settings from its
-// master, saves them beside its log, and keeps them when it becomes the master. config.Scope says which settings belong
-// to the data.
+// Package inherit passes on the broker settings that belong to the stored data, and not to one server. A replica or a
+// mirror takes these settings from its master, saves them beside its log, and keeps them when it becomes the master.
+// config.Scope says which settings belong to the data.
 //
 // # Terms
 //
-//   - An own setting is one that an operator has given to this broker, in any way. The master's value never replaces
-//     it, except that a setting with the scope config.Index is switched on. A planned takeover reports the difference.
+//   - An own setting is one that an operator has given to this broker, in any way. The master's value does not replace
+//     it. The only exception is a setting with the scope config.Index, which is switched on if the master has it on. A
+//     planned takeover reports own settings that differ from those of the master.
 //   - An inherited setting is any other setting. It has the value that the last master had, or else the default.
-//   - A removed setting was an own setting at an earlier start. It is inherited as long as any broker of the group has
-//     it as an own setting, and then returns to its default. So a flag that is forgotten on one broker changes nothing,
-//     but a rolling restart can still remove a setting.
+//   - A removed setting was an own setting at an earlier start. It is inherited as long as any broker of the broker
+//     group has it as an own setting, and then returns to its default. So a flag that is forgotten on one broker
+//     changes nothing, but a rolling restart can still remove a setting.
 //
 // A replica reads the settings with GET_BROKER_CONFIG, which Java brokers and earlier releases serve, too. It reads
-// them before it copies the log, after each copy of the tables, and whenever the master announces a change with an
-// optional state record.
+// them before it copies the log, each time it has copied the master's tables (topics, offsets and so on), and whenever
+// the master announces a change with an optional state record.
 //
 // RocketMQ has no counterpart. Each of its brokers uses only its own file of settings.
 package inherit

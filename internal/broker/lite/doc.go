@@ -9,9 +9,10 @@
 // client of the group subscribes to some of its lite topics. In a wildcard group, each client is subscribed to all
 // of them.
 //
-// Package pop keeps track of the messages in flight: a client's pop request becomes an ordered pop from one of the
-// client's queues. This package only tracks which queues are "ready", which means that they may have a message for
-// a client. It stores nothing on disk, because clients send their subscriptions again every 30 seconds.
+// Package pop keeps track of the messages in flight: a client's pop request becomes an ordered pop from the queue of
+// one of the lite topics that the client subscribes to. This package only tracks which queues are "ready", which means
+// that they may have a message for a client. It stores nothing on disk, because clients send their subscriptions again
+// every 30 seconds.
 //
 // A broker can have a million lite topics. So the only requests that visit every lite topic are those that list or
 // reset all of them. Lag and expiry are computed from the catalog (catalog.go), which records the lite topics that

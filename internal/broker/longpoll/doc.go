@@ -3,9 +3,10 @@
 
 // Package longpoll implements long polling: it holds pulls until a message arrives.
 //
-// A pull that finds no message is held under its queue. It is resumed once: when a message with a wanted tag arrives,
-// at its deadline, or when the broker stops. A message with another tag resumes the pull a few seconds later, so that
-// the consumer's offset advances past that message. If the connection closes, the pull is dropped.
+// A pull that finds no message is held in a list of the pulls that wait for the same queue. It is resumed once: when a
+// message with a wanted tag arrives, at its deadline, or when the broker stops. A message with another tag resumes the
+// pull a few seconds later, so that the consumer's offset advances past that message. If the connection closes, the
+// pull is dropped.
 //
 // A held pull needs memory, but no goroutine. One goroutine watches all deadlines. Resumed pulls run on a limited
 // number of goroutines that exist only while there is work. They never run on the goroutine that reports an arrival.

@@ -91,10 +91,11 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 	return &l.shards[h%shardCount]
 }
 
-// Hold adds p to the held pulls. A message that arrives from now on resumes p. Afterwards the caller must check again
-// whether a message arrived earlier, and call Wake if so.
+// Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
+// call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// One connection may hold only as many pulls as there are free places left (see fairshare.Share).
+// A single connection cannot use the whole Config.Capacity. Its held pulls may not exceed the capacity that is still
+// free, so one connection alone gets half (see fairshare.Share).
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
@@ -118,7 +119,7 @@ func (l *PendingPulls) Hold(p *Pull) error {
 }
 
 // Arrived resumes the pulls that wait for a new message in a queue. tagsCode is the hash code of the message's tag, and
-// next is the end of the queue after the message. Arrived does not block.
+// the parameter next is the queue offset that follows the message. Arrived does not block.
 func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64) {
 	if l.held.Used() == 0 {
 		return
@@ -239,7 +240,7 @@ func (l *PendingPulls) removeLocked(s *shard, p *Pull) {
 	l.held.Release(p.ConnID)
 }
 
-// expect makes Run check the deadlines no later than due, in Unix nanoseconds.
+// expect makes Run check the deadlines no later than the time due, which is in Unix nanoseconds.
 func (l *PendingPulls) expect(due int64) {
 	for {
 		old := l.nextDue.Load()

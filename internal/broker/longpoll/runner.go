@@ -9,8 +9,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// runner resumes pulls in the order in which they were added, on at most limit goroutines. Its queue is a list that is
-// linked through the pulls themselves. So add never blocks, and allocates nothing but goroutines.
+// runner resumes pulls in the order in which they were added, on at most runner.limit goroutines. Its queue is a list
+// that is linked through the pulls themselves. So add never blocks, and allocates nothing but goroutines.
 type runner struct {
 	limit int
 
@@ -22,8 +22,8 @@ type runner struct {
 	idle        *sync.Cond // created by wait, and signaled when the last goroutine has ended
 }
 
-// add appends p to the list. It returns ErrFull if the list already holds capacity pulls, and ErrClosed after wait was
-// called.
+// add appends p to the list. It returns ErrFull if the length of the list has reached the given capacity, and ErrClosed
+// after the method wait was called.
 func (r *runner) add(p *Pull, capacity int) error {
 	r.mu.Lock()
 	if r.closed || r.waiting >= capacity {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package move copies messages that still wait for their delivery to the end of the log, so that retention can remove
-// the log file that held them.
+// Package move frees old log files that still hold waiting messages: timed, delayed and half messages. It appends a
+// copy of each such message to the log, so that retention can remove the old file.
 //
 //	retention ──Free──> Mover ──Job──> timer, delay, transaction ──copies──> log
 //

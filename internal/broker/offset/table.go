@@ -17,8 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// separator stands between the topic and the group in the keys of the file. Some names contain this character, see
-// protocol.SplitGroupKey.
+// separator stands between the topic and the consumer group in the keys of the offset file ("topic@group"). Some names
+// contain this character, see protocol.SplitGroupKey.
 const separator = '@'
 
 // Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
@@ -33,18 +33,19 @@ type Options struct {
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
 
-	// Sync, if set, makes all stored messages durable. It is called before the file is written, because a saved offset
-	// must not pass a failed message whose retry is not on disk yet. With ASYNC_FLUSH, a power failure would otherwise
-	// lose that message.
+	// Sync, if set, makes all stored messages durable. It is called before the offset file is written. A consumer
+	// commits past a failed message as soon as the broker has a copy for the retry. With ASYNC_FLUSH, a power failure
+	// could otherwise keep the offset but lose that copy.
 	Sync func() error
 
-	// Exists reports whether both a topic and a group exist. If not, a commit of a client adds no entry for them: the
-	// request may have been checked just before the deletion. Exists is called with locks held, and must not block. If
-	// it is nil, all topics and groups count as existing.
+	// Exists reports whether both a topic and a consumer group exist. If not, an offset commit of a client adds no
+	// entry for them. This check is needed because either may be deleted after the request has passed the handler's
+	// checks. Exists is called with locks held, and must not block. If it is nil, all topics and groups count as
+	// existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a group is bound to a parent topic of lite topics. It is called with locks held, and
-	// must not block. If it is nil, no group is bound.
+	// ReadsLite reports whether a consumer group is bound to a parent topic of lite topics. It is called with locks
+	// held, and must not block. If it is nil, no group is bound.
 	ReadsLite func(group string) bool
 
 	// AllowJournal is passed on as statefile.TableOptions.AllowJournal.
@@ -61,9 +62,9 @@ type Options struct {
 	VersionStep func() int64
 	// Recorded reports whether the table collects its changes for TakeChanges. If it is nil, the table never does.
 	Recorded func() bool
-	// LogOffset returns the physical offset up to which the table contains all state records of the log. The offset is
-	// saved in the file, and the next start replays the records from there. A result of -1, or a nil function, means
-	// that the log has no such records.
+	// LogOffset returns a physical offset in the log. The table already contains the changes of all state records
+	// before that offset. The offset is saved in the file, and the next start replays the records from there. A result
+	// of -1, or a nil function, means that the log has no state records for this table.
 	LogOffset func() int64
 	Now       func() time.Time // returns the current time; nil means time.Now
 }
@@ -74,19 +75,20 @@ type Options struct {
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
-	// entries finds the entries of ordinary topics without a lock. There are too many LMQ topics for this kind of
-	// table, so their entries are looked up in byTopic.
+	// entries holds the entries of ordinary topics, and is read without a lock. There are too many LMQ topics for a
+	// nametable.Table, so their entries are looked up in byTopic.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	unsavedMarks     map[string]struct{} // the keys of the field deleted that have changed since the last Flush
+	unsavedMarks     map[string]struct{} // the keys in Table.deleted that have changed since the last Flush
 	version          protocol.DataVersion
 
 	generations generations
 
-	// These feeds list the changed entries: unrecorded for TakeChanges, unsaved for Flush, uncounted for TakeAdvances.
+	// Each of these feeds lists the entries that have changed since its reader last took them. TakeChanges reads the
+	// feed unrecorded, Flush reads unsaved, and TakeAdvances reads uncounted.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
@@ -102,7 +104,7 @@ type Table struct {
 	logOffset int64                    // the result of Options.LogOffset that the file contains
 }
 
-// Commit sets the committed offset of a group in a queue. The new offset may be lower than the old one.
+// Commit sets the committed offset of a consumer group in a queue. The new offset may be lower than the old one.
 func (t *Table) Commit(topic, group string, queue int32, offset int64) {
 	for !t.entryFor(topic, group).commit(t, queue, offset, true) {
 	}
@@ -118,8 +120,8 @@ func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// Publish is like CommitBytes, but does not change the Revision. The POP service uses it, so that the service can
-// distinguish its own changes from those of others.
+// Publish is like CommitBytes, but does not change the result of Table.Revision. The POP service commits with Publish,
+// so a new revision tells the service that someone else has changed the offsets.
 func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
@@ -128,9 +130,9 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// MaxStray limits the stray queue ids of a group in a topic. A stray id is one that the topic does not have, but for
-// which the group has committed an offset. RocketMQ has no such limit, so a faulty client can fill its memory and its
-// file.
+// MaxStray is the maximum number of stray queue ids of a consumer group in a topic. A stray id is one that the topic
+// does not have, but for which the group has committed an offset. RocketMQ has no such limit, so a faulty client can
+// fill the memory and the offset file of a Java broker.
 const MaxStray = 64
 
 // CommitStray commits an offset for a queue id that the topic does not have. queues is the topic's number of queues. If
@@ -205,15 +207,15 @@ func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
 	}
 }
 
-// count counts a commit, and advances the data version after every VersionStep commits.
+// count adds 1 to the number of offset commits, and advances the data version after every VersionStep commits.
 func (t *Table) count() {
 	if t.commits.Add(1)%max(t.o.VersionStep(), 1) == 0 {
 		t.advance()
 	}
 }
 
-// Query returns the offset at which a group continues in a queue. That is the offset of a pending reset, or else the
-// committed offset. Query returns false if there is no offset, or if the committed offset is negative.
+// Query returns the offset at which a consumer group continues in a queue. That is the offset of a pending reset, or
+// else the committed offset. Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {
 	return t.find(topic, group).query(queue)
 }
@@ -237,7 +239,7 @@ func (e *entry) query(queue int32) (int64, bool) {
 	return offset, ok && offset >= 0
 }
 
-// Offsets returns the committed offsets of a group in a topic by queue id, or nil.
+// Offsets returns the committed offsets of a consumer group in a topic, by queue id. It returns nil if there are none.
 func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	e := t.find(topic, group)
 	if e == nil {
@@ -251,8 +253,8 @@ func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	return nil
 }
 
-// Clone copies the committed offsets of the group from in a topic to the group to. It reports whether the offsets of
-// the target group changed.
+// Clone copies the committed offsets in a topic from one consumer group (the parameter from) to another (the parameter
+// to). It reports whether the offsets of the target group changed.
 func (t *Table) Clone(topic, from, to string) (changed bool) {
 	offsets := t.Offsets(topic, from)
 	if offsets == nil {
@@ -270,11 +272,11 @@ func (t *Table) Clone(topic, from, to string) (changed bool) {
 	return changed
 }
 
-// TopicsOf returns the topics in which a group has committed offsets, sorted.
+// TopicsOf returns the topics in which a consumer group has committed offsets, sorted by name.
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// TopicsWithout is like TopicsOf, but omits the lite topics of a parent topic, unless parent is "". It skips them as a
-// range, so their number does not affect its speed.
+// TopicsWithout is like TopicsOf, but omits the lite topics of a parent topic, unless parent is "". It skips all these
+// lite topics in one step, so their number does not affect its speed.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	collect := func(from, to string) {
 		for e := range t.walk(&t.byGroup, group, from) {
@@ -296,7 +298,7 @@ func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	return names
 }
 
-// GroupsOf returns the groups that have committed offsets in a topic, sorted.
+// GroupsOf returns the consumer groups that have committed offsets in a topic, sorted by name.
 func (t *Table) GroupsOf(topic string) (names []string) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -308,8 +310,8 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 	return names
 }
 
-// RemoveGroup removes all offsets of a group, and reports whether there were any. The removal is on disk after the next
-// Flush.
+// RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
+// the next Flush.
 //
 // Members that are still connected create the group again, and continue at the offsets in their own memory. If a topic
 // was deleted, these offsets do not fit a re-created topic. So if hasMembers is true, the table remembers that the
@@ -344,7 +346,7 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	return removed
 }
 
-// Remove removes the offsets of a group in a topic.
+// Remove removes the offsets of a consumer group in a topic.
 func (t *Table) Remove(topic, group string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -404,11 +406,11 @@ func (t *Table) touch() {
 	}
 }
 
-// keySize is the length of the key for the longest allowed topic and group. find builds keys up to this size on the
-// stack.
+// keySize is the length of the lookup key "topic@group" for the longest allowed names. Table.find builds keys up to
+// this size on the stack.
 const keySize = protocol.MaxRetryTopicLength + 1 + protocol.MaxRetryTopicLength
 
-// find returns the entry with the offsets of a group in a topic, or nil if there is none.
+// find returns the entry with the offsets of a consumer group in a topic, or nil if there is none.
 func (t *Table) find(topic, group string) *entry {
 	if protocol.IsLMQ(topic) {
 		t.mu.RLock()
@@ -426,14 +428,14 @@ func (t *Table) entryOf(topic, group []byte) *entry {
 		unsafe.String(unsafe.SliceData(group), len(group)))
 }
 
-// entryForClient returns the entry of a group in a topic, and adds the entry if necessary. It returns nil instead of
-// adding an entry for a deleted topic or group.
+// entryForClient returns the entry of a consumer group in a topic, and adds the entry if necessary. It returns nil
+// instead of adding an entry for a deleted topic or group.
 func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	// RemoveGroup and RemoveTopic run after the deletion, and take the same lock. So either they find the new entry, or
-	// the check below sees the deletion.
+	// RemoveGroup and RemoveTopic run after the consumer group or topic was deleted, and they also lock t.mu. So either
+	// they find the new entry, or the check below sees the deletion.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.exists(string(topic), string(group)) {
@@ -455,7 +457,7 @@ func (t *Table) entryFor(topic, group string) *entry {
 	return t.addLocked(topic, group)
 }
 
-// lock returns the entry of a group in a topic with its mutex locked. It adds the entry if necessary.
+// lock returns the entry of a consumer group in a topic with its mutex locked. It adds the entry if necessary.
 func (t *Table) lock(topic, group string) *entry {
 	for {
 		e := t.entryFor(topic, group)
@@ -467,8 +469,8 @@ func (t *Table) lock(topic, group string) *entry {
 	}
 }
 
-// addLocked returns the entry of a group in a topic, and adds the entry if necessary. A new entry keeps copies of the
-// names.
+// addLocked returns the entry of a consumer group in a topic, and adds the entry if necessary. A new entry keeps copies
+// of the names.
 func (t *Table) addLocked(topic, group string) *entry {
 	if e := t.byTopic.get(topic, group); e != nil {
 		return e

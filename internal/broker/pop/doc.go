@@ -8,20 +8,21 @@
 // is "in flight": it is invisible to the group until a consumer acknowledges it or the lease ends. When a lease
 // ends, the message is copied to the retry topic, or after its last attempt to the dead-letter topic.
 //
-// In an ordered queue, the leases lock the whole queue, and a message whose lease has ended is delivered again from
-// the same queue. In a group that orders messages by key, a lease locks only the key of its message. See keys.go.
+// In an ordered queue, the leases lock the whole queue, and a message whose lease has ended is delivered again from the
+// same queue. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key.
+// See keys.go.
 //
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
-// The table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
-// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So the current
-// state can be rebuilt from any snapshot, even one that was taken while the table changed, by applying all changes
-// from some moment before the snapshot.
+// The type table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
+// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So the current state
+// can be rebuilt from any snapshot, even one that was taken while the table changed, by applying all changes again,
+// starting at any moment before the snapshot began.
 //
-// The cost of the package depends on the traffic, not on the number of queues. A pop skips queues that have no new
-// messages (ready.go), and an idle lite topic has no state here (idle.go).
+// The work that this package does depends on the traffic, not on the number of queues. A pop skips queues that have no
+// new messages (ready.go), and an idle lite topic has no state here (idle.go).
 //
 // Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. polls.mu is never
 // held together with another lock. No lock is acquired while readySets.mu is held.

@@ -24,14 +24,15 @@ import (
 const (
 	// expiryBatch is the maximum number of ended leases that one round of the expiry task handles.
 	expiryBatch = 1024
-	// expiryBytes is the total size of copies after which a round waits until they are stored.
+	// expiryBytes limits the copies for retry and dead-letter topics that are being appended. When they reach this many
+	// bytes, the expiry task waits until they are stored.
 	expiryBytes = 4 << 20
 	// expiryPause is the pause after a round that has handled fewer than expiryBatch leases.
 	expiryPause = 10 * time.Millisecond
 	// retryPause is the pause after a failure.
 	retryPause = time.Second
-	// checkPause is the longest time for which a task waits for a deadline without reading the clock, because an
-	// operator may set the clock.
+	// checkPause is the longest sleep of a task that waits for a deadline. The task then reads the clock again, because
+	// an operator may have changed the system time.
 	checkPause = time.Second
 )
 
@@ -42,7 +43,7 @@ func (s *Service) Run(ctx context.Context) error {
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
-// dropOrphans periodically cancels the waiting requests whose senders are gone, until ctx ends.
+// dropOrphans periodically cancels the long-polling requests whose clients are gone, until ctx ends.
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -58,11 +59,11 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // removes a lease only after the copy is in the log, so a crash cannot lose the message.
 type expirer struct {
 	*Service
-	// found caches the last copies that an earlier master has stored in each queue of a retry or dead-letter topic.
-	// The inner map goes from a copy's PreparedOffset to its store time. See copiedBefore.
+	// found caches, for each queue of a retry or dead-letter topic, the last messages that an earlier master has copied
+	// there. The inner map goes from a copy's PreparedOffset to its store time. See copiedBefore.
 	found map[store.QueueName]map[int64]int64
 	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset. Their messages are
-	// forwarded again on purpose.
+	// forwarded again (see forward.go), even if a copy already exists.
 	wasReset map[key]bool
 }
 
@@ -112,7 +113,7 @@ func (e *expirer) sleep(ctx context.Context) {
 	}
 }
 
-// retries returns the maximum number of times that a message is delivered to the group again.
+// retries returns the maximum number of retries of a message in the given consumer group.
 func (s *Service) retries(group string) int32 {
 	if g := s.d.Groups.Get(group); g != nil {
 		return g.RetryMaxTimes
@@ -120,8 +121,8 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round handles up to expiryBatch leases that have ended. It returns the number of leases that it has removed,
-// whether the batch was full so that more leases may have ended, and the last error.
+// round handles up to expiryBatch leases that have ended. It returns the number of leases that it has removed, and the
+// last error. The result full is true if round has reached that limit, so that more ended leases may be waiting.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()
 	used := len(e.table.subscriptions) > 0
@@ -136,14 +137,15 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Commit first, because copiedBefore works only if the end time of a lease is in the log before the copy.
-		// An error is ignored: at worst, a crash then causes a second copy.
+		// Commit the pending changes of the leases before any message is copied. copiedBefore works only if the end
+		// time of a lease reaches the log before the copy of its message. An error is ignored: at worst, a crash then
+		// causes a second copy.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Commit the removals now. After a crash, only the copies of a single round can then be in the log without
-		// the removal of their leases.
+		// Commit the removal of the leases now. A crash can leave messages that were copied but still have a lease, and
+		// this commit limits them to the messages of a single round.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -165,8 +167,8 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// It is enough that the copy is in the log, even if it is not committed yet. The record that removes the lease
-	// comes later in the log, so it cannot be committed before the copy.
+	// It is enough that the copy for the retry or dead-letter topic is in the log, even if it is not committed yet. The
+	// record that removes the lease comes later in the log, so it cannot be committed before the copy.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -227,9 +229,9 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether an ended lease is still in the table, so that its message has to be copied. If the topic or
-// the group has been deleted, isDue drops the state of the queue and returns false. If the group's offset survives
-// that deletion, the offset stays before the message.
+// isDue reports whether an ended lease is still in the table, so that its message has to be copied. If the topic or the
+// consumer group has been deleted, isDue drops the POP state of the queue and returns false. If the group still has a
+// committed offset in the queue, that offset does not advance past the message.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
@@ -274,8 +276,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
 	if len(m.Properties) > b.PropertyLimit {
-		// The added properties do not fit, so leave them out. Also remove RETRY_TOPIC, because otherwise the copy
-		// would look like a retry of a pull consumer.
+		// The added properties exceed the size limit for properties, so leave them out. Also remove RETRY_TOPIC,
+		// because otherwise the copy would look like a retry of a pull consumer.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	if x.last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -293,9 +295,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	return m, redelivery.Fit(&m, b.PropertyLimit)
 }
 
-// toRetryTopic addresses the copy m to a queue of the group's retry topic, and creates that topic if necessary. It
-// also gives the group an offset in the queue. Without an offset, nothing would show that the copy is waiting for
-// the group.
+// toRetryTopic addresses the copy m to a queue of the consumer group's retry topic, and creates that topic if
+// necessary. It also gives the group an offset in the queue. Without an offset, nothing would show that the copy is
+// waiting for the group.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	cfg := s.d.Config()
 	queues := int32(1)
@@ -317,8 +319,8 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	return nil
 }
 
-// copiedBefore reports whether an earlier master has already stored the copy, but stopped before it removed the
-// lease. Such a copy is recognized by three signs:
+// copiedBefore reports whether an earlier master has already copied the message to the retry or dead-letter topic, but
+// stopped before it removed the lease. Such a copy is recognized by three signs:
 //   - It is among the last expiryBatch messages of its queue.
 //   - It was stored after the end of the lease.
 //   - Its PreparedOffset is the physical offset of the original message plus 1. Ordinary messages have 0 in that

@@ -34,19 +34,21 @@ func (waiterFunc) Flush()                {}
 // Changes stay in table.out until they are committed, so if a record fails, the next record repeats its changes.
 // Otherwise the log could contain a new cursor without the leases of the messages before that cursor.
 type journal struct {
-	waiters []Waiter // the waiters for the changes that were made so far
+	waiters []Waiter // are notified when the changes made so far are committed
 	writing bool     // whether a goroutine is running Service.write
 	writer  sync.WaitGroup
 	failed  error // the error of the last record, or nil
 	closed  bool
-	// unconfirmed requests a record even if there are no changes. It is set by an acknowledgement that matches no
-	// lease. In that case, another broker may have become the master and granted the lease. Only a committed record
-	// proves that this broker is still the master. The field is also set after a record has failed.
+	// unconfirmed is true if a state record must be written even though there are no changes. It is set by an
+	// acknowledgement that matches no lease. In that case, another broker may have become the master and granted the
+	// lease. Only a committed record proves that this broker is still the master. The field is also set after a record
+	// has failed.
 	unconfirmed bool
 }
 
 const (
-	// maxUncommitted is the size of the uncommitted changes, in bytes, at which further requests are refused.
+	// maxUncommitted is a size in bytes. When the changes that are not yet committed to the log reach this size, the
+	// service refuses further requests.
 	maxUncommitted = 1 << 20
 	failurePause   = 100 * time.Millisecond
 )
@@ -59,8 +61,8 @@ var (
 	errClosed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
 )
 
-// changeableLocked returns an error if the table must not be changed now: the service is closed, the broker is not
-// the master, or too many changes are uncommitted.
+// changeableLocked returns an error if the cursors and leases must not be changed now: the service is closed, the
+// broker is not the master, or too many changes are uncommitted.
 func (s *Service) changeableLocked() error {
 	switch {
 	case s.journal.closed:
@@ -73,8 +75,8 @@ func (s *Service) changeableLocked() error {
 	return nil
 }
 
-// unlock unlocks s.mu after the table may have changed. It starts the goroutine that writes the changes to the log,
-// and wakes the background tasks that have new work.
+// unlock unlocks s.mu after code that may have changed cursors or leases. It starts the goroutine that writes the
+// changes to the log, and wakes the background tasks that have new work.
 func (s *Service) unlock() {
 	j := &s.journal
 	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {
@@ -127,7 +129,7 @@ func (s *Service) write() {
 		if err == nil {
 			s.table.committed(size)
 		} else {
-			// Pops are refused until a record succeeds, so write another record even without changes.
+			// Pops are refused until a state record is committed again, so write another record even without changes.
 			j.unconfirmed = true
 		}
 		j.failed = err

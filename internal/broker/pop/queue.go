@@ -31,22 +31,22 @@ type queue struct {
 	lite    bool      // whether the queue stores a lite topic
 	heapAt  int       // the index of the queue in table.active, or -1
 	keys    *keyIndex // the leases grouped by key, or nil if no pop has ordered by key
-	// checkAt is the earliest time, in Unix milliseconds, at which table.ended needs to look at this queue.
+	// checkAt is the time, in Unix milliseconds, when table.ended must next check this queue for ended leases.
 	checkAt int64
 
 	// The remaining fields are not part of the state machine. Only Service uses them.
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
-	// contended is the time since when other pops have been waiting for a pop that reads archived messages of this
-	// queue. It is nil if no pop waits.
+	// contended is used while one pop reads archived messages of this queue. It holds the time when other pops began to
+	// wait for that pop. It is nil if no pop waits.
 	contended atomic.Pointer[time.Time]
 	seen      observed
 	// users is the number of pops that have opened the queue with taking.open and have not ended yet.
 	users atomic.Int32
 	// usedAt is the time of the last pop, in Unix milliseconds.
 	usedAt int64
-	// published is the group's offset in this queue that was last written to the offset table.
+	// published is the value that the service last wrote to offset.Table as the consumer group's offset in this queue.
 	published int64
 }
 
@@ -96,9 +96,9 @@ func (q *queue) locked(d *demand, now int64) bool {
 	return false
 }
 
-// plan decides what a pop may take from a queue. Either again holds up to limit leases whose messages must be
-// delivered again, or fresh is true and the pop may take new messages at the cursor. If neither is the case, the
-// queue is locked.
+// plan decides what a pop may take from a queue. The result "again" holds the leases whose messages must be
+// redelivered, at most as many as the given limit. The result "fresh" is true if the pop may instead take new messages
+// at the cursor. If "again" is empty and "fresh" is false, the queue is locked.
 func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, fresh bool) {
 	switch {
 	case !d.ordered && q.ordered:
@@ -120,7 +120,8 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
 			// This would be the last attempt of the message. A consumer does not process the messages that follow a
-			// failed message, so the attempt could be wasted. Keep it until the message is the first in the queue.
+			// failed message, so the attempt could be wasted. Save the attempt until the message is the first in the
+			// queue.
 			break
 		}
 		again = append(again, l)
@@ -131,7 +132,7 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	return again, false
 }
 
-// take gives a lease to each of the messages at the given offsets, and moves the cursor to next.
+// take gives a lease to each of the messages at the given offsets, and moves the cursor to the offset next.
 func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
@@ -144,8 +145,9 @@ func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	}
 }
 
-// retake gives new leases to the messages that plan has returned in again, and updates that slice to match. If any
-// of the old leases has changed since plan was called, retake does nothing and returns false.
+// retake gives new leases to the messages that table.plan has chosen for redelivery. The slice "again" holds their old
+// leases, and retake replaces them with the new leases. If any of the old leases has changed since plan was called,
+// retake does nothing and returns false.
 func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -249,13 +251,14 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// last is true for an ordered message that has used its last attempt. It goes to the dead-letter topic.
+	// last is true for an ordered message that has used its last attempt. Such a message goes to the dead-letter topic.
 	last bool
 }
 
-// ended returns up to limit leases that have ended and whose messages have to be copied. It also returns the
-// ordered queues in which a lease has ended. The caller must pass each expiry to either finish or postpone. The
-// function retries returns the maximum number of retries of a group.
+// ended returns the leases that have ended and whose messages have to be copied to the retry or dead-letter topic, at
+// most as many as the given limit. It also returns the ordered queues in which a lease has ended. The caller must pass
+// each expiry to either table.finish or table.postpone. The function retries returns the maximum number of retries of a
+// consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
@@ -295,8 +298,8 @@ func (t *table) postpone(q *queue, l lease, until int64) {
 	}
 }
 
-// confine limits the state of a queue to the offsets from low up to, but not including, end. It removes the leases
-// outside that range, and moves the cursor to a position between low and end.
+// confine limits the state of a queue to the range of offsets [low, end). It removes the leases outside that range, and
+// moves the cursor so that low <= cursor <= end.
 func (t *table) confine(q *queue, low, end int64) {
 	var outside []int64
 	for l := range q.leases.from(0) {

@@ -11,15 +11,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// batchOverhead is the number of bytes that the records of a batch may have in addition to the maximum message size
+// batchOverhead is a number of bytes. The records of a batch together may exceed the maximum message size by this much
 // (RocketMQ: MessageExtEncoder).
 const batchOverhead = 64 << 10
 
 var errBatchTooLarge = errors.New("batch is too large")
 
-// prepareBatch checks a batch. As in RocketMQ, the broker ignores delay levels and transaction flags in the single
+// prepareBatch checks a batch. As in RocketMQ, the broker ignores delay levels and transaction flags in the individual
 // messages, and adds no properties of its own to them (shareProperties has the exceptions). A batch that is too large
-// or empty gets the response code that RocketMQ's broker returns after an exception.
+// or empty gets the response code SYSTEM_ERROR, because RocketMQ's broker throws an exception in these cases.
 //
 // In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, called an inner batch. The
 // consumer's client splits that record. Deduplication and compaction need single messages, so in topics that use them
@@ -76,7 +76,8 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 // recordOverhead is the largest size, in bytes, of a record without its topic, body and properties.
 const recordOverhead = 91 + 1 + 2*12
 
-// checkItems returns an error if a batch is malformed, or if its records would have more than limit bytes.
+// checkItems returns an error if a batch is malformed, or if the size of its records, in bytes, would exceed the given
+// limit.
 func checkItems(body []byte, overhead, limit int) error {
 	total := 0
 	return message.EachBatchItem(body, func(it message.BatchItem) error {

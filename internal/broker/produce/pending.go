@@ -12,9 +12,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Pending is a send that waits for the store. It holds only what the result needs, because there is one Pending for
-// each send in flight, and it is usually not in the CPU cache when the response is built. Callers embed it in their
-// store.Waiter, and may reuse it.
+// Pending is a send that waits for the store. It holds only the data for the response, and is kept small for two
+// reasons: each send in flight has a Pending, and that Pending is usually not in the CPU cache when the response is
+// built. Callers embed a Pending in their store.Waiter, and may reuse it.
 type Pending struct {
 	sender *Sender
 	cfg    *Settings
@@ -88,8 +88,8 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 func (p *Pending) Many() bool { return p.many }
 
 // Send is like Start, but blocks until the message is stored or refused. A refusal is returned as a *protocol.Error,
-// together with the result if there is one; its Header.MaybeStored says whether the message may be stored anyway. If
-// ctx ends first, the message may still be stored. req.Inline must not be set.
+// and may come with a Result. Result.Header.MaybeStored then says whether the message may be stored anyway. If ctx ends
+// first, the message may still be stored. req.Inline must not be set.
 func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {
 	w := &waiter{done: make(chan struct{})}
 	r, err := h.Start(req, &w.pending, w)

@@ -26,8 +26,8 @@ type Request struct {
 	MayWait bool
 }
 
-// abandoned reports whether the client has asked for a response and has closed its connection without it.
-// It makes a system call, so it is not meant for each send.
+// abandoned reports whether the client has asked for a response but has closed its connection before receiving the
+// response. The check makes a system call, so do not call it for every send.
 func (r *Request) abandoned() bool {
 	return !r.Oneway && r.Conn != nil && r.Conn.PeerClosed()
 }
@@ -46,8 +46,8 @@ type Result struct {
 // If both results are nil, the store calls w later, possibly before Start returns. w.Appended must then call p.Finish
 // to get the result.
 //
-// Otherwise nothing is stored, and w is never called. refused is set if the request is at fault, and err is set if the
-// broker accepts no messages now.
+// Otherwise nothing is stored, and w is never called. The result "refused" is set if the request is at fault, and err
+// is set if the broker accepts no messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if req.Inline && h.mustNotRunInline(&req.SendRequest) {
 		return nil, ErrWouldBlock
@@ -72,7 +72,7 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	if !req.Inline { // for inline requests, the connection commits once after its last request
+	if !req.Inline { // inline requests of a connection share one Store.Commit after the last request
 		h.d.Store.Commit()
 	}
 	return nil, nil
@@ -169,8 +169,10 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 		if s.req.abandoned() {
-			// The network may have held the request back while the client sent the message elsewhere and the topic was
-			// deleted. This is checked after the look-up, so a topic that is deleted after the close never returns.
+			// Do not auto-create the topic for a client that is gone. The request may have been delayed in the network,
+			// while the client sent the message elsewhere and the topic was deleted. The connection is checked after
+			// the topic was looked up, so a topic that is deleted after the client has disconnected is never created
+			// again.
 			return nil, topicMissing(name)
 		}
 		var err error

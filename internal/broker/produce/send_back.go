@@ -31,7 +31,8 @@ type SendBackRequest struct {
 // SendBack stores a copy of a message for a retry. The copy waits in the queue of a delay level, and then goes to the
 // group's retry topic. After too many attempts, the copy goes to the group's dead-letter topic instead.
 //
-// If taken is true, reply gets the result. Otherwise reply is not used, and err is the result. SendBack may block.
+// If SendBack returns true, the outcome is reported through reply. Otherwise reply is not used, and the returned error
+// is the outcome. SendBack may block.
 func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken bool, err error) {
 	if err := h.admit(); err != nil {
 		return false, err
@@ -42,7 +43,7 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	}
 	identity := h.d.Settings()
 	if g.RetryQueueNums <= 0 {
-		return false, nil // the group does not want retries
+		return false, nil // the consumer group does not want retries
 	}
 	retry, err := h.RetryTopic(g, req.UnitMode)
 	if err != nil {
@@ -91,9 +92,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 // deadLetterExists is how long a repeated send-back of a dead letter is recognized as a duplicate.
 const deadLetterExists = 10 * time.Minute
 
-// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is the shortest time
-// for which the copy waits for its delay. The copy may be due one millisecond earlier than its level says, because
-// store times are truncated to milliseconds.
+// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is the delay of its
+// delay level minus one millisecond. Store times are truncated to milliseconds, so the retry may be due that much
+// earlier.
 func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists
@@ -101,8 +102,8 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }
 
-// answer returns the response to a send-back after the append of the copy m has ended. After a failure, the client
-// sends the message to the retry topic itself.
+// answer returns the response to a send-back after the store has finished appending m, the copy for the retry or
+// dead-letter topic. After a failure, the client sends the message to the retry topic itself.
 //
 // A missing slave does not count as a failure. The slave may be missing for hours, so the client's own copy would fail
 // in the same way, and the number of copies would double with every attempt.
@@ -119,8 +120,8 @@ func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark
 	return protocol.SystemError, remark
 }
 
-// RetryTopic returns the retry topic of a group, and creates it if necessary. It waits until the topic is on disk,
-// because recovery after a crash ignores the messages of unknown topics.
+// RetryTopic returns the retry topic of a consumer group, and creates it if necessary. It waits until the topic is on
+// disk, because recovery after a crash ignores the messages of unknown topics.
 func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 	t := h.d.Topics.GetBytes([]byte(protocol.RetryTopic(g.GroupName)))
 	if t == nil {
@@ -136,9 +137,9 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 	return t, h.d.Topics.WaitDurable(t)
 }
 
-// target returns where the copy of a message goes. That is the retry topic, after a delay. It is the dead-letter topic
-// if the message has used up its retries, or if the client asks for that. since is the topic.Config.Since of the chosen
-// topic.
+// target returns where a message that a consumer has sent back goes. Usually it goes to the retry topic, after a delay.
+// It goes to the dead-letter topic if it has used up its retries, or if the client asks for that. The result "since" is
+// the topic.Config.Since of the chosen topic.
 func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, since int64, err error) {

@@ -69,7 +69,7 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 }
 
 // deadLetterTopic decides whether a message that was sent to a retry topic is a dead letter. If so, it returns the
-// dead-letter topic of the group, otherwise nil.
+// dead-letter topic of the consumer group, otherwise nil.
 //
 // A message is a dead letter in two cases. Either it has used up its retries, or the members of the group hold queue
 // locks. Such members consume in order: they retry locally, and send back only the messages that they have given up.
@@ -93,14 +93,14 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	return h.d.Topics.EnsureDLQ(name)
 }
 
-// errNoMessageBody refuses an empty message. It has the response code that RocketMQ's broker returns after an exception
-// in this case.
+// errNoMessageBody refuses an empty message. Its response code is SYSTEM_ERROR, because RocketMQ's broker throws an
+// exception in this case.
 var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the message has no body"}
 
 var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
 
-// isTombstone reports whether a message without a body is a tombstone, which deletes its key from a compacted topic.
-// The retry of a tombstone is a tombstone, too.
+// isTombstone reports whether a message without a body is a tombstone, which deletes its message key from a compacted
+// topic. The retry of a tombstone is a tombstone, too.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
@@ -109,7 +109,7 @@ func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	return t != nil && t.CleanupPolicy == topic.Compaction
 }
 
-// deadLettered adds a message that is stored in the dead-letter topic of a group to the metrics and statistics.
+// deadLettered counts a dead letter of a consumer group in the metrics and statistics.
 func (h *Sender) deadLettered(group, topic string) {
 	h.d.DeadLetter()
 	h.d.Stats.Dead(group, topic)
@@ -146,7 +146,7 @@ func (h *Sender) checkLMQs(s *sending) error {
 	return nil
 }
 
-// groupMissing returns the error for a retry of a group that does not exist.
+// groupMissing returns the error for a retry whose consumer group does not exist.
 func groupMissing(name string) *protocol.Error {
 	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group not exist, %s%s", name,
 		protocol.HelpSuffix)

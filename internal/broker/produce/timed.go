@@ -60,8 +60,8 @@ func illegalTime(c *TimerSettings) error {
 			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the delivery time to put into the recall handle of a message whose property TIMER_OUT_MS is slot.
-// A recall with this time finds the same slot of the timer wheel.
+// RecallTime returns the delivery time to put into the recall handle of a timed message. The parameter slot is the
+// value of the message's property TIMER_OUT_MS. A recall with this time finds the same slot of the timer wheel.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.

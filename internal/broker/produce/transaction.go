@@ -20,8 +20,8 @@ import (
 
 var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrNoHalf)}
 
-// End commits or rolls back a transaction, or records that its producer does not know the outcome yet. If taken is
-// true, reply gets the result. Otherwise reply is not used, and err is the result.
+// End commits or rolls back a transaction, or records that its producer does not know the outcome yet. If End returns
+// true, the response is sent through reply. Otherwise reply is not used, and the returned error is the result.
 //
 // After a successful result, the decision is final. The committed message is appended together with the op message,
 // which is the record that marks the transaction as ended.
@@ -47,15 +47,15 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// The broker sometimes moves a half message to another position in the log. End then checks every movePoll whether the
-// move has finished, for at most moveWait. It does not refuse the request, because most producers do not read the
-// response, and so would not repeat the request.
+// The broker sometimes moves a half message to another position in the log. End then waits for the move to finish.
+// movePoll is the interval between its checks, and moveWait is the longest wait. End does not refuse the request,
+// because most producers do not read the response, and so would not repeat the request.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second
 )
 
-// endAt does the work of End for the half message at the physical offset at.
+// endAt does the work of End for one half message. The parameter "at" is the physical offset of that message.
 func (h *Sender) endAt(
 	at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply,
 ) (taken bool, err error) {
@@ -103,8 +103,9 @@ func (h *Sender) endAt(
 	return taken, err
 }
 
-// late reports whether a half message sets the time of its first transaction check, and that time has passed. As in
-// RocketMQ, the producer must then wait for the check, and cannot end the transaction on its own.
+// late reports whether the time of the first transaction check has passed. It applies only to a half message that sets
+// this time itself. As in RocketMQ, the producer must then wait for the check, and cannot end the transaction on its
+// own.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -130,8 +131,9 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 }
 
 // notStoredHalf reports whether a property of a half message is dropped. The delay level is dropped, because a Java
-// broker loses half messages that have one. The other two properties mark a copy that a Java broker has stored. At the
-// next start, such a copy would replace the half message with the same id.
+// broker loses half messages that have one. PropCheckTimes and PropPreparedQueueOff are dropped, because they mark a
+// copy of a half message that a Java broker has stored. At the next start, a message with these properties would
+// replace the half message with the same id.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -141,7 +143,7 @@ func notStoredHalf(name []byte) bool {
 }
 
 // ending is the state of one commit or rollback, from the request to the response. It is the store.Waiter of the
-// append. The values are pooled.
+// append. Values of this type are pooled.
 type ending struct {
 	store.Patient
 	handler *Sender
@@ -205,8 +207,8 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 	return half, nil
 }
 
-// begin starts the append that stores the decision. If the same transaction is already being ended, the request may
-// join that attempt instead. See End for the results.
+// begin starts the append that stores the commit or rollback. If the same transaction is already being ended, the
+// request may join that attempt instead. See End for the results.
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
 	h := e.handler
 	r := half.Record
@@ -247,7 +249,8 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 
 var _ store.Waiter = (*ending)(nil)
 
-// Appended implements store.Waiter. It ends the transaction if the decision is stored, and queues the responses.
+// Appended implements store.Waiter. It ends the transaction if the commit or rollback is stored, and queues the
+// responses.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)

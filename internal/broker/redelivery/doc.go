@@ -14,14 +14,14 @@
 // The Position advances when the messages are stored as flushDiskType requires. It is saved only after the log is
 // synced. So after a crash some messages are delivered twice, but no message is lost.
 //
-// Each delivered message records where it has waited: see Delivered.
+// Each delivered message records its former place in the system topic: see Delivered.
 //
-// Requests detects duplicate requests of clients, so that a message that a consumer sends back twice gets only one
-// copy. The outcome of a request is final when the client gets its response.
+// The type Requests detects duplicate requests of clients, so that a message that a consumer sends back twice gets only
+// one copy. The outcome of a request is final when the client gets its response.
 //
 // A record can hold message.MaxProperties bytes of properties. A copy needs more properties than the original, because
-// it records where the message first came from and, while it waits, where it will go. Fit makes room for these
-// properties, so that every message that the broker has accepted can be redelivered.
+// it records where the message first came from and, while it waits, where it will go. The function Fit makes room for
+// these properties, so that every message that the broker has accepted can be redelivered.
 //
 // The corresponding code of RocketMQ is ScheduleMessageService and AbstractSendMessageProcessor.consumerSendMsgBack.
 package redelivery

@@ -24,15 +24,18 @@
 //
 // # Decisions
 //
-//   - The master waits for the in-sync set that it knows, for the set that it has requested, and for brokers that are
-//     about to join (Replica.Needed). Reason: the controller may already have accepted the request.
+//   - Before it acknowledges a message, the master waits for the brokers of the current in-sync set, of the new in-sync
+//     set that it has requested from the controller, and for brokers that are about to join (Replica.Needed). Reason:
+//     the controller may already have accepted the request.
 //   - A broker joins the in-sync set as soon as it has all messages that were acknowledged without waiting for it
 //     (Replica.Tick). Reason: under load, the offset of the acknowledged messages moves all the time, so a broker could
 //     never reach it.
 //   - The start of an epoch has no record in the log. If two epochs begin at the same offset, the epoch file keeps only
 //     the newer epoch (EpochFile.Begin). Reason: the older epoch has no records.
-//   - When a replica moves to another server, the rate limit applies to how fast its lag shrinks (pace.go). Reason:
-//     with a limit on all bytes, the replica would never catch up with a group that receives more than the limit.
-//   - A master counts as isolated when no controller answers its request to remove a follower (Replica.Isolated).
-//     Reason: heartbeats cannot show isolation, because controllers without a leader answer them, too.
+//   - When a replica moves to another server, the rate limit of the move applies to how fast the replica's lag shrinks
+//     (pace.go). Reason: with a limit on all bytes, the replica would never catch up with a broker group whose
+//     producers send faster than the limit.
+//   - A master counts as isolated when no controller answers its request to remove a follower from the in-sync set
+//     (Replica.Isolated). Reason: heartbeats cannot show isolation, because controllers without a leader answer them,
+//     too.
 package replication

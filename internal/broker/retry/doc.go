@@ -9,8 +9,8 @@
 // compute that name themselves. POP consumers get the topic %RETRY%GROUP_TOPIC if it has no other owner, and
 // otherwise %RETRY%GROUP+TOPIC.
 //
-// A retry topic can become shared between owners in two ways. A new group may need a name that POP consumers
-// already use. Or a Java broker or an older release may have mixed the retries of several owners in one topic.
-// Package pop then moves the retries of POP consumers to another topic. Until that is done, deleting one of the
-// owners does not delete the shared topic, and Filter separates the messages of the owners.
+// A retry topic can become shared between owners in two ways. A new consumer group may need a name that POP consumers
+// already use. Or a Java broker or an older release may have mixed the retries of several owners in one topic. Package
+// pop then moves the retries of POP consumers to another topic. Until that is done, deleting one of the owners does not
+// delete the shared topic, and Filter separates the messages of the owners.
 package retry

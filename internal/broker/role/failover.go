@@ -24,7 +24,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// failover is the mode of a broker with controllers. It gives the broker the role that the controllers have decided.
+// failover implements the interface mode for a broker with controllers. It gives the broker the role that the
+// controllers have decided.
 //
 //	register ──> waiting <──> follower ──> master ──> the broker is opened again (see ReopenError)
 //
@@ -40,14 +41,14 @@ type failover struct {
 	vitals   vitals
 	// instance is a random text that identifies this start of the broker.
 	instance string
-	// previous lists the instances of earlier starts. See replication.Saved.
+	// previous lists the values that the field instance had at earlier starts of the broker. See replication.Saved.
 	previous string
 	// suspect is the reason why this broker may lack messages that it has confirmed, or "" if there is none.
 	suspect string
 	// memory is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
 	memory bool
-	// weak is true with allAckInSyncStateSet=false. While the master has a lease, it then does not wait for the whole
-	// in-sync set.
+	// weak is true with allAckInSyncStateSet=false. A master that holds a valid lease (see replication.Replica.Leased)
+	// then acknowledges messages without waiting for the whole in-sync set.
 	weak bool
 
 	// savedLog is a copy of identity.Log that other goroutines may read.
@@ -62,7 +63,7 @@ type failover struct {
 	kept        faultlog.Fault // The controllers do not let this master continue without followers.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
-	// ready is closed when the controllers have admitted the broker to its group.
+	// ready is closed when the controllers have admitted the broker to its replica group.
 	ready chan struct{}
 	// wake receives a value when followDecisions has something to do.
 	wake chan struct{}
@@ -83,7 +84,7 @@ type failover struct {
 	replica *replication.Replica
 	// refusal is the reason why the controllers have refused to admit the broker, or "" if they have not.
 	refusal string
-	// master is the address of the master in the newest decision.
+	// master is the address of the master that the newest decision of the controllers names.
 	master string
 	// changed is true if the broker has to change its role.
 	changed bool
@@ -91,17 +92,17 @@ type failover struct {
 	led bool
 	// leaving is true if the broker is about to stop. It keeps its role until then.
 	leaving bool
-	// failed is the error with which run has to end, or nil.
+	// failed is the error that failover.run has to return, or nil.
 	failed error
 	// settled is the offset at which the log ended when this broker was elected master.
 	settled int64
-	// numbers maps the id of each broker of the group to its registration number. The controllers send these numbers to
-	// the master.
+	// numbers maps the id of each broker of the replica group to its registration number. The controllers send these
+	// numbers to the master.
 	numbers map[int64]int64
 
-	// stops is a copy of leaving for the heartbeats, which must not wait for mu.
+	// stops has the same value as the field leaving. The heartbeats read this copy, because they must not wait for mu.
 	stops atomic.Bool
-	// stopsSent counts the finished heartbeats that have announced the stop.
+	// stopsSent counts the finished heartbeats that have told the controllers that this broker is about to stop.
 	stopsSent atomic.Int32
 }
 
@@ -123,7 +124,8 @@ func newFailover(m *member) *failover {
 	}
 }
 
-// open implements mode. It reads the broker's identity, the epochs of its log, and the list of lost parts.
+// open implements mode. It reads the broker's identity, the epochs of its log, and the list of the parts of the log
+// that no broker has intact.
 func (f *failover) open(
 	st *store.Deps, master *replication.MasterOptions, follower *replication.FollowerOptions,
 ) (err error) {
@@ -134,7 +136,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// What the reopening requires is saved first, so that after a crash the next start continues with it.
+	// The broker may have been reopened to cut its log, or to become suspect. Save that first, so that the next start
+	// still does it after a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -165,7 +168,7 @@ func (f *failover) open(
 	st.Replicated = true
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// Messages wait in the log until they are confirmed. See store.Deps.Replicated.
+	// Consumers cannot read a message until the replicas have confirmed it. See store.Deps.Replicated.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -190,8 +193,8 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is full of messages that the master has already removed. Only removing them here makes room for the
-	// identity file.
+	// The disk is full of messages that the master has already removed. This broker must remove them too, to make room
+	// for the identity file.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -199,7 +202,7 @@ func (f *failover) saveReopening(e *ReopenError) error {
 }
 
 // groupTiming returns the intervals and timeouts of the connections between master and followers. A follower retries at
-// short intervals, because messages wait until it has connected.
+// short intervals, because the master may be unable to acknowledge messages until the follower has connected.
 func groupTiming() replication.Timing {
 	return replication.Timing{Retry: 50 * time.Millisecond, Heartbeat: heartbeatInterval, Idle: 5 * time.Second}
 }
@@ -210,8 +213,8 @@ func (f *failover) damaged(offset int64) error {
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
 }
 
-// DamagedAt returns the reason for being suspect that a broker reports if its log is damaged at the given physical
-// offset.
+// DamagedAt returns a text which says that the log is damaged at the given physical offset. A broker reports this text
+// as the reason why it is suspect.
 func DamagedAt(offset int64) string {
 	return fmt.Sprintf("%s at offset %d", protocol.SuspectDamage, offset)
 }
@@ -325,7 +328,7 @@ func (f *failover) delaysMaster() bool {
 // addr returns the address of the broker's main port.
 func (f *failover) addr() string { return f.d.Broker().Addr }
 
-// fail makes run return the given error.
+// fail makes failover.run return the given error.
 func (f *failover) fail(err error) {
 	f.mu.Lock()
 	f.failed = cmp.Or(f.failed, err)
@@ -446,14 +449,15 @@ func (f *failover) begin() ([]background.Task, error) {
 	}
 }
 
-// lead makes the broker the master of an epoch, and returns the background tasks of a master. begin and end are the
-// range of the log.
+// lead makes the broker the master of an epoch, and returns the background tasks of a master. The parameters begin and
+// end are the physical offsets at which the log starts and ends.
 func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error) {
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// A broker that could not apply a change of its tables must not lead. The exception is a broker that was already
-	// suspect: an operator has elected it, or there is no other broker. Such a broker continues without the change.
+	// A broker that could not apply a change of its tables must not become the master. The exception is a broker that
+	// was already suspect: an operator has elected it, or there is no other broker. Such a broker continues without the
+	// change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -479,7 +483,7 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	return append(f.masterTasks(f.settling), f.watch), nil
 }
 
-// unready returns the reason why the broker is not a full member of its group, or "" if it is one.
+// unready returns the reason why the broker is not a full member of its replica group, or "" if it is one.
 func (f *failover) unready() string {
 	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
 		// A mirror counts as ready even if its source is down, because that is when an operator needs to reach the
@@ -508,8 +512,8 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup returns the reason why a message that is sent to this broker would be refused now. It returns nil if
-// this broker accepts the message, or can forward it to the master.
+// refusalOfGroup returns the reason why the replica group would now refuse a message that is sent to this broker. It
+// returns nil if this broker accepts the message, or can forward it to the master.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
 		// This is not a fault, because no client should send to a mirror.

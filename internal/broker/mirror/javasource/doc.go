@@ -14,5 +14,5 @@
 //
 // The log is read byte after byte, and not queue by queue. So no record can be skipped, and neither the number of
 // queues nor their permissions matter. The reader keeps only a few chunks in memory, however large the lag is. Package
-// state copies the tables, in the same way as for the slave of a Java master.
+// state copies the tables (topics, consumer offsets and so on), in the same way as for the slave of a Java master.
 package javasource
