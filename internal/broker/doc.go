@@ -75,9 +75,9 @@
 //     all such groups have the same settings, and offsets do not depend on the group's entry.
 //   - State files are opened only after the data directory is locked (storage.go). Reason: opening renames a damaged
 //     file, and without the lock that file could belong to a running broker.
-//   - The generation of a consumer offset tells a re-created topic from the deleted topic of the same name. The
-//     generation is a position in the log (offset/generation.go). Reason: the creation of a topic already has such a
-//     position, and positions keep growing across elections without a separate counter.
+//   - A new generation of consumer offsets begins when the topic is created again, the offsets are reset, or the
+//     consumer group is deleted. Its number is a position in the log (offset/generation.go). Reason: the creation of a
+//     topic already has such a position, and positions keep growing across elections without a separate counter.
 //   - The broker registers with each name server on a separate goroutine (package registration). Changes during a
 //     registration are combined in the next registration, and after a broken connection everything is registered again.
 //     Reason: a slow name server does not delay the others, and a restarted name server has all routes immediately.
