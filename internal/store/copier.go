@@ -45,7 +45,7 @@ func (c *Copier) Cut(offset int64) error {
 		return fmt.Errorf("%w: cannot cut the log at %d, it is readable up to %d", ErrPosition, offset,
 			c.log.Confirmed())
 	}
-	// Hold the lock until the log is cut. Otherwise a checkpoint could record the old end of the log.
+	// Hold the checkpoint lock until the log is cut. Otherwise a checkpoint could record the old end of the log.
 	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	if err := c.checkpoints.cutLocked(offset); err != nil {
@@ -100,16 +100,17 @@ func (c *Copier) appendAgain(from, end int64) error {
 // offset must be the end of the local log (Store.LogEnd). Only an empty log can begin at a higher offset, which must be
 // the start of a file. That is needed if the master has already removed its first files.
 //
-// AppendReplicated returns when the records are written, and with SYNC_FLUSH also synced. The records become readable
-// by the same policy as all other records. After an error, size covers the records that were appended before the error.
+// AppendReplicated returns when the records are written, and with SYNC_FLUSH also synced. As for all other records, the
+// log's policy commitlog.Release determines when they become readable. After an error, the result size is the total
+// size of the records that were appended before the error.
 //
 // A follower may receive messages before it receives the settings of their topic. So at a follower, Topics.TopicExists
 // must return true for topics that are not known yet.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the offset before parsing. parseCopies takes every record for new, and may remove a queue because of a new
-	// record.
+	// Check the offset before parsing. parseCopies assumes that the local log has none of these records yet, and it
+	// removes a queue if a record shows that the master has created that queue again.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -134,7 +135,7 @@ func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err erro
 	}
 }
 
-// beginAt sets the start of an empty log.
+// beginAt makes an empty log begin at the given physical offset.
 func (c *Copier) beginAt(offset int64) error {
 	if err := c.checkpoints.allowLogBegin(offset); err != nil {
 		return err
@@ -179,8 +180,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 }
 
 // checkCopy checks the record at the start of b, decodes the record into rec, and returns its size. pos is the physical
-// offset of b. The size is 0 if b does not contain the whole record. For a blank record, which marks the unused end of
-// a file, checkCopy does not change rec.
+// offset of b. The returned size is 0 if b does not contain the whole record. For a blank record, which marks the
+// unused end of a file, checkCopy does not change rec.
 func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size int, err error) {
 	if len(b) < message.BlankSize {
 		return 0, nil
@@ -211,8 +212,8 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 }
 
 // startsAgain reports whether a record has queue offset 0 in a queue that already exists. Such a record may be the
-// first message of a topic that was deleted and created again. All earlier records must be appended before copiedEntry
-// can decide that.
+// first message of a topic that was deleted and created again. copiedEntry can tell whether that is the case only after
+// all earlier records have been appended.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -246,7 +247,8 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 		foundState(c.state, rec)
 		return e, nil
 	}
-	// The settings of the topic may not have arrived yet. An inner batch shows that the topic has batch queues.
+	// The settings of the topic may not have arrived yet. If the record is an inner batch (several messages in one
+	// record), the topic must have batch queues.
 	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
@@ -263,7 +265,8 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 }
 
 // restartedQueue is like copiedQueue, but also looks at the queue offset of the record. If that offset is 0 although
-// the queue has had messages, the master has deleted the queue and created it again. restartedQueue then does the same.
+// the queue has had messages, the master has deleted the queue and created it again. restartedQueue then also deletes
+// the local queue and creates it again.
 func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
 	q, err := c.copiedQueue(topic, id, physicalOffset)
 	if q == nil || queueOffset != 0 || c.log.NextOffset(&q.counter) == 0 {
@@ -275,8 +278,8 @@ func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOff
 	return c.copiedQueue(topic, id, physicalOffset)
 }
 
-// copiedQueue returns the queue for the record of the master at a physical offset, and creates it if it does not exist.
-// It returns nil if the topic was deleted.
+// copiedQueue returns the local queue for a record that is copied from the master, and creates the queue if it does not
+// exist. physicalOffset is the position of the record. It returns nil if the topic was deleted.
 func (c *Copier) copiedQueue(topic string, id int32, physicalOffset int64) (*queue, error) {
 	if q := c.queues.get(topic, id); q != nil {
 		return q, nil
@@ -287,7 +290,7 @@ func (c *Copier) copiedQueue(topic string, id int32, physicalOffset int64) (*que
 	return c.queues.createQueue(topic, id, physicalOffset)
 }
 
-// copiedLMQs returns the LMQs of a record of the master, or nil.
+// copiedLMQs returns the light message queues (LMQs) of a record from the master, or nil if the record has none.
 func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 	if !c.cfg.Load().dispatchesLMQs() {
 		return nil, nil
@@ -310,9 +313,9 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 }
 
 // RemoveOldQueues removes the queues of topics that the master has deleted. physicalOffsets maps each topic to the
-// position of its deletion in the log, and only queues whose last message is below that position are removed. This is
-// also needed if the master has created the topic again, because a queue without a new message would otherwise keep its
-// old messages.
+// position of its deletion in the log, and only queues whose last message is below that position are removed. The call
+// is needed even if the master has created the topic again. Otherwise a queue that has received no message since then
+// would keep the messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -322,8 +325,8 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. Replication can continue between two
-// calls. That is needed because a master disconnects a slave that stalls.
+// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. The work is split so that replication can
+// continue between two calls, because a master disconnects a slave that stalls.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {
@@ -333,8 +336,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 		}
 		return old
 	}
-	// Look without the lock first. A starting slave may read thousands of deletions in its log, and usually has no
-	// queue left to remove.
+	// Search for old queues without the lock first. A starting slave may read thousands of topic deletions in its log,
+	// and usually has no queue left to remove.
 	if len(find()) == 0 {
 		return nil
 	}
@@ -349,7 +352,7 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 	return nil
 }
 
-// Continue sets the next offset of a queue that has no messages in the local log. It is for a queue whose earlier
+// Continue sets the next queue offset of a queue that has no messages in the local log. It is for a queue whose earlier
 // messages were in a part of the log that this store does not have. Continue does nothing for a queue with local
 // messages, and never lowers an offset. Messages may be copied from a master during the call, but the caller must not
 // append new messages.
@@ -380,8 +383,8 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	c.dispatched.mu.Lock()
-	// Give the queue one unit that points to a position before the log. It then looks like a queue whose messages have
-	// all expired.
+	// Give the queue one entry that points to a position before the start of the log. The queue then looks like a queue
+	// whose messages have all expired.
 	place, pending := q.put(&queueRecord{physicalOffset: begin - 1, size: 1, queueOffset: next - 1, messages: 1})
 	if place == consumequeue.Appended {
 		c.dispatched.addUnsavedLocked(q, pending)

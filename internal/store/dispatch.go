@@ -17,21 +17,21 @@ import (
 type dispatched struct {
 	mu vsync.Mutex // is held while a group of records is dispatched
 
-	end        int64   // is the physical offset below which all records are in their queues, at least in memory
-	sum        int64   // is the sum of fieldChecksum over the records up to end
+	end        int64   // is a physical offset; all records below it are in their queues, at least in memory
+	sum        int64   // is the sum of fieldChecksum over all dispatched records
 	lastRecord int64   // is the physical offset of the last dispatched record
 	lastTime   int64   // is the store time of the last dispatched record, in milliseconds
 	scanStarts []int64 // holds ascending physical offsets at which recovery can start to scan; see scanFrom
 	bits       []byte  // is scratch memory for the filter bits of one record
 
-	unsaved   []*queue // lists the queues that have unsaved units
+	unsaved   []*queue // lists the queues with units (entries) that are not written to their files yet
 	large     []*queue // lists the queues that have at least saveBytes of unsaved units
 	saveBytes int
 }
 
-// These constants limit dispatched.saveBytes, the size of unsaved units at which a queue is worth a write. That size is
-// normally two pages. With many queues it is lower, so that the unsaved units of all queues together take about
-// maxUnsavedBytes of memory.
+// These constants limit dispatched.saveBytes. When the unsaved units (entries) of a queue reach saveBytes bytes, the
+// queue has enough data to be written to its file. saveBytes is normally two pages. With many queues it is lower, so
+// that the unsaved units of all queues together take about maxUnsavedBytes of memory.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -119,8 +119,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// putLocked adds a new record to its queue. If earlier messages of the queue are missing, they were damaged in the log
-// of the master, and putLocked fills the gap. The caller holds dispatched.mu.
+// putLocked adds a new record to its queue. Earlier messages of the queue can be missing because they were damaged in
+// the log of the master. putLocked then fills the gap with placeholders. The caller holds dispatched.mu.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
@@ -149,7 +149,8 @@ func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
 		"queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
-// addUnsavedLocked notes that a queue has unsaved units. pending is their size in bytes.
+// addUnsavedLocked notes that a queue has units (entries) that are not written to its file yet. The parameter pending
+// is their size in bytes.
 func (d *dispatched) addUnsavedLocked(q *queue, pending int) {
 	if !q.unsaved {
 		q.unsaved = true
@@ -167,7 +168,8 @@ func (d *dispatched) addUnsaved(q *queue, pending int) {
 	d.addUnsavedLocked(q, pending)
 }
 
-// takeLarge returns the queues that have at least saveBytes of unsaved units, and empties the list of those queues.
+// takeLarge returns the queues that have at least saveBytes bytes of unsaved units (entries), and empties the list
+// d.large.
 func (d *dispatched) takeLarge() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -179,7 +181,7 @@ func (d *dispatched) takeLarge() []*queue {
 	return list
 }
 
-// takeUnsaved returns all queues that have unsaved units, and empties the lists unsaved and large.
+// takeUnsaved returns all queues that have unsaved units (entries), and empties the lists d.unsaved and d.large.
 func (d *dispatched) takeUnsaved() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -196,8 +198,8 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 }
 
 // scanFrom returns the physical offset at which recovery will start to scan the log, for a checkpoint at the offset
-// end. The result is about scanBack below end. The queues already have those records, but the scan detects damage in
-// them.
+// end. The result lies about scanBack bytes before the checkpoint. The records between the result and the checkpoint
+// are already in their queues. Recovery scans them only to detect damage.
 func (d *dispatched) scanFrom(end, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -21,7 +21,7 @@
 // # Parts
 //
 // Store opens and closes the files and runs the background work. All other work is done by parts, which assemble.go
-// creates. Each part has only the dependencies that it uses, and no part refers to the Store.
+// creates. Each part is a struct that has only the dependencies that it uses, and no part refers to the Store.
 //
 //	appender       append.go        checks and appends new messages
 //	dispatcher     dispatch.go      adds readable records to their queues
@@ -50,23 +50,25 @@
 //   - loadQueues removes queues whose type differs from the type of their topic, and finds the end of the other queues.
 //   - scanFrom chooses where to start reading the log.
 //   - scan adds missing units to the queues, and finds the end of the log.
-//   - truncate removes everything after that end. It also writes again what a failed sync may have lost.
+//   - truncate removes everything after the end of the log. It also rewrites the part of the log that a failed sync may
+//     have lost.
 //   - fillGaps completes queues that lack older units.
 //   - restoreIndex returns the key index to its last consistent state.
 //   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
-// The checkpoint file contains the physical offset below which the queues are complete. After a crash, the units above
-// that offset are discarded and added again from the log. To detect damage in the records above that offset, the file
-// also contains a sum of checksums of their fields other than the body (field_checksum.go). If the number of queues or
-// units differs from the number in the checkpoint, all queues are rebuilt from the whole log.
+// The checkpoint file contains a physical offset. All records below that offset have their units in the queue files.
+// After a crash, the units above that offset are discarded and added again from the log. The file also contains a sum
+// of checksums, which lets recovery detect damage in the records above that offset. Each checksum covers the fields of
+// a record except its body (field_checksum.go). If the number of queues or units differs from the number in the
+// checkpoint, all queues are rebuilt from the whole log.
 //
 // The first invalid record normally marks the end of the log. But if the log had been synced beyond that record, the
 // record is damaged, and the scan continues after it (recovery.afterBadRecord).
 //
 // # Rules for callers
 //
-//   - If Append refuses a message, it calls the waiter before it returns. So the caller must not hold a lock that the
-//     waiter needs.
+//   - If Append refuses a message, it calls the waiter (the callback for the result) before it returns. So the caller
+//     must not hold a lock that the waiter needs.
 //   - A message that is appended without a Commit is written 5 ms later. A forgotten Commit therefore shows up as
 //     latency, not as an error.
 //   - A queue offset is final only when Waiter.Appended reports success. If the disk is full, offsets are taken back
@@ -80,13 +82,13 @@
 //   - The checkpoint contains the number of units. Code that removes units from files must correct that number in the
 //     same step (checkpointer.removeExpired). Otherwise the next start rebuilds all queues.
 //   - A read error is either permanent or temporary. After a permanent error (vfs.DataLost), the message is skipped.
-//     After a temporary error, the read fails and is repeated. Mistaking one kind for the other either loses messages
-//     or stops a consumer forever.
-//   - Remove a topic from the settings before you call Deleter.DeleteTopic. Otherwise recovery creates the topic's
-//     queues again from old records. topic.Config.Since distinguishes such records from those of a new topic with the
-//     same name.
-//   - A queue starts at the start of the log or at the start of its topic, whichever is later. To find the first
-//     message, use QueueRange, not Log.Min.
+//     After a temporary error, the read fails and is repeated. Treating a temporary error as permanent loses messages.
+//     Treating a permanent error as temporary stops a consumer forever.
+//   - Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. Otherwise recovery creates
+//     the topic's queues again from old records. topic.Config.Since distinguishes such records from those of a new
+//     topic with the same name.
+//   - A queue starts at the start of the log or at the start of its topic, whichever is later. (For example, a topic
+//     with its own retention time has its own start.) To find the first message, use QueueRange, not Log.Min.
 //   - Store times in the log may decrease, and may be in the future. Code that computes the age of a message must use
 //     Store.Now, not time.Now.
 //   - Never delete consume queue files or index files of a running broker. If they are deleted while the broker is
@@ -108,9 +110,9 @@
 //
 // # Decisions
 //
-//   - Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts), because the next sync of the log
-//     has to wait for whatever the disk is writing.
-//   - A separate goroutine syncs the key index while records are being added, and pauses between the parts
+//   - Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts), because one large sync would keep
+//     the disk busy and delay the next sync of the log.
+//   - A separate goroutine syncs the key index while records are being added, in several parts with pauses between them
 //     (indexer.checkpoint). Senders would have to wait if the index fell far behind, or if its sync kept the disk busy.
 //   - If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). That takes one
 //     system call instead of thousands.
@@ -128,6 +130,7 @@
 //     (recovery.checkFiles). The likely cause is a disk that is not mounted.
 //   - Deleting a topic waits for the topic's messages that are being written, and then writes a checkpoint
 //     (Deleter.DeleteTopic). Otherwise recovery could assign old records to a new topic with the same name.
-//   - After a restart, the records behind the last known confirm offset are appended again, with the same bytes
-//     (Copier.appendAgain). They then wait for followers in the same way as new records, and need no second mechanism.
+//   - After a restart, the records after the last known confirm offset are appended again, with the same bytes
+//     (Copier.appendAgain). They then wait for followers in the same way as new records, so the store needs no separate
+//     code for them.
 package store

@@ -21,7 +21,8 @@ import (
 //
 // The property INNER_MULTI_DISPATCH of a message lists the names of its LMQs, separated by commas. The message is
 // stored once, in its own topic, and gets an entry in each of these LMQs. The property INNER_MULTI_QUEUE_OFFSET lists
-// the offsets of the message in the LMQs, in the same order. The log fills in these offsets while it holds its lock.
+// the offsets of the message in the LMQs, in the same order. The commit log writes these offsets into the record while
+// it holds its lock.
 const (
 	lmqPrefix    = "%LMQ%"
 	lmqSeparator = ","
@@ -107,7 +108,8 @@ func lmqNames(topic, properties []byte) []string {
 	return names
 }
 
-// draftForLMQs creates the draft of a message that is added to its queue and to LMQs.
+// draftForLMQs prepares a message for the commit log, as a draft of its record. The message will be added to its own
+// queue and to the light message queues (LMQs) that the parameter names lists.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
@@ -129,9 +131,9 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 }
 
 // lmqProperties returns the properties of a message that has LMQs, in the order in which a Java broker writes them. The
-// properties contain a placeholder for the offset of the message in each LMQ, and lmqProperties points the Offset field
-// of each element of lmqs to its placeholder. Like a Java broker, it removes the delay properties from a message whose
-// delay is over.
+// offsets of the message in its LMQs are not known yet, so the properties contain a placeholder for each offset. The
+// Offset field of each element of lmqs is set to point to its placeholder. Like a Java broker, lmqProperties removes
+// the delay properties from a message whose delay is over.
 func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
@@ -179,7 +181,7 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 // offsets from those that the store has assigned.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
-// dispatchLMQsLocked adds a dispatched record to its LMQs.
+// dispatchLMQsLocked adds a record that has become readable to its light message queues (LMQs).
 func (d *dispatcher) dispatchLMQsLocked(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
@@ -194,7 +196,7 @@ func (d *dispatcher) dispatchLMQsLocked(e *commitlog.Entry) {
 	}
 }
 
-// reportLMQArrivals reports the arrival of a record in its LMQs.
+// reportLMQArrivals tells the broker that each light message queue (LMQ) of a record has a new message.
 func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
@@ -209,7 +211,7 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 	}
 }
 
-// addToLMQs adds a record to its LMQs, according to its properties.
+// addToLMQs adds a record to the light message queues (LMQs) that the record's properties list.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
@@ -245,21 +247,22 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether the record at a physical offset can plausibly have the given queue offset in this LMQ. If
-// the message was stored while LMQs were disabled, its sender has set the offset. Such an offset can have any value,
-// even one that implies more messages than fit into the log.
+// canBeLMQ reports whether the record at a physical offset can plausibly have the given queue offset in this light
+// message queue (LMQ). The queue offset comes from the record's properties. If the message was stored while LMQs were
+// disabled, the sender has set that offset, not the store. Such an offset can have any value, even one that implies
+// more messages than fit into the log.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 	return q.Layout() == consumequeue.Simple && q.canLack(physicalOffset, offset)
 }
 
-// canLack reports whether the queue can plausibly lack all messages between its end and the given queue offset.
+// canLack reports whether the queue can plausibly have a gap from its current end to the given queue offset.
 // physicalOffset is the position of the message with that queue offset. The gap is plausible if the missing messages
 // would fit into the log between the queue's last record and physicalOffset.
 func (q *queue) canLack(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }
 
-// addToLMQ adds a record to an LMQ, at the offset in its properties.
+// addToLMQ adds a record to the named LMQ. offset is the queue offset in that LMQ, from the record's properties.
 func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill bool) error {
 	q, err := r.queueNamed(name, 0, rec.PhysicalOffset)
 	if q == nil || err != nil {

@@ -17,17 +17,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// QueryResult is the result of a query by key.
+// QueryResult is the result of a query by message key.
 type QueryResult struct {
 	Records            []byte // holds the records that were found, in the order of the log
 	Count              int
 	LastTimestamp      int64 // is the store time of the newest indexed message (RocketMQ: indexLastUpdateTimestamp)
 	LastPhysicalOffset int64 // is the position of the newest indexed message (RocketMQ: indexLastUpdatePhyoffset)
-	// AllFrom is the physical offset from which on the result has all messages with the key. It is math.MaxInt64 if no
-	// such offset is known.
+	// AllFrom is a physical offset that tells how complete the result is: the result has every matching message at or
+	// above that offset. AllFrom is math.MaxInt64 if no such offset is known.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
-	More    bool // is true if a limit has ended the query, so that older messages may also have the key
+	More    bool // is true if the query has stopped at a limit, so there may be older matches
 }
 
 // These constants limit one query. A query finds the newest messages first, so a limit cuts off the oldest messages.
@@ -46,9 +46,9 @@ type keySearch struct {
 	recordReader *recordReader
 }
 
-// Query returns the newest messages of a topic that have the given key or unique key, and whose store time in
-// milliseconds lies in [begin, end]. The parameter most limits the number of messages. The result is also limited to 15
-// MiB, but always includes the first match.
+// Query returns the newest messages of a topic that have the parameter key as a message key or as their unique key (the
+// producer's message id). It finds only messages whose store time in milliseconds lies in [begin, end]. The parameter
+// most limits the number of messages. The result is also limited to 15 MiB, but always includes the first match.
 //
 // If ctx ends, Query returns the messages that it has found so far. If ctx carries a budget.Reservation, Query waits
 // for memory before it reads the messages, and the error may wrap budget.ErrNoMemory.
@@ -56,8 +56,8 @@ func (k *keySearch) Query(ctx context.Context, topic, key string, most int, begi
 	return k.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
 }
 
-// QueryBefore is like Query, but finds only messages below the physical offset before. To get the next page of a query,
-// pass the physical offset of the first record of the previous result.
+// QueryBefore is like Query, but finds only messages whose physical offset is lower than the parameter before. To get
+// the next page of a query, pass the physical offset of the first record of the previous result.
 func (k *keySearch) QueryBefore(
 	ctx context.Context, topic, key string, most int, begin, end, before int64,
 ) (QueryResult, error) {
@@ -72,7 +72,7 @@ func (k *keySearch) QueryTopics(
 	return k.query(ctx, topics, search{key: key, most: most, begin: begin, end: end, before: math.MaxInt64})
 }
 
-// QueryTags is like Query, but finds messages by their tags. It finds only messages that were stored while
+// QueryTags is like Query, but finds messages by their tags. It finds only messages that were stored while the setting
 // tagsIndexEnable was on.
 func (k *keySearch) QueryTags(
 	ctx context.Context, topic, tags string, most int, begin, end int64,
@@ -145,7 +145,7 @@ type search struct {
 	tags       bool
 	most       int // is the maximum number of messages of one topic
 	begin, end int64
-	before     int64 // is the physical offset below which messages are searched
+	before     int64 // is a physical offset; only messages below it are searched
 
 	found   []int64 // holds the physical offsets of the matching records
 	answer  int     // is the size of all matching records, including one that did not fit into the result
@@ -154,13 +154,13 @@ type search struct {
 	scratch []byte
 }
 
-// topic adds the matching messages of one topic to q.found. all reports whether the search has found every match that
-// the index has.
+// topic adds the matching messages of one topic to q.found. The result all reports whether the search has found every
+// match that the index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
 	before := len(q.found)
-	last := int64(-1) // is the last message that was examined; the index can return it again for another key
+	last := int64(-1) // is the physical offset examined last; the index can return it again for another key
 	topicStart, _ := k.queues.topicStart(topic)
 	first := max(k.log.Min(), topicStart) // Messages below this physical offset have expired.
 	passed := false                       // becomes true when the search reaches the expired messages
@@ -196,8 +196,8 @@ func (q *search) topic(topic string) (all bool, err error) {
 	return (all || passed) && !unreadable, err
 }
 
-// matches reports whether the properties of a message contain the key. If tags is true, it compares key with the
-// message's tags instead.
+// matches reports whether the properties of a message contain the key. If the parameter tags is true, it compares the
+// key with the message's tags instead.
 func matches(properties []byte, key string, tags bool) bool {
 	if tags {
 		value, _ := message.FindProperty(properties, message.PropTags)
@@ -206,7 +206,7 @@ func matches(properties []byte, key string, tags bool) bool {
 	return hasKey(properties, key)
 }
 
-// hasKey reports whether a message has the key, as its unique key or in KEYS.
+// hasKey reports whether a message has the given key, either as its unique key or in its property KEYS.
 func hasKey(properties []byte, key string) bool {
 	if unique, ok := message.FindProperty(properties, message.PropUniqueKey); ok && string(unique) == key {
 		return true

@@ -16,13 +16,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// ReadRequest.MaxBytes is raised or lowered to lie between these limits.
+// These are the lowest and the highest effective value of ReadRequest.MaxBytes. A read clamps it to this range.
 const (
 	minReadBytes = 100
 	maxReadBytes = 128 << 20
 )
 
-// readStats counts reads since Open.
+// readStats holds statistics on the reads since the store was opened.
 type readStats struct {
 	gets, found, miss, transferred atomic.Int64
 	longest                        atomic.Int64 // is the duration of the slowest read, in nanoseconds
@@ -86,12 +86,12 @@ type reading struct {
 	dst       []byte
 	maxBytes  int
 	reserved  int           // is the number of bytes that this read has reserved in r.Memory
-	recent    int64         // is the physical offset from which on records count as being in memory
+	recent    int64         // is a physical offset; records at or above it are assumed to be in memory
 	skipBelow int64         // is set when a log file is missing; records below this physical offset are skipped
-	limit     int64         // is the queue offset at which the read ends at the latest
+	limit     int64         // is a queue offset; the read returns only messages below it
 	missed    bool          // is true if the last record was missing or damaged
 	fault     error         // is a temporary failure to read the unit or the record at res.Next
-	lostUnit  error         // is the read error because of which the next unit is lost
+	lostUnit  error         // is the error from reading the next unit (queue entry), if that unit is lost
 	filtering time.Duration // is the time spent in the filter; it is measured only if r.FilterTime is set
 	ahead     readAhead
 	fromFile  bool   // is true if a record had to be read from a file instead of from memory
@@ -153,7 +153,7 @@ func (x *reading) run() {
 		end = x.q.EndNumber()
 	}
 	files := int32(0)
-	fileEnd := int64(0) // is the number of the first unit behind the current queue file
+	fileEnd := int64(0) // is the number of the first unit after the current queue file
 	for n := first; n < end; {
 		if n >= fileEnd {
 			files++
@@ -211,7 +211,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if offset >= x.limit && res.Next == x.r.Offset {
-			res.Next = x.limit // The limit lies within a long gap of a batch queue.
+			res.Next = x.limit // x.limit lies within a long range of missing offsets in a batch queue.
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
 			return done, true
@@ -237,7 +237,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if x.r.InPlace.Len() > 0 {
-			// A result cannot mix records in files with records in dst. So the next read begins with this record.
+			// A result either refers to records in files or has copies of them in dst, but not both. So the next read
+			// begins with this record.
 			res.Next = max(before, offset)
 			return done - 1, true
 		}
@@ -253,8 +254,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve reserves memory for one more record, and reports whether that has succeeded. It first releases the memory of
-// an earlier record that did not become part of the result.
+// reserve reserves size bytes in the memory budget for one more record, and reports whether that has succeeded. It
+// first releases the memory of an earlier record that did not become part of the result.
 func (x *reading) reserve(size int) bool {
 	x.r.Memory.Shrink(x.reserved - x.res.Bytes)
 	x.reserved = x.res.Bytes
@@ -281,9 +282,9 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	return after > int(x.cfg.DiskBytes) || count >= x.cfg.diskCount(x.r)
 }
 
-// readRecord appends the record of unit u to the result if the record matches the filter. u has the number n, and is
-// the first of the encoded units. readRecord returns true if the unit must be read again, because the unit was repaired
-// or its repair has failed for now.
+// readRecord appends the record of unit u to the result if the record matches the filter. n is the number of u in its
+// queue, and the slice units holds the encoded units, starting with u. readRecord returns true if the unit must be read
+// again, because the unit was repaired or its repair has failed for now.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
@@ -335,8 +336,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	return false
 }
 
-// longFilter is the limit for the time that filtering one message takes. After a slower message, the read yields to
-// other goroutines.
+// longFilter is the duration that makes a filter count as slow. If filtering one message takes at least this long, the
+// read yields to other goroutines.
 const longFilter = 50 * time.Microsecond
 
 // filtersRecords reports whether the filter has to see the properties of each record.

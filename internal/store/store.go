@@ -39,7 +39,7 @@ type Store struct {
 	deleter  *Deleter
 	disk     *Disk
 
-	// These parts work behind the ones above.
+	// The following parts do the internal work for the parts above.
 	log            *commitlog.Log
 	handles        *segment.Handles
 	sets           queueSets
@@ -58,14 +58,14 @@ type Store struct {
 	cfg      *atomic.Pointer[Config] // holds the current settings, and is shared with the parts
 	deps     Deps
 	now      func() time.Time // is Deps.Clock.Now, or nil if the caller has set no clock
-	damaged  int64            // is the offset that Damage returns, or -1
+	damaged  int64            // is the physical offset that Damage returns, or -1 if there is no damage
 	putTimes putTimes
 	closed   atomic.Bool
 	stop     context.CancelFunc // ends the background goroutines
 	running  sync.WaitGroup     // counts the background goroutines
 }
 
-// Local returns the part that reads only the messages on this machine, and never those in Deps.Tier.
+// Local returns the part that reads only the messages on this machine, and never those in tiered storage.
 func (s *Store) Local() *Local { return s.local }
 
 // Copier returns the part that a follower uses to copy the log of its master.
@@ -80,9 +80,9 @@ func (s *Store) Deleter() *Deleter { return s.deleter }
 // Disk returns the part that reports the health of the disks.
 func (s *Store) Disk() *Disk { return s.disk }
 
-// Open loads the store, recovers it after a crash and starts its background work. The caller holds the lock of the data
-// directory (see Lock) from before Open until Close has returned. When ctx ends, recovery stops and Open returns an
-// error; ctx has no effect after that.
+// Open loads the store, recovers it after a crash and starts its background work. The caller must lock the data
+// directory (see Lock) before it calls Open, and must hold that lock until Close has returned. When ctx ends, recovery
+// stops and Open returns an error; ctx has no effect once Open has returned.
 func Open(ctx context.Context, cfg Config, d Deps) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("store settings: %w", err)
@@ -250,8 +250,8 @@ func (s *Store) run(end int64) {
 }
 
 // Close refuses further messages, writes the accepted messages, and saves the queues, the key index and a checkpoint.
-// It then removes the file abort, whose presence tells the next start that the stop was not clean. If one of these
-// steps fails, that file remains, and the next start recovers as after a crash.
+// It then removes the file named "abort". If the next start finds that file, it knows that the stop was not clean. If
+// one of these steps fails, that file remains, and the next start recovers as after a crash.
 func (s *Store) Close() error {
 	s.repairer.close()
 	if !s.closed.CompareAndSwap(false, true) {

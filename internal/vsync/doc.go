@@ -8,9 +8,10 @@
 // simulated disk or a simulated network, the test hangs. Code that holds a lock during such a wait therefore uses a
 // lock from this package.
 //
-// In a server, each lock is the lock of package sync, plus the test of one flag. After a test has called
-// UseVirtualTime, waiting goroutines block on a sync.Cond instead, which lets virtual time pass. They then get the lock
-// in the order of their calls.
+// Outside tests, each lock works like the lock of package sync, and only checks one additional flag. After a test has
+// called UseVirtualTime, waiting goroutines block on a sync.Cond instead, which lets virtual time pass. They then get
+// the lock in the order of their calls.
 //
-// A lock in a package variable must come from package sync, because the synctest bubbles of several tests share it.
+// A lock in a package variable must come from package sync, because several tests share it, and each test has its own
+// virtual time (its own synctest bubble).
 package vsync

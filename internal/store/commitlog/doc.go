@@ -3,27 +3,28 @@
 
 // Package commitlog implements the log that every message is appended to.
 //
-// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time. The
-// records that were appended since the last write form the pending group. Commit writes the pending group with one
-// pwrite system call. Which goroutine writes depends on the settings:
+// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time. The log
+// writes records in batches, which are called groups. The records that were appended since the last write form the
+// pending group. Commit writes the pending group with one pwrite system call. Which goroutine writes depends on the
+// settings:
 //
 //   - With async flush, the caller of Commit writes the group. If another goroutine is already writing, that goroutine
 //     also writes the next group.
 //   - With sync flush, one background goroutine writes and syncs one group after the other. The records that are
 //     appended during a sync form the next group.
-//   - While messages wait for followers, the background goroutine also does the writing with async flush. If many
-//     senders are waiting, it pauses between groups to make them larger: see package linger.
+//   - While messages wait for followers, the background goroutine writes the groups, even if flush is async. If many
+//     senders are waiting, that goroutine pauses between groups to make them larger: see package linger.
 //
-// A group that needs to wait no longer is released: the log passes it to Config.Dispatch, and then notifies its
-// waiters. A waiter is the callback through which a sender gets the result. With sync flush, a second goroutine can
-// release a group while the next group is synced.
+// When a group of records is written, and with sync flush also synced, the log releases the group: it passes the group
+// to Config.Dispatch, and then notifies the group's waiters. A waiter is the callback through which a sender gets the
+// result. With sync flush, a second goroutine can release a group while the next group is synced.
 //
 //	Append ─> pending group ─Commit─> written ─(sync flush: fdatasync)─> (followers: Confirm) ─> Dispatch ─> waiters
 //
 // If the log is replicated, a group also waits for the followers before it is released. The next groups are written
 // meanwhile: see Release. A follower adds the records of its master with AppendCopies, at the same offsets.
 //
-// The positions in the log only grow. The position up to which readers see the log is called confirmed. With sync
+// The positions in the log only grow. Readers see only the part of the log below the confirmed position. With sync
 // flush, readers see what is synced. With async flush, they see what is written. With followers, they see the log up to
 // the offset that was passed to Confirm.
 //
@@ -43,27 +44,28 @@
 //
 // # Failures
 //
-// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. A later
-// sync that succeeds would prove nothing.
+// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. Even if
+// a later sync succeeded, the data of the failed sync might not be on disk.
 //
-// A full disk is a temporary failure. So is every failure before the first byte is written, such as a lack of file
-// descriptors, memory or permission for the next file. After a temporary failure, the group is undone as if it had
-// never been appended. The log accepts records again when Retry succeeds.
+// A full disk is a temporary failure. Any failure before the first byte is written is also temporary, for example if
+// the next file cannot be created for lack of file descriptors, memory or permission. After a temporary failure, the
+// group is undone as if it had never been appended. The log accepts records again when Retry succeeds.
 //
 // # Waiters
 //
-// Log.notifyWaiters first calls Appended on all waiters of a group, which queue their responses. It then calls Flush on
-// all of them, which sends the responses. So each connection needs only one write for a group.
+// Log.notifyWaiters first calls Appended on all waiters of a group of records, and each waiter queues its response. It
+// then calls Flush on all of them, which sends the responses. So each connection needs only one write for a group.
 //
 // # Decisions
 //
 //   - Disk space is reserved and files are created in advance (reserve.go). So the write that a client waits for
 //     neither allocates space nor finds the disk full.
-//   - With sync flush, 256 KiB of zeros are written behind a small group of messages, unless that group follows large
-//     groups (reserve.go). Syncing blocks that were reserved but never written takes twice as long.
-//   - While messages wait for slaves, one goroutine writes the log. It pauses between groups until most of the senders
-//     that were waiting have sent again (Log.writeLoop, package linger). Fewer groups are cheaper: each group costs a
-//     write at the master, and a network frame, a write and a report for each slave.
+//   - With sync flush, the log writes 256 KiB of zeros after the end of a small group of records, unless the previous
+//     groups were large (reserve.go). The zeros speed up the next syncs: a sync takes twice as long if its disk blocks
+//     were only reserved and never written before.
+//   - While messages wait for slaves, one goroutine writes the log. It pauses between groups of records until most of
+//     the senders that were waiting have sent again (Log.writeLoop, package linger). Fewer groups are cheaper: each
+//     group costs a write at the master, and a network frame, a write and a report for each slave.
 //   - A slave removes its log from the page cache, except for the newest part (Log.evictCopies). Usually nobody reads a
 //     slave's log, and masters on the same machine need the memory.
 //   - Everything after the end of the log is overwritten with zeros (Log.Truncate), so that a later scan does not find

@@ -16,35 +16,39 @@ import (
 // to notify its sender. The zero value is for a log without followers: a message is released when it is written, or
 // with sync flush when it is synced.
 type Release struct {
-	// Wait makes messages also wait for followers, until Log.Confirm is called with the end of their group or a higher
-	// offset. Senders of messages with NoWait are notified without waiting.
+	// Wait makes messages also wait for followers. A group of records that were written together then waits until
+	// Log.Confirm is called with an offset at or after the end of that group. Senders of messages with NoWait are
+	// notified without waiting.
 	Wait bool
-	// Timeout is the longest time that a group waits for Confirm. After that time the group is released, and its
-	// senders get FlushSlaveTimeout. Zero means no limit.
+	// Timeout is the longest time that a group of records waits for Log.Confirm. After that time the group is released,
+	// and its senders get FlushSlaveTimeout. Zero means no limit.
 	Timeout time.Duration
 	// Few is true if there are fewer followers than required. Senders then get SlaveNotAvailable instead of OK.
 	Few bool
-	// Keep applies together with Wait. It prevents the release of unconfirmed messages: after Timeout their senders are
-	// notified, but the messages keep waiting, and Close does not release them either. A replica group with a
-	// controller needs this, because the next master may not have these messages.
+	// Keep has an effect only if Wait is true. Keep prevents the release of messages that the followers have not
+	// confirmed: after Timeout their senders are notified, but the messages keep waiting, and Close does not release
+	// them either. A replica group with a controller needs this, because the next master may not have these messages.
 	Keep bool
-	// Failed applies together with Keep. If it is not nil, no further message will be confirmed. The senders of waiting
-	// messages, and of messages that are written later, get ServiceNotAvailable with this error at once.
+	// Failed has an effect only if Keep is true. If Failed is not nil, no further message will be confirmed. The
+	// senders of waiting messages, and of messages that are written later, get ServiceNotAvailable with this error at
+	// once.
 	Failed error
 }
 
-// releaser holds the groups that are written, and with sync flush also synced, but not released yet.
+// releaser holds a list of groups, which are batches of records. These groups are written, and with sync flush also
+// synced, but they are not released to readers and senders yet.
 //
 //	write ──> (sync) ──> settled ──> groups ──Confirm, timeout──> deliver
 //	                        └─────────── direct ───────────────────┘
 //
 // Groups are added by one goroutine at a time, and leave the list in the same order.
 type releaser struct {
-	// direct is true if messages do not wait for followers, and no group is in the list or is being delivered from it.
-	// The goroutine that has written or synced the next group then delivers that group itself.
+	// direct is true if the next group of records can bypass the releaser's list. The goroutine that has written or
+	// synced that group then delivers the group itself. This requires that messages do not wait for followers, that the
+	// list is empty, and that no group from the list is still being delivered.
 	direct   atomic.Bool
-	bytes    atomic.Int64 // is the total size of the groups in the list
-	requests atomic.Int32 // is the number of requests in the groups of the list
+	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
+	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
 
 	releasing vsync.Mutex // is held by the goroutine that delivers groups from the list; see Log.release
 
@@ -54,11 +58,11 @@ type releaser struct {
 	confirmed int64        // is the highest offset that Log.Confirm has received
 	current   func() int64 // is the function from Log.ConfirmWith, or nil
 	groups    []heldGroup
-	alarm     *time.Timer // calls Log.alarmed when the first group may have waited for Timeout
+	alarm     *time.Timer // calls Log.alarmed when Release.Timeout may have expired for the first group
 	alarmSet  bool
 }
 
-// heldGroup is a group that waits for its release.
+// heldGroup is a group of written records that waits to be released to readers and senders.
 type heldGroup struct {
 	*group
 	since time.Time // is when the group began to wait
@@ -80,9 +84,9 @@ func (l *Log) SetRelease(policy Release) {
 	l.release()
 }
 
-// Confirm releases the messages below a physical offset, because enough followers have them. An offset that is lower
-// than an earlier offset has no effect. The calling goroutine notifies the senders, unless another goroutine is already
-// releasing messages and takes over that work.
+// Confirm tells the log that enough followers have the messages below a physical offset, and the log releases these
+// messages. The call has no effect if an earlier call has passed a higher offset. The calling goroutine notifies the
+// senders, unless another goroutine is already releasing messages and takes over that work.
 func (l *Log) Confirm(offset int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -131,8 +135,8 @@ func (r *releaser) waits() bool {
 	return r.policy.Wait
 }
 
-// settled takes a group that is written, and with sync flush also synced. It delivers the group at once, or adds the
-// group to the list of the releaser. It is called for one group at a time, in log order.
+// settled takes a group of records that is written, and with sync flush also synced. It delivers the group at once, or
+// adds the group to the list of the releaser. It is called for one group at a time, in log order.
 func (l *Log) settled(g *group) {
 	r := &l.releaser
 	if r.direct.Load() {
@@ -151,9 +155,9 @@ func (l *Log) settled(g *group) {
 	l.release()
 }
 
-// release delivers the groups that need not wait any longer. If another goroutine is already delivering, release
-// returns at once. No group is forgotten, because that goroutine checks the list again after it unlocks
-// releaser.releasing.
+// release delivers the groups of records that no longer have to wait for followers. If another goroutine is already
+// delivering, release returns at once. No group is forgotten, because that goroutine checks the list again after it
+// unlocks releaser.releasing.
 func (l *Log) release() {
 	r := &l.releaser
 	for r.ready() && r.releasing.TryLock() {
@@ -172,8 +176,8 @@ func (l *Log) releaseLocked() {
 	}
 }
 
-// ready reports whether releaser.next has work: a group can be released, or the list is empty and direct delivery can
-// resume.
+// ready reports whether releaser.next has work. That is the case if a group of records can be released, or if no group
+// waits and new groups may bypass the list again (see releaser.direct).
 func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -184,8 +188,9 @@ func (r *releaser) ready() bool {
 	return ok
 }
 
-// next removes the first group from the list, and returns the group with the status for its senders. It returns nil if
-// the list is empty or the first group must still wait. The caller must have delivered the previous group.
+// next removes the first group of records from the releaser's list, and returns the group with the status for its
+// senders. It returns nil if the list is empty or the first group must still wait. The caller must have delivered the
+// previous group.
 func (r *releaser) next() (*group, Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -206,8 +211,8 @@ func (r *releaser) next() (*group, Status) {
 	return g, status
 }
 
-// firstLocked returns the status for the senders of the first group, and reports whether that group can be released. If
-// the group must still wait, firstLocked sets the alarm for its timeout.
+// firstLocked returns the status for the senders of the oldest waiting group of records, and reports whether that group
+// can be released. If the group must still wait, firstLocked sets the alarm for its timeout.
 func (r *releaser) firstLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
@@ -235,7 +240,8 @@ func (r *releaser) firstLocked() (Status, bool) {
 	return OK, false
 }
 
-// setAlarmLocked sets the alarm to the timeout of the oldest group whose senders are not notified yet.
+// setAlarmLocked sets the timer releaser.alarm. The timer fires when Release.Timeout expires for the oldest group of
+// records whose senders are not notified yet.
 func (r *releaser) setAlarmLocked() {
 	waitsForever := r.policy.Timeout <= 0 && r.policy.Failed == nil
 	if r.alarmSet || r.closed || waitsForever {
@@ -254,8 +260,8 @@ func (r *releaser) setAlarmLocked() {
 	}
 }
 
-// alarmed is called by the alarm. It notifies the senders of the groups whose timeout has expired, and releases those
-// groups if the policy allows that.
+// alarmed is called by the timer releaser.alarm. It notifies the senders of the groups of records whose timeout has
+// expired, and releases those groups if the policy allows that.
 func (l *Log) alarmed() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -278,10 +284,11 @@ func (l *Log) FailWaiting(status Status, err error) {
 	l.release()
 }
 
-// notifyHeld notifies the senders of all groups that have waited for at least age. The groups stay in the list.
+// notifyHeld notifies the senders of all groups of records that have waited for at least the duration age. The groups
+// stay in the list.
 func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	r := &l.releaser
-	r.releasing.Lock() // The lock prevents the delivery of groups meanwhile.
+	r.releasing.Lock() // No group is delivered while this function notifies the senders.
 	defer r.releasing.Unlock()
 	var late []*group
 	r.mu.Lock()
@@ -297,9 +304,9 @@ func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	}
 }
 
-// releaseAll releases all groups when the log is closed. Senders of unconfirmed messages get FlushSlaveTimeout. With
-// Release.Keep, unconfirmed messages are not released and their senders get an error, because it is unknown whether the
-// next master has these messages.
+// releaseAll releases all waiting groups of records when the log is closed. Senders of unconfirmed messages get
+// FlushSlaveTimeout. With Release.Keep, unconfirmed messages are not released and their senders get an error, because
+// it is unknown whether the next master has these messages.
 func (l *Log) releaseAll() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -350,11 +357,11 @@ func (l *Log) Cut(off int64) error {
 	if err == nil {
 		return nil
 	}
-	l.refusal = err // The old records may still be on disk, where recovery would find them behind new records.
+	l.refusal = err // The old records may still be on disk, and recovery would find them after any new records.
 	return err
 }
 
-// zeroFrom removes the part [off, end) of the log from the files durably.
+// zeroFrom erases the range [off, end) of physical offsets in the log files, in a way that survives a crash.
 func (l *Log) zeroFrom(off, end int64) error {
 	l.reserved.Store(min(l.reserved.Load(), off)) // Zeroing frees the disk blocks, so they must be reserved again.
 	if _, err := l.files.RemoveFrom(off); err != nil {
@@ -374,8 +381,8 @@ func (l *Log) zeroFrom(off, end int64) error {
 	return nil
 }
 
-// cut removes the records at or above the physical offset off from the waiting groups. Their queues will assign the
-// offsets of these records again. The caller holds Log.mu.
+// cut removes the records at or above the physical offset off from the waiting groups. The queue offsets of the removed
+// records will be assigned again, to new records. The caller holds Log.mu.
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -52,8 +52,8 @@ func (l *Log) writeLoop() {
 	}
 }
 
-// syncPending writes and syncs the records that were appended so far, and then has them delivered. It returns the
-// duration of the write and the sync.
+// syncPending writes and syncs the records that were appended so far, and then calls passOn to deliver them. It returns
+// the duration of the write and the sync.
 func (l *Log) syncPending() time.Duration {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -72,8 +72,8 @@ func (l *Log) syncPending() time.Duration {
 	return took
 }
 
-// syncGroup writes and syncs a group. If it returns an error, it has already notified the waiters of the group. The
-// caller holds Log.writing.
+// syncGroup writes and syncs a group of records. If it returns an error, it has already notified the waiters of the
+// group. The caller holds Log.writing.
 func (l *Log) syncGroup(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -83,9 +83,8 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Yield to the goroutines that send the group to the followers. Otherwise the Go runtime would let them wait
-		// for this processor during a part of the sync, and the followers would sync after the master instead of at the
-		// same time.
+		// Yield to the goroutines that send the group to the followers. Otherwise they could not run on this processor
+		// during a part of the sync. The followers would then sync after the master instead of at the same time.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -97,19 +96,20 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is an item for deliverLoop. It is either a synced group to deliver, or a marker without a group. For a
-// marker, deliverLoop closes reached when it has delivered all earlier groups.
+// delivery is an item for deliverLoop. It is either a synced group of records to deliver, or a marker without a group.
+// For a marker, deliverLoop closes the channel reached when it has delivered all earlier groups.
 type delivery struct {
 	g       *group
 	reached chan struct{}
 }
 
-// largeGroup is the number of records in a group at which notifying the senders begins to take longer than a sync.
+// largeGroup is the number of records that makes a group count as large. For a large group, notifying the senders takes
+// longer than a sync.
 const largeGroup = 256
 
-// passOn delivers a synced group, or hands the group to deliverLoop. A large group goes to deliverLoop if more records
-// wait for a sync, so that the disk is not idle while responses are sent. A small group is delivered before the next
-// sync, which then covers more records. The caller holds Log.writing, so groups are passed on in order.
+// passOn delivers a synced group of records, or hands the group to deliverLoop. A large group goes to deliverLoop if
+// more records wait for a sync, so that the disk is not idle while responses are sent. A small group is delivered
+// before the next sync, which then covers more records. The caller holds Log.writing, so groups are passed on in order.
 func (l *Log) passOn(g *group) {
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.settled(g)
@@ -119,7 +119,7 @@ func (l *Log) passOn(g *group) {
 	l.deliveries <- delivery{g: g}
 }
 
-// deliverLoop delivers the groups that passOn sends it, until Close.
+// deliverLoop delivers the groups of records that it receives from passOn. It runs until the log is closed.
 func (l *Log) deliverLoop() {
 	for d := range l.deliveries {
 		if d.g != nil {
@@ -132,15 +132,15 @@ func (l *Log) deliverLoop() {
 	}
 }
 
-// awaitDeliveries blocks until deliverLoop has delivered all groups that it has received so far.
+// awaitDeliveries blocks until deliverLoop has delivered all groups of records that it has received so far.
 func (l *Log) awaitDeliveries() {
 	d := delivery{reached: make(chan struct{})}
 	l.deliveries <- d
 	<-d.reached
 }
 
-// SyncTo syncs the log up to the physical offset off. The log must be written up to there. After an error, the log
-// refuses records until the broker restarts.
+// SyncTo syncs the log up to the physical offset off. The records below off must already be written. After an error,
+// the log refuses records until the broker restarts.
 func (l *Log) SyncTo(off int64) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -160,7 +160,7 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Everything written to this file before the sync is durable, also beyond off.
+		// Everything written to this file before the sync is durable, even the bytes after the offset off.
 		next := l.files.Start(at) + l.cfg.FileSize
 		if next <= end { // The file is full, so it need not stay open. Log.reserve has pinned it.
 			l.files.Unpin(at)
@@ -181,8 +181,8 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 // expire notifies the waiters whose SyncTimeout has expired. It schedules itself again as long as the disk hangs.
 //
 // A record that was written is in the log and will be delivered, so its sender gets FlushDiskTimeout. A record that was
-// not written may still be lost, so its sender gets an error. Such a record may also still be stored. Therefore a
-// Patient waiter, which needs the final outcome, is not notified.
+// not written may still be lost, so its sender gets an error. But the write may still succeed later. A waiter that
+// embeds Patient must know whether its record is in the log, so expire does not send that error to such a waiter.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

@@ -8,8 +8,8 @@
 // n. A unit can be read as soon as Put returns.
 //
 // Units are collected in memory, and saved to the queue's files from time to time. So a queue that gets one message a
-// minute needs neither an open file nor a write for each message. After a crash, the units that were not synced are
-// added again from the log.
+// minute does not need to keep a file open, or to write for each message. After a crash, the units that were not synced
+// are added again from the log.
 //
 // A Set holds the resources that the queues of one store share.
 //

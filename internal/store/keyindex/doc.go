@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package keyindex implements the index that finds messages by their keys.
+// Package keyindex implements the index that finds messages by their message keys.
 //
 // An index file is a hash table that consists of slots and entries. A slot contains the number of the newest entry
 // whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
@@ -11,8 +11,8 @@
 // yet. Checkpoint syncs the file in an order that survives a power cut at any point: first the entries, then the slots
 // that refer to them. So a slot on disk never refers to a missing entry.
 //
-// After a crash, a slot may refer to an entry that is newer than the last checkpoint. Such an entry is skipped by
-// following its link to the previous entry. The skipped entries are then added again from the log.
+// After a crash, a slot may refer to an entry that is newer than the last checkpoint. The index skips such an entry,
+// and follows its link to the previous entry. The skipped entries are then added again from the log.
 //
 // The corresponding classes of RocketMQ are IndexService, IndexFile and IndexHeader.
 package keyindex

@@ -49,22 +49,24 @@ type Options struct {
 	// Refuse is called with an error if messages must be refused because a disk is full, and with nil if the disks have
 	// space.
 	Refuse func(error)
-	// TopicRetention returns the topics that have their own retention time, with that time. It may be nil.
+	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. The file with that message and all later files are not removed because of their age.
 	// Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
-	// Free asks the broker to copy its undelivered messages below a physical offset to the end of the log. It returns
-	// true if the copying is still in progress or has failed. In that case the first log file is not removed for any
-	// cause. If Free is nil, no messages are copied.
+	// Free asks the broker to save the messages that it still has to deliver, such as delayed messages. The broker
+	// copies such messages from below the given physical offset to the end of the log. It returns true if the copying
+	// is still in progress or has failed. In that case the first log file is not removed for any cause. If Free is nil,
+	// no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns the physical offset up to which log files may be removed although they have not expired.
-	// The call can take some time. If MayRemoveEarly is nil, there is no such limit.
+	// MayRemoveEarly returns a physical offset that limits the removal of log files that have not expired. Only files
+	// below that offset may be removed early. The call can take some time. If MayRemoveEarly is nil, there is no such
+	// limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
-	// Removed is called after messages were removed. Cleaned is called at the end of each round that has removed
-	// messages. Both may be nil.
+	// Removed is called after messages were removed. Cleaned is called at the end of each round of cleaning that has
+	// removed messages. Both may be nil.
 	Removed func(r []Removal, why Cause)
 	Cleaned func()
 }
@@ -76,7 +78,7 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	manual atomic.Int32          // is the number of further rounds that remove expired files at any hour
+	manual atomic.Int32          // counts down the rounds that remove expired files at any hour; see CleanSoon
 	kept   atomic.Pointer[error] // holds round.kept of the last round: why the first log file had to stay
 
 	clockMu vsync.Mutex // guards clock
@@ -84,14 +86,16 @@ type Cleaner struct {
 
 	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
 	times map[int64]int64
-	// expiredEnds holds, for each retention time, the position up to which the log has expired.
+	// expiredEnds maps a retention time to a position in the log. The messages below that position are older than the
+	// retention time.
 	expiredEnds map[time.Duration]timeOffset
 	// state is the content of retention.json as it is on disk.
 	state state
-	// savedAt is when state was last written, by the monotonic clock. It is 0 before the first write of this run.
+	// savedAt is when retention.json was last written, by the monotonic clock. It is 0 until this process has written
+	// the file.
 	savedAt   time.Duration
 	saveFault faultlog.Fault
-	// neededBy is the queue because of which the last round has kept the first log file.
+	// neededBy is the queue that still needed the first log file in the last round, so that the file was kept.
 	neededBy Queue
 	// logged holds the time at which each repeated warning was last logged, by the monotonic clock.
 	logged map[string]time.Duration
@@ -120,18 +124,18 @@ func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 type round struct {
 	c          *Cleaner
 	cfg        *Config
-	now        time.Time // is the time from which the ages of messages are computed
+	now        time.Time // is the current time for computing the ages of messages; see Cleaner.Now
 	files      []fileTime
 	topicTimes map[string]time.Duration // holds the retention time of each topic that has its own
 	localTimes map[string]time.Duration // holds how long each tiered topic stays in the log; see Tier.Topics
 	kept       error                    // is why the first log file stays although its removal is due, or nil
 	removed    bool                     // is true if this round has removed messages
 	earlyEnd   *int64                   // caches the result of Options.MayRemoveEarly; nil before the first call
-	earlyCause Cause                    // is the cause for which earlyEnd was requested
+	earlyCause Cause                    // is the cause of removal that applied when earlyEnd was cached
 }
 
-// Clean does one round of cleaning. It hides expired messages of topics with their own retention time, removes log
-// files that are expired or for which there is no space, and then removes files of queues and index that are no longer
+// Clean does one round of cleaning. It hides expired messages of topics with their own retention time, and removes log
+// files that have expired or that must make room. It then removes the queue files and index files that are no longer
 // needed.
 func (c *Cleaner) Clean(ctx context.Context) {
 	r := &round{c: c, cfg: c.o.Config(), now: c.Now()}
@@ -158,8 +162,8 @@ func (c *Cleaner) removeExpiredQueueFiles(ctx context.Context) {
 	}
 }
 
-// Now returns the time from which the ages of messages are computed. Unlike the machine's clock, this time does not
-// follow a sudden jump forward at once. Now logs such jumps.
+// Now returns the current time for computing the ages of messages. If the machine's clock suddenly jumps forward, this
+// time does not follow immediately. Now logs such jumps.
 func (c *Cleaner) Now() time.Time {
 	c.clockMu.Lock()
 	now, event := c.clock.update(c.o.Clock())
@@ -167,7 +171,7 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		level := slog.LevelInfo // A gap is normal after the broker was stopped for a while.
+		level := slog.LevelInfo // A jump in time is normal after the broker was stopped for a while.
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
 		}
@@ -190,7 +194,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	var before []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		// A file must be dispatched completely, because only the queues show whether its messages are still needed.
+		// All records of a file must be in their queues before the file is removed, because only the queues show
+		// whether its messages are still needed.
 		if len(starts) < 2 || starts[1] > c.log.Delivered() {
 			return
 		}
@@ -228,8 +233,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 }
 
 // mayExpire reports whether this round removes expired files. A round does so in the configured hours, when the disk is
-// filling up, and after CleanSoon. An operator who requests CleanSoon trusts the machine's clock, so in that case files
-// expire by the machine's clock.
+// filling up, and after CleanSoon. After CleanSoon, files expire by the machine's clock instead of Cleaner.Now, because
+// an operator who requests the cleaning is assumed to trust that clock.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -298,8 +303,8 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early returns why if the first log file may be removed before it has expired, and otherwise "". next is the physical
-// offset at which the file ends.
+// early checks whether the first log file may be removed before it has expired. If so, it returns the parameter why,
+// and otherwise "". The parameter next is the physical offset at which the file ends.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -320,8 +325,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the log has no message below the physical offset next that the broker itself still has to
-// deliver, such as a delayed message.
+// delivered reports whether the broker has finished with the messages that it delivers itself, such as delayed
+// messages. It considers only messages below the physical offset next.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }
@@ -354,8 +359,9 @@ func startsOf(queues []Queue) []queueStart {
 	return list
 }
 
-// reportRemoved calls Options.Removed for the messages that can no longer be read. It finds them by comparing the start
-// of each queue with the start in before, and then stores the new start in before.
+// reportRemoved calls Options.Removed for the messages that can no longer be read. The slice before holds the lowest
+// readable offset of each queue before the removal. reportRemoved compares these offsets with the current ones, and
+// then updates the slice.
 func (r *round) reportRemoved(before []queueStart, why Cause) {
 	var removals []Removal
 	for i, b := range before {

@@ -19,7 +19,8 @@ import (
 
 // disks holds the usage of the disks that contain the log and the queues.
 type disks struct {
-	// log is the usage of the log's file system. If the log is on several file systems, it is that of the least full.
+	// log is the usage of the log's file system. If the log is on several file systems, it is the usage of the one that
+	// is least full.
 	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
 	fault  faultlog.Fault // logs that a disk cannot be measured
@@ -27,7 +28,7 @@ type disks struct {
 	mu       vsync.Mutex
 	full     error // is not nil while messages are refused because a disk is full
 	growth   growth
-	warned   int           // is the level of the last warning; see warnLocked
+	warned   int           // is the level of the last warning about disk usage; see warnLocked
 	warnedAt time.Duration // is the time of the last warning, by the monotonic clock
 }
 
@@ -126,8 +127,9 @@ func UsedPercent(u *vfs.Usage) int {
 	return int(math.Ceil(u.Ratio()*100 - 1e-9))
 }
 
-// stillAbove measures the disks again, and reports whether a disk is more than level percent full. If the disk of the
-// queues is above that level, it first removes the files of queues and key index whose messages are gone.
+// stillAbove measures the disks again, and reports whether a disk is fuller than the parameter level, which is in
+// percent. If the disk of the queues is above that level, stillAbove first removes the queue files and key index files
+// that refer only to removed messages.
 func (c *Cleaner) stillAbove(level int) bool {
 	if UsedPercent(c.disks.queues.Load()) > level {
 		c.removeExpiredQueueFiles(context.Background())
@@ -136,8 +138,8 @@ func (c *Cleaner) stillAbove(level int) bool {
 	return c.usedPercent() > level
 }
 
-// cleaningHelps reports whether removing log files, with their queue and index files, can bring the disks down to level
-// percent. If a disk is full of other data, removing messages would not help.
+// cleaningHelps reports whether removing log files, with their queue and index files, can lower the disk usage to the
+// given level, in percent. If a disk is full of other data, removing messages would not help.
 func (c *Cleaner) cleaningHelps(level int) bool {
 	log, queues := c.DiskUsage()
 	files := c.log.Files()
@@ -149,7 +151,8 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	return reaches(log, gain, level) && reaches(queues, derived, level)
 }
 
-// reaches reports whether a file system is at most level percent full after gain bytes are freed.
+// reaches reports whether a file system would be at or below the given usage level, in percent, after a cleaning. The
+// parameter gain is the number of bytes that the cleaning frees.
 func reaches(u *vfs.Usage, gain int64, level int) bool {
 	if u == nil {
 		return true

@@ -16,9 +16,9 @@
 //
 // # Decisions
 //
-//   - The start of a topic with its own retention time is one physical offset, not one offset for each queue
-//     (topics.go). That offset is computed once for all topics with the same retention time, and costs nothing per
-//     queue.
+//   - The start of a topic with its own retention time is stored as one physical offset, not as one offset for each
+//     queue (topics.go). That offset is computed once for all topics with the same retention time, and costs nothing
+//     per queue.
 //   - The age of a log file comes from the store time of the first record of the next file, not from the file's
 //     modification time (log_times.go). Copying a directory changes modification times, and must not change which
 //     messages are kept.

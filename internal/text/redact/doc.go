@@ -6,7 +6,7 @@
 // The secret parts of a URL are the user name, the password, the fragment, and the values of query parameters. A
 // token in the path cannot be recognized, so it stays visible.
 //
-// The places where text leaves the process call this package: the log handler of a server (Handler), the error
-// output of commands (Writer), and config.Shown for settings. Other code needs to call it only if it shortens a URL,
-// handles a URL that may be malformed, or passes an error to a client or an application.
+// This package is called wherever text leaves the process: the log handler of a server (Handler), the error output of
+// commands (Writer), and config.Shown for settings. Other code needs to call it only if it shortens a URL, handles a
+// URL that may be malformed, or passes an error to a client or an application.
 package redact

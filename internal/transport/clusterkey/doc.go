@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package clusterkey authenticates the servers of a cluster to each other with a shared key.
+// Package clusterkey authenticates the servers of a cluster to each other with a shared secret, the cluster key.
 //
-// With a key, servers connect to each other with TLS 1.3. Each server derives the same Ed25519 key pair from the shared
-// key. Both sides present a certificate for that pair, and prove that they have its private key. So the shared key is
-// never sent, and a third party cannot read, change, replay or take over the traffic.
+// If a cluster key is set, servers connect to each other with TLS 1.3. Each server derives the same Ed25519 key pair
+// from the shared key. Both sides present a certificate for that pair, and prove that they have its private key. So the
+// shared key is never sent, and a third party cannot read, change, replay or take over the traffic.
 //
-// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. A server asks
-// for the cluster key through the protocol name in the TLS handshake (ALPN). On a connection without the key,
-// router.Gate refuses the requests that only servers may send. Servers that have no shared key connect to each other
-// like clients.
+// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. A connecting
+// server signals that it wants to authenticate with the cluster key through the protocol name in the TLS handshake
+// (ALPN). On a connection that was not authenticated in this way, router.Gate refuses the requests that only servers
+// may send. Servers that have no shared key connect to each other like clients.
 package clusterkey

@@ -3,13 +3,14 @@
 
 // Package identity checks which server a new connection has reached.
 //
-// A host name can lead to the wrong server: DNS may still return an old address that now belongs to another server.
-// Such a connection would work, so nothing would ever replace it. Therefore a server that connects to a member of its
-// cluster by name first asks the other side for its id (GET_SERVER_IDENTITY). There are three outcomes:
+// A host name can lead to the wrong server: DNS may still return an old address that now belongs to another server. A
+// connection to the wrong server would show no error, so it would never be replaced. Therefore a server that connects
+// to a member of its cluster by name first asks the other side for its id (GET_SERVER_IDENTITY). There are three
+// outcomes:
 //
 //   - Confirmed: the expected server has answered.
-//   - Refused: another server has answered, and that server does not advertise the host name. The attempt fails as if
-//     the expected server were down.
+//   - Refused: another server has answered, and that server does not advertise the host name as its own. The attempt
+//     fails as if the expected server were down.
 //   - Unconfirmed: all other cases. For example, the other side runs an older release or has replaced the expected
 //     server, or the caller has no controller. The connection is used, but it is closed if the name later resolves to
 //     another address.

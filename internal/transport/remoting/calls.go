@@ -19,7 +19,7 @@ type callTable struct {
 	last   int32          // the id of the last request; ids count upwards and wrap around
 	closed error          // if not nil, new calls fail with this error
 
-	timer *time.Timer // fires at the time in next
+	timer *time.Timer // fires at the time in the field next
 	next  time.Time   // the earliest deadline of a call
 
 	retired bool // the connection will be closed when no call is left
@@ -29,7 +29,8 @@ type callTable struct {
 	single atomic.Int64
 }
 
-// call is a request that was sent. The goroutine that removes the call from the table calls done, exactly once.
+// call is a request that was sent. The goroutine that removes the call from the callTable calls its function done,
+// exactly once.
 type call struct {
 	done     func(*Command, error)
 	deadline time.Time // if zero, the call does not expire, and the caller removes it when it gives up
@@ -86,7 +87,7 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 	}
 }
 
-// waitBelowLimit blocks until the peer has read so much that another request fits into the output buffer.
+// waitBelowLimit blocks until the peer has read enough that another request fits into the output buffer.
 func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 	if deadline.IsZero() {
 		return c.out.waitBelowLimitContext(ctx)
@@ -96,11 +97,11 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 	return c.out.waitBelowLimitContext(ctx)
 }
 
-// Go sends a request without waiting for the response. It calls done exactly once: with the response, which done may
-// keep, or with an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
+// Go sends a request without waiting for the response. It calls the callback done exactly once. The callback gets
+// either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
-// done must not block. It runs on the goroutine that reads the connection, which may be the goroutine of another call.
-// After an error, done may also run before Go returns.
+// The callback must not block. It runs on the goroutine that reads the connection, which may be the goroutine of
+// another call. After an error, the callback may also run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
 	if _, err := c.start(req, call{done: done, deadline: time.Now().Add(timeout)}, true); err != nil {
 		done(nil, err)
@@ -144,7 +145,8 @@ func (c *Conn) requestMeta(id, flag int32) meta {
 	}
 }
 
-// start adds a call to the table and sends its request. If start returns an error, k.done is never called.
+// start adds a call to the connection's callTable and sends its request. If start returns an error, k.done is never
+// called.
 func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	id, err = c.calls.add(c, k)
 	if err != nil {
@@ -159,7 +161,7 @@ func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	}
 	_, stillPending := c.take(id)
 	if !stillPending {
-		return id, nil // the connection was closed meanwhile, and that has already called k.done
+		return id, nil // the connection was closed meanwhile, so k.done has already been called
 	}
 	if errors.Is(err, ErrClosed) || errors.Is(err, ErrPeerSlow) {
 		err = fmt.Errorf("%w: %w", ErrNotSent, err)
@@ -205,7 +207,8 @@ func (t *callTable) pending() int {
 	return len(t.byID)
 }
 
-// take removes a call from the table and returns it. The second result is false if the call was already removed.
+// take removes a call from the connection's callTable and returns it. The second result is false if the call was
+// already removed.
 func (c *Conn) take(id int32) (call, bool) {
 	t := &c.calls
 	t.mu.Lock()
@@ -269,7 +272,7 @@ func (t *callTable) failAll(err error) {
 	}
 }
 
-// setTimerLocked makes the timer call expire at the given time.
+// setTimerLocked sets the timer so that the method expire runs at the given time.
 func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.next = at
 	if t.timer == nil {
@@ -279,12 +282,12 @@ func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.timer.Reset(time.Until(at))
 }
 
-// expireGap is the minimum time between two runs of expire, so that one run handles all calls with nearly the same
-// deadline.
+// expireGap is the minimum time between two runs of the method expire, so that one run handles all calls with nearly
+// the same deadline.
 const expireGap = time.Millisecond
 
-// expire fails the calls whose deadline has passed, and sets the timer for the next deadline. A response does not
-// reset the timer, so the timer fires about once per timeout period instead of being changed for every call.
+// expire fails the calls whose deadline has passed, and sets the timer for the next deadline. A response does not reset
+// the timer, to avoid changing the timer for every call. Instead, the timer fires about once per timeout period.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

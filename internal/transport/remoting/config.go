@@ -22,20 +22,21 @@ type Config struct {
 	// IdleTimeout is the time after which a connection without any traffic is closed. It should be at least 60 s, which
 	// is two heartbeat intervals.
 	IdleTimeout time.Duration
-	// StallTimeout is the time after which a connection is closed if the peer reads none of the bytes that wait for it.
+	// StallTimeout is the time after which a connection is closed if there are bytes to send, but the peer reads none
+	// of them.
 	StallTimeout time.Duration
 	// OutgoingLimit limits the bytes that wait to be written to a slow peer. At the limit, the connection stops reading
 	// the peer's requests. It still buffers the responses to requests that it has already read.
 	OutgoingLimit int
-	// Memory is the budget in which accepted connections count their requests and responses. If Memory is nil, each
-	// server creates its own budget.
+	// Memory is the memory budget. It limits the bytes that the requests and responses of accepted connections may
+	// take. If Memory is nil, each server creates its own budget.
 	Memory *budget.Budget
 
-	// Version is sent in every command, as the ordinal of RocketMQ's MQVersion. Clients decide by this number which
-	// features they may use.
+	// Version is the RocketMQ version that every command reports, as an ordinal of the Java enum MQVersion. Clients
+	// decide by this number which features they may use.
 	Version int32
 	// Language is sent in every command. Servers send LanguageJava, because RocketMQ's clients were tested only against
-	// servers that do.
+	// Java servers.
 	Language Language
 	// Serializer is the header format of requests. An accepted connection ignores it and uses the format of the peer's
 	// last request, because some clients do not understand Binary.
@@ -63,18 +64,18 @@ type Config struct {
 	// Logger logs connections that end because of an error. If Logger is nil, nothing is logged.
 	Logger *slog.Logger
 
-	// EventLoops is the number of goroutines with which a server reads all of its plain TCP connections; see package
-	// eventloop. With 0, and on systems other than Linux, each connection has its own goroutine.
+	// EventLoops is the number of event loops of a server. Each is a goroutine that reads many plain TCP connections;
+	// see package eventloop. With 0, and on systems other than Linux, each connection has its own goroutine.
 	EventLoops int
-	// EventLoopsFrom is the number of open connections from which event loops read the new connections. While there
-	// are few connections, a goroutine for each one is faster.
+	// EventLoopsFrom is a number of open connections. Once a server has that many, event loops read its new
+	// connections. While there are few connections, a goroutine for each one is faster.
 	EventLoopsFrom int
 
 	// AfterBatch, if set, is called after all requests from one read have been handled, and before their responses are
 	// written. A broker uses it to commit the messages that the handlers have appended.
 	AfterBatch func()
 	// ConnOpened and ConnClosed, if set, are called when a connection begins and when it ends. ConnClosed gets a nil
-	// error if the peer has closed the connection. Neither function may wait for the connection.
+	// error if the peer has closed the connection. Neither function may block waiting for that connection.
 	ConnOpened func(*Conn)
 	ConnClosed func(*Conn, error)
 	// Silent, if set, reports a peer that seems to hang. It is called twice a second for each connection on which calls
@@ -82,8 +83,8 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// callGap is the longest time between two responses at which a client still lets each calling goroutine read its
-	// own response; see readTurn.
+	// callGap is a limit for the time between two responses. While responses arrive within this time, a client can let
+	// each calling goroutine read its own response from the socket; see readTurn.
 	callGap time.Duration
 	// holdLimit, if not zero, replaces the constant holdLimit in tests.
 	holdLimit time.Duration
@@ -137,6 +138,6 @@ func (c Config) withDefaults() *Config {
 	return &c
 }
 
-// hardLimit returns the number of unwritten bytes at which a connection is closed. It leaves room for the responses to
-// the requests that were read before the connection reached OutgoingLimit.
+// hardLimit returns the limit for the unwritten bytes of a connection. At this limit, the connection is closed. The
+// limit leaves room for the responses to the requests that were read before the connection reached OutgoingLimit.
 func (c *Config) hardLimit() int { return c.OutgoingLimit + 4*c.MaxFrameBytes }

@@ -47,8 +47,8 @@ type Conn struct {
 
 	closed atomic.Bool
 	reason error         // why the connection was closed; set before quit is closed
-	quit   chan struct{} // closed when the connection begins to close, in shut
-	done   chan struct{} // closed when all goroutines of the connection have finished, in end
+	quit   chan struct{} // closed by Conn.shut when the connection begins to close
+	done   chan struct{} // closed by Conn.end when all goroutines of the connection have finished
 
 	turn readTurn
 	in   incoming
@@ -86,7 +86,8 @@ func NewConn(nc net.Conn, h Handler, cfg Config) *Conn {
 	return startConn(nc, h, full, newWatchdog(full), true, func() {})
 }
 
-// startConn is like NewConn, but uses the watchdog w for timeouts, and calls ended when the connection has ended.
+// startConn is like NewConn, but uses the watchdog w for timeouts, and calls the function ended when the connection has
+// ended.
 func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
 	raw := rawConn(nc)
 	if !accepted {
@@ -135,7 +136,7 @@ func (c *Conn) open() {
 }
 
 // end closes the connection for the given reason, waits for its goroutines, and fails the pending calls. The reader
-// calls end as its last step.
+// goroutine calls this method as its last step.
 func (c *Conn) end(reason error) {
 	defer c.ended()
 	defer close(c.done)
@@ -153,8 +154,8 @@ func (c *Conn) end(reason error) {
 	}
 }
 
-// shut closes the connection for the given reason, which makes the reader return. It does nothing if the connection is
-// already closed. An ordinary close by the peer is stored as a nil reason.
+// shut closes the connection for the given reason, which ends the reader goroutine. It does nothing if the connection
+// is already closed. An ordinary close by the peer is stored as a nil reason.
 func (c *Conn) shut(reason error) {
 	if !c.closed.CompareAndSwap(false, true) {
 		return
@@ -256,7 +257,7 @@ func (c *Conn) IsLocal() bool {
 }
 
 // Backlogged reports whether the unwritten bytes have reached Config.OutgoingLimit, so that no more requests are read.
-// Code that answers earlier requests should then keep its responses small.
+// Code that answers the requests that were already read should then keep its responses small.
 func (c *Conn) Backlogged() bool { return c.out.overLimit() }
 
 // Received returns the number of bytes received so far.
@@ -268,8 +269,9 @@ func (c *Conn) Opened() time.Time { return c.opened }
 // ID returns a number that no other connection of this process has.
 func (c *Conn) ID() uint64 { return c.id }
 
-// Peer returns the language and the version in the peer's last request. On a dialled connection, responses count too.
-// Before the peer has sent anything, Peer returns LanguageUnknown and 0.
+// Peer returns the language and the version in the peer's last request. If this side has dialled the connection, the
+// values can also come from the peer's last response. Before the peer has sent anything, Peer returns LanguageUnknown
+// and 0.
 func (c *Conn) Peer() (Language, int32) {
 	p := c.peer.Load()
 	return Language(p >> 32), int32(uint32(p))

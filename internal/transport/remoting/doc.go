@@ -14,8 +14,8 @@
 //
 // The first connections of a server each have their own goroutine. Later connections are read by event loops (package
 // eventloop, Linux only). An event loop handles the input of all connections that have received something, and then
-// commits the work of all of them at once. A connection leaves its event loop and gets its own goroutine when it
-// carries much data, uses TLS, or has a slow peer.
+// calls Config.AfterBatch once for all of them, so that a broker can commit their messages together. A connection
+// leaves its event loop and gets its own goroutine when it carries much data, uses TLS, or has a slow peer.
 //
 // # Locks
 //
@@ -25,11 +25,11 @@
 //
 // # Rules for handlers
 //
-//   - An inline handler runs on the goroutine that reads the connection. It must copy everything that it keeps of
-//     Exchange.Request, because the memory is reused when the handler returns. string(b) makes a copy, but slicing does
-//     not. A handler that runs on a lane (a worker queue of package router) owns its request.
-//   - A handler that returns nil, nil must answer later, through the ReplyTo. If it never answers, its connection
-//     cannot be drained, and every stop of the server waits for that connection.
+//   - An inline handler runs on the goroutine that reads the connection. It must copy any part of Exchange.Request that
+//     it keeps, because the memory is reused when the handler returns. string(b) makes a copy, but slicing does not. A
+//     handler that runs on a lane (a worker queue of package router) owns its request.
+//   - A handler that returns nil, nil must answer later, through the ReplyTo. If it never answers, the connection
+//     always has an unanswered request, and a stopping server waits for that connection.
 //   - A ReplyTo may be used only once. After ReplyTo.Queue, call Flush, except in an inline handler.
 //   - Some responses, such as okAnswer, are shared between requests and must not be changed.
 //   - The callbacks of Conn.Go, Conn.Queue and store.Waiter must not block. They run on other goroutines, some of which
@@ -39,8 +39,8 @@
 //
 // Server.Shutdown asks Goddard's own clients to close their connections, and waits until all requests are answered
 // (go_away.go). Other clients are first made to stop sending (Conn.drain), so only a request that is on its way when
-// the connection ends gets no response. A Java client that was active in the last 5 s is made to repeat such requests
-// at another broker (outgoing.failPending).
+// the connection ends gets no response. If a Java client was active in the last 5 s, the server makes it repeat its
+// unanswered requests at another broker (outgoing.failPending).
 //
 // # Decisions
 //
@@ -53,9 +53,9 @@
 //   - The server stops reading the requests of a client that does not read its responses. If the unwritten bytes still
 //     grow too much, the client is disconnected (outgoing_wait.go). Reason: every client handles TCP back-pressure.
 //   - TLS, PROXY headers and RocketMQ frames share a port, and the first bytes tell them apart (detect_protocol.go).
-//     Reason: a frame cannot start like the other two.
-//   - The server reports the language JAVA and the version 513 (config.go). Reason: clients derive from these values
-//     which requests they may send.
+//     Reason: a frame never starts with the same bytes as a TLS handshake or a PROXY header.
+//   - The server reports the language JAVA and the version number 513 (config.go). Reason: clients derive from these
+//     values which requests they may send.
 //   - While a client sends one request at a time, each calling goroutine reads its own response (turn.go). Reason: no
 //     other goroutine or thread has to wake up, which saves a fifth of the CPU time.
 package remoting

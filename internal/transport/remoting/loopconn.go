@@ -46,9 +46,9 @@ func (l *loopConn) SetReadDeadline(t time.Time) error {
 	return l.TCPConn.SetReadDeadline(t)
 }
 
-// detachBytes is the traffic in one call of HandleInput, read or written, at which a connection leaves its event loop.
-// Such a busy connection gains nothing from being read together with others, and a goroutine of its own can run on any
-// core.
+// detachBytes is a limit for the bytes that one call of HandleInput reads or writes. A connection that reaches this
+// limit leaves its event loop. Such a busy connection gains nothing from being read together with others, and a
+// goroutine of its own can run on any core.
 const detachBytes = 64 << 10
 
 // HandleInput reads what has arrived and handles the complete requests, without blocking. If the next step would

@@ -41,7 +41,8 @@ func (c *Conn) read() error {
 	return c.drain()
 }
 
-// batch handles all complete frames in the read buffer. It blocks while the peer is too slow to read the responses.
+// batch handles all complete frames in the read buffer. If the peer reads the responses too slowly, batch blocks until
+// the peer has caught up.
 func (c *Conn) batch() error {
 	for {
 		slow, err := c.framesAndFlush()
@@ -66,7 +67,8 @@ func (c *Conn) batch() error {
 	}
 }
 
-// framesAndFlush calls frames, then commits the work of the handled requests and writes their responses.
+// framesAndFlush handles the complete frames in the read buffer (see Conn.frames). It then calls Config.AfterBatch for
+// the handled requests, and writes their responses.
 func (c *Conn) framesAndFlush() (slow bool, err error) {
 	handled, slow, err := c.frames()
 	if handled {
@@ -75,11 +77,11 @@ func (c *Conn) framesAndFlush() (slow bool, err error) {
 	return slow, err
 }
 
-// frames handles the complete frames in the read buffer, without blocking. If too many bytes wait to be written, frames
-// stops early and reports slow.
+// frames handles the complete frames in the read buffer, without blocking. If too many bytes wait to be written, the
+// method stops early, and its result slow is true.
 //
-// A goroutine that reads the response to its own call (see readTurn) does not handle requests. On such a goroutine,
-// frames stops at the first request and leaves it to the reader.
+// A goroutine that reads the response to its own call (see readTurn) does not handle requests. On such a goroutine, the
+// method stops at the first request and leaves that request to the connection's reader goroutine.
 func (c *Conn) frames() (handled, slow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -120,7 +122,8 @@ func (c *Conn) frames() (handled, slow bool, err error) {
 	return handled, false, nil
 }
 
-// endBatch commits the work of the handled requests, then writes the responses.
+// endBatch calls Config.AfterBatch, so that a broker can commit the messages of the handled requests. It then writes
+// the responses.
 func (c *Conn) endBatch() {
 	if c.cfg.AfterBatch != nil {
 		c.cfg.AfterBatch()
@@ -175,8 +178,8 @@ func (c *Conn) serve() {
 	c.handler.ServeCommand(&c.x)
 }
 
-// stopReading tells the reader to drain the connection. The reader then waits for the responses to the requests that it
-// has read, and closes the connection.
+// stopReading tells the reader goroutine to drain the connection. The reader then waits until all requests that it has
+// read are answered, and closes the connection.
 func (c *Conn) stopReading() {
 	if !c.draining.CompareAndSwap(false, true) {
 		return
@@ -186,22 +189,24 @@ func (c *Conn) stopReading() {
 
 // These times control how a stopping server drains a connection.
 const (
-	// quietTime is how long no request must arrive before the connection is closed.
+	// quietTime is how long the client must stay silent before the server closes the connection.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is how long the server holds back the responses to a client without GO_AWAY, and still executes its
-	// requests.
+	// holdLimit is how long the server holds back the responses to a client that does not support the response code
+	// GO_AWAY. During this time, the server still executes the client's requests.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a client that supports GO_AWAY may continue to send requests.
 	leaveLimit = 400 * time.Millisecond
 	// lingerTime is how long the server waits for the client to close the connection first.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long after its last request a client is expected to send more.
+	// activeTime is how long a client counts as active after its last request. An active client is expected to send
+	// more requests.
 	activeTime = 5 * time.Second
 )
 
-// drain ends the connection of a client that does not understand announceStop. If the server simply closed the
-// connection, a request that is on its way would get no response, and a Java client would report an error or wait for
-// its timeout. So drain first makes the client stop sending:
+// drain ends a connection when the server stops. It is for clients that do not understand the request to disconnect
+// that announceStop sends. If the server simply closed the connection, a request that is on its way would get no
+// response, and a Java client would report an error or wait for its timeout. So drain first makes the client stop
+// sending:
 //
 //   - A client that supports GO_AWAY gets that response to its next requests. It then uses another connection.
 //   - For other clients, drain executes the requests but holds back the responses. Soon all threads of the client wait
@@ -215,7 +220,7 @@ const (
 // A Java client that sends asynchronously never stops, so its requests are no longer executed after holdLimit. A client
 // that seems to have stopped may only be paused, for example by its garbage collector. Therefore drain finally calls
 // outgoing.failPending for an active Java client, which makes the client repeat its unanswered requests at another
-// broker. Idle clients are spared that, because they would log an error.
+// broker. drain does not do this for idle clients, because they would log an error.
 func (c *Conn) drain() error {
 	limit := leaveLimit
 	language, version := c.Peer()
@@ -257,9 +262,10 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. After limit, it no longer
-// waits for quietTime, but returns as soon as all are answered and the socket is empty. If holds is true, responses are
-// being held back, and readUntilQuiet returns after limit in any case.
+// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. When the duration limit
+// has passed, it no longer waits for quietTime, but returns as soon as all requests are answered and the socket is
+// empty. The parameter holds is true if responses are being held back. In that case, readUntilQuiet always returns when
+// the duration limit has passed.
 func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {
@@ -279,7 +285,7 @@ func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
 	}
 }
 
-// unreadBatch calls batch if the read buffer is not empty.
+// unreadBatch handles the frames that are still in the read buffer, if there are any; see Conn.batch.
 func (c *Conn) unreadBatch() error {
 	if len(c.in.unread()) == 0 {
 		return nil

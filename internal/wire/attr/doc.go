@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package attr lists the attributes of topics and consumer groups, with the values that each attribute allows.
-// Brokers use these tables to check changes. Tools use them to explain why a change is refused, and to warn about
+// Package attr lists the attributes of topics and consumer groups, with the values that each attribute allows. Brokers
+// use these lists to check changes of attributes. Tools use them to explain why a change is refused, and to warn about
 // attributes that have no effect (RocketMQ: TopicAttributes, SubscriptionGroupAttributes).
 package attr

@@ -7,8 +7,8 @@
 // expression, such as "price > 3 AND region = 'eu'", is compiled once and then evaluated with the properties of
 // each message. A property is either a string or missing.
 //
-// An expression has one of four results: true, false, null or failed. It is null if a property is missing. It is
-// failed if two values cannot be compared, such as a word and a number. A message matches only if the result is
+// An expression has one of four results: true, false, null or failed. It is null if a property is missing. The result
+// is "failed" if two values cannot be compared, such as a word and a number. A message matches only if the result is
 // true.
 //
 // The grammar and the results are identical to RocketMQ's, including its oddities: NOT binds tighter than "=", text

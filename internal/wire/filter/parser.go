@@ -102,8 +102,8 @@ func (p *parser) accept(kind tokenKind) (bool, error) {
 	return true, p.advance()
 }
 
-// expect consumes the next token, and returns an error if the token does not have the given kind. want describes
-// the expected token in that error.
+// expect consumes the next token, and returns an error if the token does not have the given kind. The parameter want
+// describes the expected token in that error.
 func (p *parser) expect(kind tokenKind, want string) error {
 	if p.tok.kind != kind {
 		return p.unexpected(want)
@@ -144,8 +144,8 @@ func (p *parser) tooDeep() error {
 	return p.fault(p.tok.start, p.tok.end, fmt.Sprintf("at most %d levels", MaxDepth), "")
 }
 
-// put completes the new node n, whose children are already set, and checks the limits of depth and cost. The
-// returned operand covers the source text from start to the end of the last consumed token.
+// put completes the new node n, whose children are already set, and checks the limits of depth and cost. The returned
+// operand covers the source text from the position start to the end of the last consumed token.
 func (p *parser) put(start int, n node) (operand, error) {
 	deepest := uint16(0)
 	if n.left != nil {

@@ -56,8 +56,8 @@ type Record struct {
 // PosQueueID is the byte position of the queue ID in an encoded record.
 const PosQueueID = 12
 
-// These are the byte positions of fields that the commit log sets after the record has been encoded. The position
-// of the store timestamp depends on the size of the born host, see StoreTimestampPos.
+// These are the byte positions of fields that the commit log sets after the record has been encoded. The position of
+// the store timestamp depends on the size of the producer's address (the born host); see StoreTimestampPos.
 const (
 	PosQueueOffset    = 20
 	PosPhysicalOffset = 28

@@ -210,21 +210,22 @@ const (
 	GetState                             int32 = 900010 // sent from slave to master (Goddard only)
 	ActAsMaster                          int32 = 900011 // sent from admin to slave (Goddard only)
 	GetDamagedLog                        int32 = 900012 // sent from slave to master (Goddard only)
-	GetLog                               int32 = 900013 // sent between brokers of one group (Goddard only)
+	GetLog                               int32 = 900013 // sent within a broker group (Goddard only)
 	ListUsers                            int32 = 900250 // sent from admin to broker (Goddard only)
 	ChangeUser                           int32 = 900251 // sent from admin to broker (Goddard only)
 	ExplainAccess                        int32 = 900252 // sent from admin to broker (Goddard only)
 	ListRefusals                         int32 = 900253 // sent from admin to broker (Goddard only)
 	ListQuotas                           int32 = 900300 // sent from admin to broker (Goddard only)
 	ChangeQuota                          int32 = 900301 // sent from admin to broker (Goddard only)
-	GetGroupDemand                       int32 = 900302 // sent to the master of another group (Goddard only)
+	GetGroupDemand                       int32 = 900302 // sent to another broker group's master (Goddard only)
 	ReadAuditLog                         int32 = 900310 // sent from admin to broker or name server (Goddard only)
 	RelayConsumers                       int32 = 900020 // sent from proxy to broker (Goddard only)
 )
 
 // These are the response codes (RocketMQ: ResponseCode, RemotingSysResponseCode). Negative codes are never sent:
-// RocketMQ's broker uses them internally, when its own requests fail. Up to RocketMQ 5.2, the codes 209 to 211
-// meant that one of the plain ACL requests (50, 51 and 53) had failed.
+// RocketMQ's broker uses them internally, when its own requests fail. Up to RocketMQ 5.2, the codes 209 to 211 meant
+// that one of the plain ACL requests had failed: UpdateAndCreateACLConfig (50), DeleteACLConfig (51) or
+// UpdateGlobalWhiteAddrsConfig (53).
 const (
 	Success                              int32 = 0
 	SystemError                          int32 = 1

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package protocol defines the contents of RocketMQ's requests and responses: their codes, their header fields and
-// JSON bodies, and the rules for topic and group names. It does not frame or send them, and opens no sockets. Each
-// family of requests has its own file, such as send.go, pull.go and topic.go.
+// Package protocol defines the contents of RocketMQ's requests and responses: their codes, their header fields and JSON
+// bodies, and the rules for the names of topics, producer groups and consumer groups. It does not frame or send them,
+// and opens no sockets. Each family of requests has its own file, such as send.go, pull.go and topic.go.
 //
 // RocketMQ: RequestCode, ResponseCode, the classes below protocol/header and
 // protocol/body.

@@ -5,6 +5,6 @@
 // message, how long that took, and whether it succeeded.
 //
 // Clients collect events and send them to a trace topic, in the bodies of ordinary messages. The trace topic is
-// RMQ_SYS_TRACE_TOPIC, unless the application chooses another topic. The keys of a trace message are the ids and
-// keys of the messages that it describes (RocketMQ: TraceContext, TraceBean, TraceDataEncoder).
+// RMQ_SYS_TRACE_TOPIC, unless the application chooses another topic. A trace message describes several other messages,
+// and has their ids and message keys as its own message keys (RocketMQ: TraceContext, TraceBean, TraceDataEncoder).
 package trace
