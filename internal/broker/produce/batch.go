@@ -23,7 +23,7 @@ var errBatchTooLarge = errors.New("batch is too large")
 //
 // In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, called an inner batch. The
 // consumer's client splits that record. Deduplication and compaction need single messages, so in topics that use them
-// each message gets its own record.
+// each message gets its own record. An inner batch that is too large gets MESSAGE_ILLEGAL instead of SYSTEM_ERROR.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message
