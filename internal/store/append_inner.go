@@ -21,7 +21,9 @@ const maxInner = math.MaxInt16
 // innerFlags are the system flags of a record that contains an inner batch.
 const innerFlags = message.FlagInnerBatch | message.FlagNeedUnwrap
 
-// draftInner adds the draft of an inner batch to b. The record takes one queue offset for each message in the batch.
+// draftInner adds the draft of an inner batch to b. An inner batch is one record that contains several messages, and it
+// takes one queue offset for each of them. A draft is a record that is prepared for the commit log, but has no offsets
+// yet.
 func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if q.Layout() != consumequeue.Batch {
 		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute "+
@@ -53,7 +55,8 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 
 // innerProperties returns the properties of an inner batch, in the order in which a Java broker writes them. The
 // property INNER_BASE will hold the queue offset of the batch, which is not assigned yet. So its value is a placeholder
-// with the given number of digits, and the second result is the part of properties that holds this placeholder.
+// of zeros, with the given number of digits. The second result is the part of properties that holds this placeholder.
+// The commit log overwrites that part when it assigns the offset.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)

@@ -100,7 +100,8 @@ func (s *Store) assembleWriters() {
 	}
 }
 
-// assembleRepair creates the parts that log and repair damage.
+// assembleRepair creates the parts that repair damaged records and queue entries, and that report such damage in the
+// server log.
 func (s *Store) assembleRepair() {
 	s.damage = &damageLog{logger: s.deps.Logger, path: s.log.Files().Path}
 	s.repairer = &Repairer{

@@ -58,7 +58,9 @@ func (c *Copier) Cut(offset int64) error {
 const replayBytes = 1 << 20
 
 // appendAgain appends the records between two physical offsets to the log again, although the files already have them.
-// It writes the same bytes to the same place, so a crash during the call does no harm.
+// It is used after a restart, for records that the followers may not have yet. Appending them again makes them wait for
+// the followers like new records. appendAgain writes the same bytes to the same place, so a crash during the call does
+// no harm.
 func (c *Copier) appendAgain(from, end int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -105,12 +107,12 @@ func (c *Copier) appendAgain(from, end int64) error {
 // size of the records that were appended before the error.
 //
 // A follower may receive messages before it receives the settings of their topic. So at a follower, Topics.TopicExists
-// must return true for topics that are not known yet.
+// must return true for topics that are not known yet. Otherwise these messages would be added to no queue.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the offset before parsing. parseCopies assumes that the local log has none of these records yet, and it
-	// removes a queue if a record shows that the master has created that queue again.
+	// Check the offset before parsing. parseCopies takes every record to be new. If it got the first record of a queue
+	// a second time, it would conclude that the master has created that queue again, and would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -152,7 +154,8 @@ func (c *Copier) beginAt(offset int64) error {
 }
 
 // parseCopies checks the complete records at the start of data, and describes them in Copier.entries. It returns the
-// total size of the records that can be appended together.
+// total size of the records that can be appended together. It stops before an invalid record, and before a record that
+// may begin a re-created queue (see startsAgain). The next call handles that record.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -212,8 +215,8 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 }
 
 // startsAgain reports whether a record has queue offset 0 in a queue that already exists. Such a record may be the
-// first message of a topic that was deleted and created again. copiedEntry can tell whether that is the case only after
-// all earlier records have been appended.
+// first message of a topic that was deleted and created again. copiedEntry decides that by the queue's next offset,
+// which is up to date only after all earlier records have been appended. So the caller appends those records first.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -247,8 +250,8 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 		foundState(c.state, rec)
 		return e, nil
 	}
-	// The settings of the topic may not have arrived yet. If the record is an inner batch (several messages in one
-	// record), the topic must have batch queues.
+	// The settings of the topic may not have arrived yet, so its queue type may be unknown. But only a topic with batch
+	// queues can have an inner batch (several messages in one record), so such a record reveals the type.
 	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
@@ -314,8 +317,9 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 
 // RemoveOldQueues removes the queues of topics that the master has deleted. physicalOffsets maps each topic to the
 // position of its deletion in the log, and only queues whose last message is below that position are removed. The call
-// is needed even if the master has created the topic again. Otherwise a queue that has received no message since then
-// would keep the messages of the deleted topic.
+// is needed even if the master has created the topic again. A follower replaces an old queue when the first message of
+// the new queue arrives (see restartedQueue). But a queue that gets no new message would keep the messages of the
+// deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -325,8 +329,9 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. The work is split so that replication can
-// continue between two calls, because a master disconnects a slave that stalls.
+// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. It holds Copier.mu, which stops
+// replication, and a master disconnects a slave that stalls. So the work is split, and replication continues between
+// two calls.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {
@@ -353,9 +358,10 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 }
 
 // Continue sets the next queue offset of a queue that has no messages in the local log. It is for a queue whose earlier
-// messages were in a part of the log that this store does not have. Continue does nothing for a queue with local
-// messages, and never lowers an offset. Messages may be copied from a master during the call, but the caller must not
-// append new messages.
+// messages were in a part of the log that this store does not have, for example because the master had removed its
+// first files before this follower began to copy. Without the call, the offsets of such a queue could start at 0 again.
+// Continue does nothing for a queue with local messages, and never lowers an offset. Messages may be copied from a
+// master during the call, but the caller must not append new messages.
 func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -371,7 +377,8 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 		if q.End() != have || q.PhysicalEnd() > begin {
 			return nil
 		}
-		// The last files of the queue are lost or outdated, so the queue is created again.
+		// The queue ends before the offset next, so its last files are lost or outdated. All its entries point to
+		// messages that the log no longer has, so it is safe to remove the queue and create it again.
 		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}

@@ -29,9 +29,9 @@ type dispatched struct {
 	saveBytes int
 }
 
-// These constants limit dispatched.saveBytes. When the unsaved units (entries) of a queue reach saveBytes bytes, the
-// queue has enough data to be written to its file. saveBytes is normally two pages. With many queues it is lower, so
-// that the unsaved units of all queues together take about maxUnsavedBytes of memory.
+// These constants limit dispatched.saveBytes. A queue collects its new units (entries) in memory, and is due to be
+// written to its file when they reach saveBytes bytes. saveBytes is normally 8 KiB, which is two memory pages. With
+// many queues it is lower, so that the unsaved units of all queues together take about maxUnsavedBytes of memory.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -82,8 +82,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// The last entry has no store time if it is the unused end of a file, or a damaged part that was copied from a
-	// master.
+	// Remember the newest record. The last entry may be no record, and then has no store time: it can stand for the
+	// unused end of a file, or for damaged bytes that were copied from a master.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -120,7 +120,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 }
 
 // putLocked adds a new record to its queue. Earlier messages of the queue can be missing because they were damaged in
-// the log of the master. putLocked then fills the gap with placeholders. The caller holds dispatched.mu.
+// the log of the master. putLocked then fills the gap with placeholders, so that the new record keeps the queue offset
+// that it has at the master. The caller holds dispatched.mu.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {

@@ -57,13 +57,17 @@
 //   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
 // The checkpoint file contains a physical offset. All records below that offset have their units in the queue files.
-// After a crash, the units above that offset are discarded and added again from the log. The file also contains a sum
-// of checksums, which lets recovery detect damage in the records above that offset. Each checksum covers the fields of
-// a record except its body (field_checksum.go). If the number of queues or units differs from the number in the
-// checkpoint, all queues are rebuilt from the whole log.
+// After a crash, the units of later records may be incomplete, so they are discarded and added again from the log. The
+// checkpoint also contains the number of queues and of units. If recovery counts different numbers, it cannot trust the
+// queue files, and rebuilds all queues from the whole log.
 //
-// The first invalid record normally marks the end of the log. But if the log had been synced beyond that record, the
-// record is damaged, and the scan continues after it (recovery.afterBadRecord).
+// The checksum inside a record covers only its body, but queues are built from the other fields. So the store computes
+// a second checksum over those fields (field_checksum.go), and the checkpoint file holds the sum of these checksums for
+// the records above its offset. If recovery computes a different sum, one of these records is damaged.
+//
+// The first invalid record normally marks the end of the log. That is because a crash can leave the last write
+// incomplete. But if the log had been synced beyond that record, an incomplete write cannot be the cause. The record
+// then counts as damaged, and the scan continues after it (recovery.afterBadRecord).
 //
 // # Rules for callers
 //
@@ -71,26 +75,29 @@
 //     must not hold a lock that the waiter needs.
 //   - A message that is appended without a Commit is written 5 ms later. A forgotten Commit therefore shows up as
 //     latency, not as an error.
-//   - A queue offset is final only when Waiter.Appended reports success. If the disk is full, offsets are taken back
-//     and assigned again.
+//   - A queue offset is final only when Waiter.Appended reports success. If the write fails because the disk is full,
+//     the message is not stored, and a later message gets its offset.
 //   - The log has four end positions: written, flushed (synced), confirmed (visible to readers) and delivered (waiters
 //     notified). Store.ReadLog returns everything that is written. All other reads end at the confirmed position.
-//   - The memory of the tail is reused. A commitlog.Scanner keeps one chunk of that memory in use until Reset or Close
-//     is called.
-//   - Units that are saved to their file are not synced yet. After a crash, all units above the checkpoint are added
-//     again from the log. So any data that must survive a crash must be in the log.
+//   - The memory of the tail is reused. A commitlog.Scanner prevents the reuse of one chunk of that memory, so call its
+//     Reset or Close when you have finished reading.
+//   - Saving units writes them to their file, but does not sync that file. After a crash, all units above the
+//     checkpoint are added again from the log. So any data that must survive a crash must be in the log.
 //   - The checkpoint contains the number of units. Code that removes units from files must correct that number in the
-//     same step (checkpointer.removeExpired). Otherwise the next start rebuilds all queues.
+//     same step (checkpointer.removeExpired). Otherwise the next start finds too few units, assumes damage, and
+//     rebuilds all queues.
 //   - A read error is either permanent or temporary. After a permanent error (vfs.DataLost), the message is skipped.
 //     After a temporary error, the read fails and is repeated. Treating a temporary error as permanent loses messages.
 //     Treating a permanent error as temporary stops a consumer forever.
 //   - Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. Otherwise recovery creates
-//     the topic's queues again from old records. topic.Config.Since distinguishes such records from those of a new
-//     topic with the same name.
-//   - A queue starts at the start of the log or at the start of its topic, whichever is later. (For example, a topic
-//     with its own retention time has its own start.) To find the first message, use QueueRange, not Log.Min.
-//   - Store times in the log may decrease, and may be in the future. Code that computes the age of a message must use
-//     Store.Now, not time.Now.
+//     the topic's queues again from old records. If a topic with the same name is created later, topic.Config.Since
+//     tells the old records from those of the new topic.
+//   - A record can be in the log and still be hidden from readers. Each topic can have a start, a physical offset below
+//     which its messages are hidden, for example because the topic has a shorter retention time than the log. So to
+//     find the first message of a queue, use QueueRange, not Log.Min.
+//   - The machine's clock can be changed, so a later record may have an earlier store time, and a store time may be in
+//     the future. Code that computes the age of a message must use Store.Now, not time.Now, because Store.Now ignores a
+//     sudden forward jump of the clock for a while.
 //   - Never delete consume queue files or index files of a running broker. If they are deleted while the broker is
 //     stopped, the next start rebuilds them.
 //
@@ -117,20 +124,22 @@
 //   - If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). That takes one
 //     system call instead of thousands.
 //   - The checkpoint file has a second part after RocketMQ's 48 bytes, and the two parts refer to each other
-//     (checkpoint_file.go). With the second part, recovery needs to read only the end of the log. With the references,
-//     recovery notices if a Java broker has used the store in the meantime.
+//     (checkpoint_file.go). The second part holds Goddard's own data, which lets recovery read only the end of the log.
+//     A Java broker updates only the first part. So if the parts no longer match, recovery knows that a Java broker has
+//     used the store in the meantime.
 //   - Recovery continues after a damaged record (recovery.afterBadRecord), because one wrong bit must not remove all
 //     later messages.
 //   - The indexer reads new records from the tail, so appends do not wait for the index (indexer.go). The hash slots of
 //     the current index file are kept in memory and written after the entries, so slots on disk never refer to missing
 //     entries (keyindex/file.go).
 //   - A query by key first indexes up to 64 MiB of records that the index still lacks (indexer.catchUp). So a message
-//     can be found immediately after it was sent.
+//     can be found immediately after it was sent, although the indexer works in the background.
 //   - The broker does not start if log files are missing, or if the log is empty although queues exist
-//     (recovery.checkFiles). The likely cause is a disk that is not mounted.
+//     (recovery.checkFiles). The likely cause is a disk that is not mounted, and the broker would otherwise run without
+//     the messages on that disk.
 //   - Deleting a topic waits for the topic's messages that are being written, and then writes a checkpoint
 //     (Deleter.DeleteTopic). Otherwise recovery could assign old records to a new topic with the same name.
-//   - After a restart, the records after the last known confirm offset are appended again, with the same bytes
-//     (Copier.appendAgain). They then wait for followers in the same way as new records, so the store needs no separate
-//     code for them.
+//   - When a replicated store restarts, the followers may not have the records after the last known confirm offset, so
+//     these records must not be readable yet. The store appends them again, with the same bytes (Copier.appendAgain).
+//     They then wait for followers in the same way as new records, so the store needs no separate code for them.
 package store

@@ -21,8 +21,8 @@ import (
 //
 // The property INNER_MULTI_DISPATCH of a message lists the names of its LMQs, separated by commas. The message is
 // stored once, in its own topic, and gets an entry in each of these LMQs. The property INNER_MULTI_QUEUE_OFFSET lists
-// the offsets of the message in the LMQs, in the same order. The commit log writes these offsets into the record while
-// it holds its lock.
+// the offsets of the message in the LMQs, in the same order. The offsets are known only when the message is appended,
+// so the commit log writes them into the record at that moment.
 const (
 	lmqPrefix    = "%LMQ%"
 	lmqSeparator = ","
@@ -71,7 +71,8 @@ func CheckLMQs(topic string, list []byte) error {
 	return checkLMQs(topic, splitLMQs(list))
 }
 
-// LMQOffsetsSize returns the maximum size of the property that the store adds to a message with this list of LMQs.
+// LMQOffsetsSize returns the maximum size in bytes of the property INNER_MULTI_QUEUE_OFFSET, which the store adds to a
+// message with this list of LMQs.
 func LMQOffsetsSize(list []byte) int {
 	const digits = 19
 	count := bytes.Count(list, []byte(lmqSeparator)) + 1
@@ -144,7 +145,8 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 		digits[i] = commitlog.Digits(a.log.NextOffset(lmqs[i].Counter))
 		space = append(space, bytes.Repeat([]byte{'0'}, digits[i])...)
 	}
-	// Reuse the map, because garbage collection is expensive in a heap with a million queues.
+	// Reuse the property map of b instead of allocating one for each message. A broker can have a million LMQs, and
+	// garbage collection is expensive in such a heap.
 	all := &b.ordered
 	defer all.Reset()
 	message.EachProperty(m.Properties, func(name, value []byte) bool {
@@ -177,8 +179,8 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets is the error for a batch in which the client has set LMQ offsets. Recovery could not distinguish such
-// offsets from those that the store has assigned.
+// errOwnOffsets is the error for a batch in which the client has set LMQ offsets. Recovery rebuilds LMQs from the
+// offsets in the records, and would take the client's offsets for offsets that the store has assigned.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a record that has become readable to its light message queues (LMQs).
@@ -250,7 +252,7 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // canBeLMQ reports whether the record at a physical offset can plausibly have the given queue offset in this light
 // message queue (LMQ). The queue offset comes from the record's properties. If the message was stored while LMQs were
 // disabled, the sender has set that offset, not the store. Such an offset can have any value, even one that implies
-// more messages than fit into the log.
+// more messages than fit into the log. Accepting it would fill the queue with a huge number of placeholders.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 	return q.Layout() == consumequeue.Simple && q.canLack(physicalOffset, offset)
 }

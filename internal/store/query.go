@@ -24,7 +24,8 @@ type QueryResult struct {
 	LastTimestamp      int64 // is the store time of the newest indexed message (RocketMQ: indexLastUpdateTimestamp)
 	LastPhysicalOffset int64 // is the position of the newest indexed message (RocketMQ: indexLastUpdatePhyoffset)
 	// AllFrom is a physical offset that tells how complete the result is: the result has every matching message at or
-	// above that offset. AllFrom is math.MaxInt64 if no such offset is known.
+	// above that offset. Older matches may be missing, because the index does not cover them. AllFrom is math.MaxInt64
+	// if the result may lack matches anywhere, for example because the query has stopped at a limit.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if the query has stopped at a limit, so there may be older matches
@@ -50,14 +51,16 @@ type keySearch struct {
 // producer's message id). It finds only messages whose store time in milliseconds lies in [begin, end]. The parameter
 // most limits the number of messages. The result is also limited to 15 MiB, but always includes the first match.
 //
-// If ctx ends, Query returns the messages that it has found so far. If ctx carries a budget.Reservation, Query waits
-// for memory before it reads the messages, and the error may wrap budget.ErrNoMemory.
+// If ctx ends, Query returns the messages that it has found so far. If ctx carries a budget.Reservation, Query reserves
+// memory for the result before it reads the messages, and waits if the memory budget is used up. If it gets no memory,
+// the error may wrap budget.ErrNoMemory.
 func (k *keySearch) Query(ctx context.Context, topic, key string, most int, begin, end int64) (QueryResult, error) {
 	return k.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
 }
 
-// QueryBefore is like Query, but finds only messages whose physical offset is lower than the parameter before. To get
-// the next page of a query, pass the physical offset of the first record of the previous result.
+// QueryBefore is like Query, but finds only messages whose physical offset is lower than the parameter before. Pages go
+// from newer to older messages, and each result is in log order. So to get the next page of a query, pass the physical
+// offset of the first record of the previous result.
 func (k *keySearch) QueryBefore(
 	ctx context.Context, topic, key string, most int, begin, end, before int64,
 ) (QueryResult, error) {

@@ -89,7 +89,7 @@ type reading struct {
 	recent    int64         // is a physical offset; records at or above it are assumed to be in memory
 	skipBelow int64         // is set when a log file is missing; records below this physical offset are skipped
 	limit     int64         // is a queue offset; the read returns only messages below it
-	missed    bool          // is true if the last record was missing or damaged
+	missed    bool          // is true if the record that was tried last was missing or damaged
 	fault     error         // is a temporary failure to read the unit or the record at res.Next
 	lostUnit  error         // is the error from reading the next unit (queue entry), if that unit is lost
 	filtering time.Duration // is the time spent in the filter; it is measured only if r.FilterTime is set
@@ -237,8 +237,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if x.r.InPlace.Len() > 0 {
-			// A result either refers to records in files or has copies of them in dst, but not both. So the next read
-			// begins with this record.
+			// The earlier records of this result were not copied: the result only refers to their places in the log
+			// files. This record must be copied into dst, and a result cannot mix both kinds. So stop here, and let the
+			// next read begin with this record.
 			res.Next = max(before, offset)
 			return done - 1, true
 		}
@@ -254,8 +255,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve reserves size bytes in the memory budget for one more record, and reports whether that has succeeded. It
-// first releases the memory of an earlier record that did not become part of the result.
+// reserve reserves size bytes in the memory budget for one more record, and reports whether that has succeeded. An
+// earlier record may have had memory reserved and then been left out of the result, for example by the filter. reserve
+// first returns that memory to the budget.
 func (x *reading) reserve(size int) bool {
 	x.r.Memory.Shrink(x.reserved - x.res.Bytes)
 	x.reserved = x.res.Bytes
@@ -267,7 +269,8 @@ func (x *reading) reserve(size int) bool {
 }
 
 // full reports whether adding the message of unit u would exceed a limit of the read. count and bytes are the number
-// and the size of the messages that the result has so far. The first message always fits.
+// and the size of the messages that the result has so far. The first message always fits, because otherwise a consumer
+// could never get past a message that is larger than a limit.
 func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	if count == 0 {
 		return false
@@ -283,8 +286,9 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 }
 
 // readRecord appends the record of unit u to the result if the record matches the filter. n is the number of u in its
-// queue, and the slice units holds the encoded units, starting with u. readRecord returns true if the unit must be read
-// again, because the unit was repaired or its repair has failed for now.
+// queue, and the slice units holds the encoded units, starting with u. If the record does not fit the unit, the unit
+// may be damaged, and readRecord tries to repair it. The result is true if the unit must be read again: at once if it
+// was repaired, or by a later read if the repair has had a temporary error.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)

@@ -250,8 +250,9 @@ func (s *Store) run(end int64) {
 }
 
 // Close refuses further messages, writes the accepted messages, and saves the queues, the key index and a checkpoint.
-// It then removes the file named "abort". If the next start finds that file, it knows that the stop was not clean. If
-// one of these steps fails, that file remains, and the next start recovers as after a crash.
+// It then removes the file named "abort", which Open has created to show that the store is in use. If one of the
+// earlier steps fails, Close leaves that file in place. The next start then finds the file, and recovers as after a
+// crash.
 func (s *Store) Close() error {
 	s.repairer.close()
 	if !s.closed.CompareAndSwap(false, true) {

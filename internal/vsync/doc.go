@@ -5,13 +5,14 @@
 // testing/synctest.
 //
 // Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timer, a
-// simulated disk or a simulated network, the test hangs. Code that holds a lock during such a wait therefore uses a
-// lock from this package.
+// simulated disk or a simulated network, the test hangs: the holder needs time to pass, and the waiting goroutine
+// prevents that. Code that holds a lock during such a wait therefore uses a lock from this package.
 //
 // Outside tests, each lock works like the lock of package sync, and only checks one additional flag. After a test has
 // called UseVirtualTime, waiting goroutines block on a sync.Cond instead, which lets virtual time pass. They then get
 // the lock in the order of their calls.
 //
 // A lock in a package variable must come from package sync, because several tests share it, and each test has its own
-// virtual time (its own synctest bubble).
+// virtual time (its own synctest bubble). A goroutine of one bubble must not wake a goroutine of another bubble through
+// a sync.Cond, and the locks of this package would do that.
 package vsync

@@ -16,8 +16,9 @@ import (
 // ErrQueueRemoved is returned by Append if the queue was removed. The caller looks the queue up again and retries.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if a draft has reserved space for a queue offset in its properties, and the actual
-// offset has a different number of decimal digits. The caller calls NextOffset and builds the draft again.
+// ErrDigits is returned by Append if the placeholder for a queue offset in a draft's properties has the wrong length.
+// For example, the draft was built for offset 99, but another sender came first, and the offset is now 100. The caller
+// then calls NextOffset and builds the draft again.
 var ErrDigits = errors.New("the queue offset has another number of digits")
 
 // Digits returns the number of decimal digits of an offset.
@@ -55,8 +56,8 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 
 // Append adds the drafts to the log as adjacent records in one file. The records get consecutive offsets in the queue
 // that c counts, except for a draft that has its own Counter. After a crash, the log has all of the records, only the
-// first few, or none. Append keeps no reference to the drafts. It does not block on I/O, because the next Commit writes
-// the records.
+// first few, or none. Append keeps no reference to the drafts. It only copies the records into memory, so it does not
+// block on I/O. The next Commit writes them.
 //
 // If the error is nil, w is notified of the result later. Otherwise w is never called, and the status is the reason for
 // the refusal. If noWait is true, w is notified right after the write, even with sync flush.
@@ -123,8 +124,9 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	return OK, nil
 }
 
-// checkOffsetsLocked returns an error if a queue of the draft was removed, or if the space that the draft has reserved
-// for a queue offset does not match the number of digits of that offset.
+// checkOffsetsLocked returns ErrQueueRemoved if a queue of the draft was removed. A draft can have placeholders for
+// queue offsets in its properties. If an actual offset has more or fewer digits than its placeholder, the error is
+// ErrDigits.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
 		c = d.Counter
@@ -160,8 +162,9 @@ func (l *LMQs) assignLocked() {
 	}
 }
 
-// undoLocked resets the counters of the record's queues, so that the record's queue offsets are assigned again. The
-// caller undoes the newest record first.
+// undoLocked gives the queue offsets of a record back to its queues, so that later records get these offsets. It is for
+// a record that is removed from the end of the log. Each call sets the counters back to this record's offsets, so the
+// caller must undo the newest record first and the oldest last.
 func (e *Entry) undoLocked() {
 	if !e.Queued {
 		return
@@ -196,10 +199,10 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns the chunk of memory that receives the next bytes of the log. The argument total is their
-// number. The bytes go after those that the chunk has already. Each file must end with a blank record, which marks the
-// rest of the file as unused. If the new bytes leave no room for that record, allocateRecordLocked writes the blank
-// record now and continues in the next file.
+// allocateRecordLocked returns the chunk of memory into which the caller must copy the next records, after the bytes
+// that the chunk already has. The argument total is the size of these records in bytes. Each file must end with a blank
+// record, which marks the rest of the file as unused. If the new bytes leave no room for that record,
+// allocateRecordLocked writes the blank record now and continues in the next file.
 func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()
@@ -217,8 +220,9 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 	return l.chunkLocked(total)
 }
 
-// chunkLocked returns a chunk of memory that has at least the given number of free bytes. It also makes sure that the
-// last span (byte range) of Log.pending, the batch of records that waits to be written, refers to that chunk.
+// chunkLocked returns a chunk of memory that has at least the given number of free bytes. Log.pending, the batch of
+// records that waits to be written, lists its memory as spans (byte ranges of chunks). If that list does not end with a
+// span of the returned chunk, chunkLocked adds one.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())

@@ -13,12 +13,13 @@ import (
 )
 
 // commitRounds is the maximum number of batches of records (type group) that one call of Commit writes, including
-// batches with the records of other goroutines. After that, Commit leaves the remaining work to tickLoop.
+// batches with the records of other goroutines. After that, Commit leaves the remaining work to tickLoop. Without this
+// limit, a steady stream of records from other goroutines could keep the caller writing forever.
 const commitRounds = 8
 
 // Commit writes the records that were appended so far. If another goroutine is writing, that goroutine also writes
 // these records, and Commit returns at once. With sync flush, or while messages wait for followers, Commit only wakes
-// writeLoop.
+// writeLoop, which writes the records in the background.
 func (l *Log) Commit() {
 	if l.waiting.Load() == 0 {
 		return
@@ -45,8 +46,9 @@ func (l *Log) Commit() {
 	}
 }
 
-// writeAndSettle writes a batch of records and passes the batch to Log.settled. If it returns an error, it has already
-// notified the waiters of these records. The caller holds Log.writing.
+// writeAndSettle writes a batch of records and passes the batch to Log.settled, which makes the records readable now or
+// when the followers have them. If it returns an error, it has already notified the waiters of these records. The
+// caller holds Log.writing.
 func (l *Log) writeAndSettle(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -96,7 +98,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// The last entry has no store time if it is a blank record or a damaged part that was copied from a master.
+	// Remember the store time of the newest record. The last entry has none if it is a blank record (the unused end of
+	// a file), or if it stands for damaged bytes that were copied from a master.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -132,8 +135,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// The failed write may have left bytes in the file. Below the offset Log.kept these bytes do no harm, because the
-	// file had the same bytes there before.
+	// The failed write may have left bytes in the file. They must be erased, unless the batch ends at or below the
+	// offset Log.kept. Such a batch only repeats records that the file had before the restart, so the write has changed
+	// nothing (see Log.Keep).
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end
@@ -173,8 +177,9 @@ type prepareError struct{ error }
 
 func (e prepareError) Unwrap() error { return e.error }
 
-// temporary reports whether the log can continue after a write has failed with err. After any other error, it is
-// unknown what the write has left on the disk.
+// temporary reports whether the log can continue after a write has failed with err. The log can continue if the write
+// had not begun, or if disk space or memory was lacking. After any other error, it is unknown what the write has left
+// on the disk.
 func temporary(err error) bool {
 	var before prepareError
 	return errors.As(err, &before) || noSpace(err) || errors.Is(err, syscall.ENOMEM)

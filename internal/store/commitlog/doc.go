@@ -24,7 +24,7 @@
 // If the log is replicated, a group also waits for the followers before it is released. The next groups are written
 // meanwhile: see Release. A follower adds the records of its master with AppendCopies, at the same offsets.
 //
-// The positions in the log only grow. Readers see only the part of the log below the confirmed position. With sync
+// Readers see only the part of the log below the confirmed position, and that position never moves back. With sync
 // flush, readers see what is synced. With async flush, they see what is written. With followers, they see the log up to
 // the offset that was passed to Confirm.
 //
@@ -44,8 +44,9 @@
 //
 // # Failures
 //
-// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. Even if
-// a later sync succeeded, the data of the failed sync might not be on disk.
+// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. Trying
+// again would not be safe: the kernel may discard the data of a failed sync, so a later sync can succeed although that
+// data is not on disk.
 //
 // A full disk is a temporary failure. Any failure before the first byte is written is also temporary, for example if
 // the next file cannot be created for lack of file descriptors, memory or permission. After a temporary failure, the
@@ -54,18 +55,21 @@
 // # Waiters
 //
 // Log.notifyWaiters first calls Appended on all waiters of a group of records, and each waiter queues its response. It
-// then calls Flush on all of them, which sends the responses. So each connection needs only one write for a group.
+// then calls Flush on all of them, which sends the responses. So if a group has several messages from one connection,
+// all their responses are sent with one write.
 //
 // # Decisions
 //
 //   - Disk space is reserved and files are created in advance (reserve.go). So the write that a client waits for
 //     neither allocates space nor finds the disk full.
 //   - With sync flush, the log writes 256 KiB of zeros after the end of a small group of records, unless the previous
-//     groups were large (reserve.go). The zeros speed up the next syncs: a sync takes twice as long if its disk blocks
-//     were only reserved and never written before.
-//   - While messages wait for slaves, one goroutine writes the log. It pauses between groups of records until most of
-//     the senders that were waiting have sent again (Log.writeLoop, package linger). Fewer groups are cheaper: each
-//     group costs a write at the master, and a network frame, a write and a report for each slave.
+//     groups were large (reserve.go). The next groups then overwrite these zeros, which makes their syncs faster. The
+//     first sync of a reserved disk block takes twice as long, because the file system must also record that the block
+//     is now in use.
+//   - While messages wait for slaves, one goroutine writes the log. Senders usually send their next message as soon as
+//     they have a response. So that goroutine pauses between groups of records until most senders have sent again, and
+//     their messages form one large group (Log.writeLoop, package linger). Fewer groups are cheaper: each group costs a
+//     write at the master, and a network frame, a write and a report for each slave.
 //   - A slave removes its log from the page cache, except for the newest part (Log.evictCopies). Usually nobody reads a
 //     slave's log, and masters on the same machine need the memory.
 //   - Everything after the end of the log is overwritten with zeros (Log.Truncate), so that a later scan does not find

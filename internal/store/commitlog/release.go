@@ -23,15 +23,17 @@ type Release struct {
 	// Timeout is the longest time that a group of records waits for Log.Confirm. After that time the group is released,
 	// and its senders get FlushSlaveTimeout. Zero means no limit.
 	Timeout time.Duration
-	// Few is true if there are fewer followers than required. Senders then get SlaveNotAvailable instead of OK.
+	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
+	// SlaveNotAvailable instead of OK.
 	Few bool
 	// Keep has an effect only if Wait is true. Keep prevents the release of messages that the followers have not
 	// confirmed: after Timeout their senders are notified, but the messages keep waiting, and Close does not release
-	// them either. A replica group with a controller needs this, because the next master may not have these messages.
+	// them either. A replica group with a controller needs this, because the next master may not have these messages. A
+	// consumer could otherwise read a message that disappears in the failover.
 	Keep bool
-	// Failed has an effect only if Keep is true. If Failed is not nil, no further message will be confirmed. The
-	// senders of waiting messages, and of messages that are written later, get ServiceNotAvailable with this error at
-	// once.
+	// Failed has an effect only if Keep is true. The caller sets Failed to an error when it knows that no further
+	// message will be confirmed, so that waiting is useless. The senders of waiting messages, and of messages that are
+	// written later, get ServiceNotAvailable with this error at once.
 	Failed error
 }
 
@@ -66,7 +68,7 @@ type releaser struct {
 type heldGroup struct {
 	*group
 	since time.Time // is when the group began to wait
-	late  bool      // is true if the senders were notified although the group still waits
+	late  bool      // is true if the senders already got a timeout or an error, but the group still waits
 }
 
 // SetRelease sets the policy for releasing messages. The policy also applies to messages that are already waiting.
@@ -107,9 +109,10 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.releaseLocked()
 }
 
-// ConfirmWith is like Confirm, for a confirmed offset that can also decrease. The log calls current to get the offset
-// immediately before it releases messages. current must not use the log. The caller calls ConfirmWith again whenever
-// the offset has increased.
+// ConfirmWith is like Confirm, for a confirmed offset that can also decrease. A stored copy of such an offset could be
+// too high by the time it is used. So the log calls the function current to get the offset immediately before it
+// releases messages. current must not use the log. The caller calls ConfirmWith again whenever the offset has
+// increased.
 func (l *Log) ConfirmWith(current func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -125,7 +128,7 @@ func (l *Log) waitingRequests() int { return l.pendingRequests() + int(l.release
 // pendingRequests returns the number of requests whose messages wait to be written.
 func (l *Log) pendingRequests() int { return int(l.requests.Load()) }
 
-// waits reports whether messages wait for followers.
+// waits reports whether the policy makes messages wait for followers (Release.Wait), even if no message is waiting now.
 func (r *releaser) waits() bool {
 	if r.direct.Load() {
 		return false
@@ -135,8 +138,9 @@ func (r *releaser) waits() bool {
 	return r.policy.Wait
 }
 
-// settled takes a group of records that is written, and with sync flush also synced. It delivers the group at once, or
-// adds the group to the list of the releaser. It is called for one group at a time, in log order.
+// settled takes a group of records that is written, and with sync flush also synced. If the group has nothing to wait
+// for, settled delivers it at once: its records become readable, and its senders are notified. Otherwise settled adds
+// the group to the releaser's list of waiting groups. It is called for one group at a time, in log order.
 func (l *Log) settled(g *group) {
 	r := &l.releaser
 	if r.direct.Load() {
@@ -277,8 +281,8 @@ func (l *Log) alarmed() {
 	l.release()
 }
 
-// FailWaiting notifies the senders of all messages that wait for followers. The messages stay in the log, and may be
-// released later.
+// FailWaiting reports the given status and error to the senders of all messages that wait for followers. The messages
+// stay in the log, and may be released later.
 func (l *Log) FailWaiting(status Status, err error) {
 	l.notifyHeld(0, status, fmt.Errorf("%w: %w", ErrUnconfirmed, err))
 	l.release()
@@ -357,7 +361,7 @@ func (l *Log) Cut(off int64) error {
 	if err == nil {
 		return nil
 	}
-	l.refusal = err // The old records may still be on disk, and recovery would find them after any new records.
+	l.refusal = err // Refuse new records: recovery could find the old, unerased records after them.
 	return err
 }
 

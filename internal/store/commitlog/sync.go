@@ -14,7 +14,7 @@ import (
 
 // writeLoop writes one group of records after the other. With sync flush, it also syncs each group. The records that
 // are appended meanwhile form the next group. With async flush, the loop has work only while messages wait for
-// followers.
+// followers, because otherwise the caller of Commit writes the records itself.
 func (l *Log) writeLoop() {
 	late := time.AfterFunc(time.Hour, l.expire)
 	late.Stop()
@@ -29,8 +29,9 @@ func (l *Log) writeLoop() {
 		}
 		for {
 			groups.Wait(l.pendingRequests, l.wakeWriter)
-			// Let connections that are ready to run append their records first. On busy cores this makes the group
-			// larger, and a sync costs as much CPU as a dozen messages. On idle cores it costs nothing.
+			// Let connections that are ready to run append their records first. If the cores are busy, this makes the
+			// group larger and saves syncs, each of which costs as much CPU as a dozen messages. If the cores are idle,
+			// Gosched returns at once.
 			runtime.Gosched()
 			if l.waiting.Load() == 0 {
 				break
@@ -104,12 +105,13 @@ type delivery struct {
 }
 
 // largeGroup is the number of records that makes a group count as large. For a large group, notifying the senders takes
-// longer than a sync.
+// longer than a sync, so passOn may let the next sync run meanwhile.
 const largeGroup = 256
 
 // passOn delivers a synced group of records, or hands the group to deliverLoop. A large group goes to deliverLoop if
 // more records wait for a sync, so that the disk is not idle while responses are sent. A small group is delivered
-// before the next sync, which then covers more records. The caller holds Log.writing, so groups are passed on in order.
+// before the next sync begins. More records arrive during that short delay, and share the next sync. The caller holds
+// Log.writing, so groups are passed on in order.
 func (l *Log) passOn(g *group) {
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.settled(g)
@@ -160,9 +162,10 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Everything written to this file before the sync is durable, even the bytes after the offset off.
+		// A sync covers the whole file. So Log.flushed can advance over everything that was written to this file before
+		// the sync, even beyond the offset off.
 		next := l.files.Start(at) + l.cfg.FileSize
-		if next <= end { // The file is full, so it need not stay open. Log.reserve has pinned it.
+		if next <= end { // The file is full and synced, so it may be closed. Log.reserve has kept it open.
 			l.files.Unpin(at)
 		}
 		at = min(next, end)
@@ -181,8 +184,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 // expire notifies the waiters whose SyncTimeout has expired. It schedules itself again as long as the disk hangs.
 //
 // A record that was written is in the log and will be delivered, so its sender gets FlushDiskTimeout. A record that was
-// not written may still be lost, so its sender gets an error. But the write may still succeed later. A waiter that
-// embeds Patient must know whether its record is in the log, so expire does not send that error to such a waiter.
+// not written may still be lost, so its sender gets an error. The error does not mean that the record is lost, because
+// the write may still succeed later. A waiter that embeds Patient would append its message again after an error, and so
+// could store it twice. Such a waiter does not get the error, and waits until the write ends.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

@@ -8,7 +8,8 @@
 //   - A segment is an immutable file with records of one queue, in the order of their queue offsets. Its name is the
 //     hash of its content.
 //   - A block is a part of a segment. When a consumer reads, the broker loads and checks a whole block at a time.
-//   - The catalog lists the segments of each queue. A segment that the catalog does not list is garbage.
+//   - The catalog lists the segments of each queue. A segment that the catalog does not list is unused, and can be
+//     removed.
 //
 // A segment is synced before the catalog lists it. A segment is removed only after a catalog without that segment is
 // synced. So a crash can leave unused segments behind, but never a catalog that lists a missing segment.

@@ -55,14 +55,14 @@ type Options struct {
 	// a delayed message. The file with that message and all later files are not removed because of their age.
 	// Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
-	// Free asks the broker to save the messages that it still has to deliver, such as delayed messages. The broker
-	// copies such messages from below the given physical offset to the end of the log. It returns true if the copying
-	// is still in progress or has failed. In that case the first log file is not removed for any cause. If Free is nil,
-	// no messages are copied.
+	// Free is called before the first log file is removed, if that file has messages that the broker still has to
+	// deliver, such as delayed messages. The broker copies those below the given physical offset to the end of the log,
+	// so that they survive the removal. Free returns true if the copying is still in progress or has failed. The file
+	// then stays, even if the disk is full. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns a physical offset that limits the removal of log files that have not expired. Only files
-	// below that offset may be removed early. The call can take some time. If MayRemoveEarly is nil, there is no such
-	// limit.
+	// MayRemoveEarly returns a physical offset that limits the removal of log files that have not expired. Such files
+	// are removed early when space is short, but only if they end at or below that offset. The limit keeps messages
+	// that the broker group still needs. The call can take some time. If MayRemoveEarly is nil, there is no such limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
 	// Removed is called after messages were removed. Cleaned is called at the end of each round of cleaning that has
@@ -117,7 +117,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 // manualRounds is the number of rounds after a call of CleanSoon that remove expired files at any hour.
 const manualRounds = 20
 
-// CleanSoon allows the next rounds to remove expired log files at any hour of the day.
+// CleanSoon allows the next rounds to remove expired log files at any hour of the day. Normally they are removed only
+// in the configured hours, or when the disk is filling up.
 func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 
 // round holds the state of one call of Cleaner.Clean.
@@ -135,8 +136,8 @@ type round struct {
 }
 
 // Clean does one round of cleaning. It hides expired messages of topics with their own retention time, and removes log
-// files that have expired or that must make room. It then removes the queue files and index files that are no longer
-// needed.
+// files that have expired. If the disk is too full or the store is too large, it also removes log files that have not
+// expired. It then removes the queue files and index files that are no longer needed.
 func (c *Cleaner) Clean(ctx context.Context) {
 	r := &round{c: c, cfg: c.o.Config(), now: c.Now()}
 	c.saveIfDue()
@@ -162,8 +163,9 @@ func (c *Cleaner) removeExpiredQueueFiles(ctx context.Context) {
 	}
 }
 
-// Now returns the current time for computing the ages of messages. If the machine's clock suddenly jumps forward, this
-// time does not follow immediately. Now logs such jumps.
+// Now returns the current time for computing the ages of messages. If the machine's clock suddenly jumps forward, the
+// result ignores the jump until JumpAcceptedAfter has passed, so that a wrong clock does not make all messages expire.
+// Now logs such jumps.
 func (c *Cleaner) Now() time.Time {
 	c.clockMu.Lock()
 	now, event := c.clock.update(c.o.Clock())
@@ -225,7 +227,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why, event)
 		delete(c.times, starts[0])
-		// If the settings have changed, a limit may have been raised. The next round decides with the new settings.
+		// Stop if the settings have changed. An operator may have raised a limit to keep the remaining files, and this
+		// round still has the old settings.
 		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg {
 			return
 		}
@@ -325,8 +328,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the broker has finished with the messages that it delivers itself, such as delayed
-// messages. It considers only messages below the physical offset next.
+// delivered reports whether the log below the physical offset next is free of messages that the broker itself still has
+// to deliver, such as delayed messages that are not due yet.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }

@@ -20,7 +20,7 @@ import (
 // disks holds the usage of the disks that contain the log and the queues.
 type disks struct {
 	// log is the usage of the log's file system. If the log is on several file systems, it is the usage of the one that
-	// is least full.
+	// is least full, because the log can grow as long as one of them has space.
 	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
 	fault  faultlog.Fault // logs that a disk cannot be measured
@@ -39,7 +39,8 @@ func (c *Cleaner) DiskUsage() (log, queues *vfs.Usage) {
 }
 
 // MeasureDisks measures how full the disks are. Above diskSpaceWarningLevelRatio, it makes the store refuse messages.
-// The store accepts messages again when the usage is down to diskSpaceCleanForciblyRatio.
+// The store accepts messages again when the usage is down to diskSpaceCleanForciblyRatio. With two thresholds, the
+// store does not switch back and forth while the usage stays near one of them.
 func (c *Cleaner) MeasureDisks() {
 	d := &c.disks
 	var best *vfs.Usage
@@ -79,8 +80,8 @@ func (c *Cleaner) MeasureDisks() {
 	c.o.Refuse(c.withKept(d.full))
 }
 
-// roomMargin is the part of a disk, in percent, that RoomFor sets aside for data that was written after the last
-// measurement.
+// roomMargin is a safety margin for RoomFor, in percent of the disk. It allows for data that was written after the disk
+// was last measured.
 const roomMargin = 2
 
 // RoomFor returns an error if the log cannot grow by the given number of bytes without filling its disk too far. Too
@@ -129,7 +130,7 @@ func UsedPercent(u *vfs.Usage) int {
 
 // stillAbove measures the disks again, and reports whether a disk is fuller than the parameter level, which is in
 // percent. If the disk of the queues is above that level, stillAbove first removes the queue files and key index files
-// that refer only to removed messages.
+// that refer only to removed messages. That may free enough space without removing further messages.
 func (c *Cleaner) stillAbove(level int) bool {
 	if UsedPercent(c.disks.queues.Load()) > level {
 		c.removeExpiredQueueFiles(context.Background())
@@ -145,7 +146,7 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	files := c.log.Files()
 	gain := int64(files.Len()-1) * files.FileSize()
 	derived := c.queues.Bytes()
-	if log == nil || queues == nil || *log == *queues { // The log and the queues are taken to be on the same disk.
+	if log == nil || queues == nil || *log == *queues { // Equal or missing figures are taken to mean one shared disk.
 		return reaches(log, gain+derived, level)
 	}
 	return reaches(log, gain, level) && reaches(queues, derived, level)

@@ -6,8 +6,9 @@
 // time of their own. While a disk is full, it makes the store refuse new messages.
 //
 // The work is done in rounds (Cleaner.Clean). The expired messages of a topic with its own retention time are only
-// hidden at first. Each topic has a start, which is a physical offset in the log. That start moves forward, and readers
-// see no message of the topic below it. The disk space is freed later, when the log file is removed.
+// hidden at first, because they share their log files with the messages of other topics. Each topic has a start, which
+// is a physical offset in the log. That start moves forward, and readers see no message of the topic below it. The disk
+// space is freed later, when the log file is removed.
 //
 // The age of a message is computed with a clock that does not follow sudden jumps of the machine's clock (see
 // ageClock). So a wrong system time does not remove all messages.
@@ -19,9 +20,9 @@
 //   - The start of a topic with its own retention time is stored as one physical offset, not as one offset for each
 //     queue (topics.go). That offset is computed once for all topics with the same retention time, and costs nothing
 //     per queue.
-//   - The age of a log file comes from the store time of the first record of the next file, not from the file's
-//     modification time (log_times.go). Copying a directory changes modification times, and must not change which
-//     messages are kept.
+//   - A log file is as old as its newest message. That age is taken from the store time of the first record of the next
+//     file, which was written right afterwards (log_times.go). The file's modification time is not used. Copying a
+//     directory changes modification times, and must not change which messages are kept.
 //   - On a full disk, messages are removed before they expire only if that brings the usage below the limit
 //     (Cleaner.cleaningHelps). If other files fill the disk, removing messages would not help.
 package retention

@@ -7,6 +7,7 @@
 // token in the path cannot be recognized, so it stays visible.
 //
 // This package is called wherever text leaves the process: the log handler of a server (Handler), the error output of
-// commands (Writer), and config.Shown for settings. Other code needs to call it only if it shortens a URL, handles a
-// URL that may be malformed, or passes an error to a client or an application.
+// commands (Writer), and config.Shown for settings. Other code needs to call it only where those three cannot help. A
+// URL that is shortened or malformed may not be recognized as a URL later. And an error that is passed to a client or
+// an application goes through none of the three.
 package redact

@@ -4,11 +4,12 @@
 // Package clusterkey authenticates the servers of a cluster to each other with a shared secret, the cluster key.
 //
 // If a cluster key is set, servers connect to each other with TLS 1.3. Each server derives the same Ed25519 key pair
-// from the shared key. Both sides present a certificate for that pair, and prove that they have its private key. So the
-// shared key is never sent, and a third party cannot read, change, replay or take over the traffic.
+// from the shared key. Both sides present a certificate for that pair, and prove that they have its private key. Only a
+// server that knows the shared key can do that. The shared key itself is never sent, and a third party cannot read,
+// change, replay or take over the traffic.
 //
-// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. A connecting
-// server signals that it wants to authenticate with the cluster key through the protocol name in the TLS handshake
-// (ALPN). On a connection that was not authenticated in this way, router.Gate refuses the requests that only servers
-// may send. Servers that have no shared key connect to each other like clients.
+// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. To tell
+// itself apart from them, a connecting server sends a special protocol name in the TLS handshake (ALPN). That name asks
+// for authentication with the cluster key. On a connection that was not authenticated in this way, router.Gate refuses
+// the requests that only servers may send. Servers that have no shared key connect to each other like clients.
 package clusterkey

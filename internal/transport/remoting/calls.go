@@ -22,7 +22,7 @@ type callTable struct {
 	timer *time.Timer // fires at the time in the field next
 	next  time.Time   // the earliest deadline of a call
 
-	retired bool // the connection will be closed when no call is left
+	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
 	// single counts how many calls in a row have ended while no other call was pending. A high count means that the
 	// client sends one request at a time. The field is written under mu, and read without it.
@@ -109,8 +109,8 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 }
 
 // Queue is like Go, but only buffers the request, so that many requests can be written together. The caller must call
-// Flush afterwards, unless it runs in the connection's handler or in a done callback. The response is valid only until
-// done returns.
+// Flush afterwards, unless it runs in the connection's handler or in a done callback. In those two cases, the goroutine
+// that reads the connection flushes. The response is valid only until done returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
 	k := call{done: done, deadline: time.Now().Add(timeout), borrowed: true}
 	if _, err := c.start(req, k, false); err != nil {
@@ -286,8 +286,9 @@ func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 // the same deadline.
 const expireGap = time.Millisecond
 
-// expire fails the calls whose deadline has passed, and sets the timer for the next deadline. A response does not reset
-// the timer, to avoid changing the timer for every call. Instead, the timer fires about once per timeout period.
+// expire fails the calls whose deadline has passed, and sets the timer for the next deadline. When a response arrives,
+// the timer stays set for the deadline of that call, because changing the timer for every call would be expensive. So
+// expire often finds no late call, and only sets the timer again. That happens about once per timeout period.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

@@ -20,7 +20,7 @@ type Config struct {
 	// com.rocketmq.remoting.frameMaxLength). Java peers close the connection when they receive a frame above 16 MiB.
 	MaxFrameBytes int
 	// IdleTimeout is the time after which a connection without any traffic is closed. It should be at least 60 s, which
-	// is two heartbeat intervals.
+	// is two heartbeat intervals, so that a client that sends only heartbeats stays connected.
 	IdleTimeout time.Duration
 	// StallTimeout is the time after which a connection is closed if there are bytes to send, but the peer reads none
 	// of them.
@@ -75,16 +75,19 @@ type Config struct {
 	// written. A broker uses it to commit the messages that the handlers have appended.
 	AfterBatch func()
 	// ConnOpened and ConnClosed, if set, are called when a connection begins and when it ends. ConnClosed gets a nil
-	// error if the peer has closed the connection. Neither function may block waiting for that connection.
+	// error if the peer has closed the connection. Neither function may wait for that connection, for example for a
+	// response on it, because nothing is read from the connection during the call.
 	ConnOpened func(*Conn)
 	ConnClosed func(*Conn, error)
-	// Silent, if set, reports a peer that seems to hang. It is called twice a second for each connection on which calls
-	// wait for responses and no byte has arrived for at least SilentAfter. Silent must not block.
+	// Silent, if set, is a callback that learns of a peer that seems to hang. It is called twice a second for each
+	// connection on which calls wait for responses and no byte has arrived for at least SilentAfter. Silent must not
+	// block.
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// callGap is a limit for the time between two responses. While responses arrive within this time, a client can let
-	// each calling goroutine read its own response from the socket; see readTurn.
+	// callGap is a threshold, not a timeout. If a client makes one call at a time, and the responses are at most
+	// callGap apart, each calling goroutine reads its own response from the socket. After a longer gap, the
+	// connection's reader goroutine reads again; see readTurn.
 	callGap time.Duration
 	// holdLimit, if not zero, replaces the constant holdLimit in tests.
 	holdLimit time.Duration
@@ -139,5 +142,6 @@ func (c Config) withDefaults() *Config {
 }
 
 // hardLimit returns the limit for the unwritten bytes of a connection. At this limit, the connection is closed. The
-// limit leaves room for the responses to the requests that were read before the connection reached OutgoingLimit.
+// limit is higher than OutgoingLimit, where the connection only stops reading requests. The requests that were read
+// before that point still get their responses, and these must fit, too.
 func (c *Config) hardLimit() int { return c.OutgoingLimit + 4*c.MaxFrameBytes }

@@ -66,7 +66,7 @@ type Conn struct {
 	handedOver atomic.Bool   // Config.HTTP2 has taken over the socket, so this Conn must not close it
 	refusing   bool          // new requests get GO_AWAY if the peer supports that; only the reader uses the field
 	ignoring   bool          // only oneway requests are still executed; only the reader uses the field
-	leaving    atomic.Bool   // the server at the other end has announced that it stops
+	leaving    atomic.Bool   // the server at the other end has announced that it is shutting down
 
 	activity connActivity
 }
@@ -257,7 +257,8 @@ func (c *Conn) IsLocal() bool {
 }
 
 // Backlogged reports whether the unwritten bytes have reached Config.OutgoingLimit, so that no more requests are read.
-// Code that answers the requests that were already read should then keep its responses small.
+// Code that answers the requests that were already read should then keep its responses small. Otherwise the unwritten
+// bytes may reach Config.hardLimit, which closes the connection.
 func (c *Conn) Backlogged() bool { return c.out.overLimit() }
 
 // Received returns the number of bytes received so far.
@@ -291,7 +292,8 @@ func (c *Conn) notePeer(cmd *Command) {
 	}
 }
 
-// responseSerializer returns the header format for the response to a request that had the format s.
+// responseSerializer returns the header format for the response to a request that had the format s. That is the same
+// format, unless the peer has ever sent a JSON header. Such a peer always gets JSON.
 func (c *Conn) responseSerializer(s Serializer) Serializer {
 	if c.speaksJSON.Load() {
 		return JSON

@@ -19,18 +19,20 @@
 //
 // # Locks
 //
-// Code that holds a lock of this package takes no other lock, with two exceptions. The lock of the memory budget may
-// be taken at any time. And the goroutine that reads a connection holds readTurn.mu all the time, which is safe because
-// other goroutines only call TryLock on it.
+// Code that holds a lock of this package takes no other lock, with two exceptions. The lock of the memory budget may be
+// taken at any time. And the goroutine that reads a connection holds readTurn.mu while it takes other locks. That
+// cannot cause a deadlock, because other goroutines only call TryLock on readTurn.mu, and so never wait for it.
 //
 // # Rules for handlers
 //
 //   - An inline handler runs on the goroutine that reads the connection. It must copy any part of Exchange.Request that
 //     it keeps, because the memory is reused when the handler returns. string(b) makes a copy, but slicing does not. A
-//     handler that runs on a lane (a worker queue of package router) owns its request.
+//     handler that runs on a lane (a worker queue of package router) owns its request, so it may keep parts of it
+//     without copying.
 //   - A handler that returns nil, nil must answer later, through the ReplyTo. If it never answers, the connection
 //     always has an unanswered request, and a stopping server waits for that connection.
-//   - A ReplyTo may be used only once. After ReplyTo.Queue, call Flush, except in an inline handler.
+//   - A ReplyTo may be used only once. ReplyTo.Queue only buffers the response, so call Flush afterwards. An inline
+//     handler need not do that, because the reading goroutine flushes after it has handled the requests.
 //   - Some responses, such as okAnswer, are shared between requests and must not be changed.
 //   - The callbacks of Conn.Go, Conn.Queue and store.Waiter must not block. They run on other goroutines, some of which
 //     hold the store's locks Log.writing or releaser.releasing.
@@ -39,8 +41,8 @@
 //
 // Server.Shutdown asks Goddard's own clients to close their connections, and waits until all requests are answered
 // (go_away.go). Other clients are first made to stop sending (Conn.drain), so only a request that is on its way when
-// the connection ends gets no response. If a Java client was active in the last 5 s, the server makes it repeat its
-// unanswered requests at another broker (outgoing.failPending).
+// the connection ends gets no response. If a Java client has sent a request in the last 5 s, another one may be on its
+// way. So the server makes that client repeat its unanswered requests at another broker (outgoing.failPending).
 //
 // # Decisions
 //
@@ -51,11 +53,12 @@
 //   - One goroutine checks all connections of a server for timeouts (watchdog.go). Reason: setting a deadline for each
 //     read would cost more than the read.
 //   - The server stops reading the requests of a client that does not read its responses. If the unwritten bytes still
-//     grow too much, the client is disconnected (outgoing_wait.go). Reason: every client handles TCP back-pressure.
+//     grow too much, the client is disconnected (outgoing_wait.go). Reason: when the server stops reading, TCP blocks
+//     the client's writes. That slows down every kind of client, and needs no support in the protocol.
 //   - TLS, PROXY headers and RocketMQ frames share a port, and the first bytes tell them apart (detect_protocol.go).
 //     Reason: a frame never starts with the same bytes as a TLS handshake or a PROXY header.
 //   - The server reports the language JAVA and the version number 513 (config.go). Reason: clients derive from these
 //     values which requests they may send.
-//   - While a client sends one request at a time, each calling goroutine reads its own response (turn.go). Reason: no
-//     other goroutine or thread has to wake up, which saves a fifth of the CPU time.
+//   - While a client sends one request at a time, each calling goroutine reads its own response (turn.go). Reason: the
+//     reader goroutine need not wake up only to pass the response on, which saves a fifth of the CPU time.
 package remoting

@@ -46,13 +46,14 @@ func (l *loopConn) SetReadDeadline(t time.Time) error {
 	return l.TCPConn.SetReadDeadline(t)
 }
 
-// detachBytes is a limit for the bytes that one call of HandleInput reads or writes. A connection that reaches this
-// limit leaves its event loop. Such a busy connection gains nothing from being read together with others, and a
-// goroutine of its own can run on any core.
+// detachBytes is the threshold for a busy connection. If one call of HandleInput reads or writes at least this many
+// bytes, the connection leaves its event loop. Such a busy connection gains nothing from being read together with
+// others, and a goroutine of its own can run on any core.
 const detachBytes = 64 << 10
 
-// HandleInput reads what has arrived and handles the complete requests, without blocking. If the next step would
-// block, the result asks the event loop to detach the connection. HandleInput implements eventloop.Conn.
+// HandleInput reads what has arrived and handles the complete requests, without blocking. If the next step would block,
+// the result asks the event loop to detach the connection, which means to give the connection a goroutine of its own.
+// HandleInput implements eventloop.Conn.
 func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	c := l.conn
 	switch {

@@ -141,7 +141,7 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		if !c.accepted { // a client's response copies the format of our request, so it says nothing about the client
+		if !c.accepted { // only a server's response shows its own format; a client copies that of our request
 			c.notePeer(cmd)
 		}
 		c.answer(cmd)
@@ -178,8 +178,8 @@ func (c *Conn) serve() {
 	c.handler.ServeCommand(&c.x)
 }
 
-// stopReading tells the reader goroutine to drain the connection. The reader then waits until all requests that it has
-// read are answered, and closes the connection.
+// stopReading tells the reader goroutine to drain the connection. To drain means to answer the requests that were read,
+// to make the client stop sending, and then to close the connection; see Conn.drain.
 func (c *Conn) stopReading() {
 	if !c.draining.CompareAndSwap(false, true) {
 		return
@@ -192,14 +192,16 @@ const (
 	// quietTime is how long the client must stay silent before the server closes the connection.
 	quietTime = 30 * time.Millisecond
 	// holdLimit is how long the server holds back the responses to a client that does not support the response code
-	// GO_AWAY. During this time, the server still executes the client's requests.
+	// GO_AWAY. A client that waits for responses soon stops sending; see Conn.drain. During this time, the server still
+	// executes the client's requests.
 	holdLimit = 200 * time.Millisecond
-	// leaveLimit is how long a client that supports GO_AWAY may continue to send requests.
+	// leaveLimit is how long the server waits for a client that supports GO_AWAY to stop sending requests.
 	leaveLimit = 400 * time.Millisecond
 	// lingerTime is how long the server waits for the client to close the connection first.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client is expected to send
-	// more requests.
+	// activeTime is how long a client counts as active after its last request. Another request of an active client may
+	// be on its way when the connection closes, so drain tells an active Java client to repeat its unanswered requests
+	// elsewhere.
 	activeTime = 5 * time.Second
 )
 
@@ -210,17 +212,21 @@ const (
 //
 //   - A client that supports GO_AWAY gets that response to its next requests. It then uses another connection.
 //   - For other clients, drain executes the requests but holds back the responses. Soon all threads of the client wait
-//     for a response. The client then gets all responses together with the end of the connection.
+//     for a response, so none of them sends another request. The client then gets all responses together with the end
+//     of the connection.
 //
 // Then drain closes the sending direction, and waits for the client to close. Closing a socket with unread bytes would
 // reset the connection, and the client might lose the last responses. Requests that still arrive are not executed, so
 // the client can safely repeat them. Oneway requests, such as the commit of a transaction, are still executed, because
 // no client repeats them.
 //
-// A Java client that sends asynchronously never stops, so its requests are no longer executed after holdLimit. A client
-// that seems to have stopped may only be paused, for example by its garbage collector. Therefore drain finally calls
-// outgoing.failPending for an active Java client, which makes the client repeat its unanswered requests at another
-// broker. drain does not do this for idle clients, because they would log an error.
+// Two kinds of Java clients can still have unanswered requests at the end. A client that sends asynchronously does not
+// wait for responses, so holding them back does not stop it. drain gives up after holdLimit, and ignores its further
+// requests. And a client that seems to have stopped may only be paused, for example by its garbage collector.
+//
+// Therefore drain finally calls outgoing.failPending, which sends an invalid frame. That frame makes a Java client
+// close the connection and repeat its unanswered requests at another broker. It also makes the client log an error, so
+// drain sends it only if the client has sent something within activeTime.
 func (c *Conn) drain() error {
 	limit := leaveLimit
 	language, version := c.Peer()
@@ -262,10 +268,12 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. When the duration limit
-// has passed, it no longer waits for quietTime, but returns as soon as all requests are answered and the socket is
-// empty. The parameter holds is true if responses are being held back. In that case, readUntilQuiet always returns when
-// the duration limit has passed.
+// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. A client may never be
+// quiet, so the rule changes after the duration limit. The method then returns as soon as all requests are answered and
+// the socket is empty.
+//
+// The parameter holds is true if responses are being held back, so that the client is waiting for them. In that case,
+// the method returns after the duration limit even if requests are unanswered or still arriving.
 func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {

@@ -45,7 +45,8 @@ const (
 //	unary      := ("+" | "-" | NOT) unary | primary
 //	primary    := integer | float | text | TRUE | FALSE | NULL | name | "(" or ")"
 //
-// The types of operands are checked when a node is created, as in RocketMQ.
+// As in RocketMQ, the parser checks the types of operands while it builds the tree. So an operand of the wrong type,
+// such as a number before AND, is an error at parse time.
 type parser struct {
 	lexer
 	tok   token // the next token, which is not consumed yet
@@ -225,7 +226,8 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 	return p.put(left.start, node{op: o, operands: operands})
 }
 
-// part converts x, which is an operand of AND or OR, to a condition.
+// part converts x, which is an operand of AND or OR, to a condition. Under the stricter rules of the function Check, it
+// refuses an operand of AND that is never true, because the whole AND could then never be true.
 func (p *parser) part(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {

@@ -47,7 +47,7 @@ type Record struct {
 	StoreTimestamp int64 // the store time in Unix milliseconds, by the broker's clock
 	StoreHost      netip.AddrPort
 	ReconsumeTimes int32
-	PreparedOffset int64 // in a committed transaction, the physical offset of the half message
+	PreparedOffset int64 // for a committed transactional message, the physical offset of its half message
 	Body           []byte
 	Topic          []byte
 	Properties     []byte // the encoded properties; EachProperty decodes them
@@ -319,8 +319,9 @@ func (r *Record) decodeTail(b []byte, pos int, checkCRC bool) error {
 	return nil
 }
 
-// EndMissing reports whether the end of the record was replaced by zeros, for example by an incomplete write. A
-// complete record never has a topic or properties that end with a zero byte.
+// EndMissing reports whether the end of the record was replaced by zeros, for example by an incomplete write. A record
+// ends with its properties, or with its topic if the properties are empty. Both are text that never ends with a zero
+// byte, so a zero there shows the damage. The checksum cannot show it, because it covers only the body.
 func (r *Record) EndMissing() bool {
 	last := r.Topic
 	if len(r.Properties) > 0 {

@@ -6,5 +6,6 @@
 //
 // Clients collect events and send them to a trace topic, in the bodies of ordinary messages. The trace topic is
 // RMQ_SYS_TRACE_TOPIC, unless the application chooses another topic. A trace message describes several other messages,
-// and has their ids and message keys as its own message keys (RocketMQ: TraceContext, TraceBean, TraceDataEncoder).
+// and has their ids and message keys as its own message keys. So a query of the trace topic by a message's id or key
+// finds the events of that message (RocketMQ: TraceContext, TraceBean, TraceDataEncoder).
 package trace
