@@ -9,7 +9,8 @@
 // flags. JavaOptions describes where -D properties fit in. The result records the source of each value.
 //
 // A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
-// errors, except in configuration files. lenient.go has the rules for these files.
+// errors. Configuration files are treated less strictly, because a file with which RocketMQ starts must also work with
+// Goddard. lenient.go has the rules for these files.
 //
 // RocketMQ: MixAll.properties2Object and object2Properties, Configuration, and the start-up classes.
 //
@@ -30,7 +31,8 @@
 // # Decisions
 //
 //   - Settings that requests have changed are saved in a file of their own, which overrides the file given by -c
-//     (changes.go). Reason: the operator's file keeps its comments, and does not fill up with default values.
+//     (changes.go). Reason: the server then never rewrites the operator's file. Rewriting would remove the comments of
+//     that file, and fill it with default values.
 //   - There are two snapshots of the settings: the running one, and the one for the next start (live.go). Reason: a
 //     changed listenPort or storePathRootDir must not have a partial effect before the restart.
 package config

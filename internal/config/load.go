@@ -20,8 +20,8 @@ type Target struct {
 	// Except lists the names of the settings that this target ignores. If two roles run in one process, a key such as
 	// listenPort must apply to only one of them.
 	Except []string
-	// Extra is true if the settings belong to the process instead of a role. Print omits such settings unless they are
-	// set.
+	// Extra is true if the settings belong to the whole process, and not to one role such as the broker. Print shows
+	// such a setting only if some source has set it.
 	Extra bool
 }
 
@@ -52,7 +52,8 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only, if set, is the only Config that the layer applies to. Target.Except is then ignored.
+	// Only restricts the layer to one Config struct, if it is not nil. That struct then also receives the settings that
+	// its Target.Except lists.
 	Only any
 	// Warnings describe problems of the source itself, such as a key that occurs twice.
 	Warnings []string
@@ -76,7 +77,8 @@ func (l *Layer) Add(where, key, value string) {
 type Loaded struct {
 	// Warnings has one sentence for each setting that has no effect, or a different effect than its text suggests.
 	Warnings []string
-	// Misread holds those of the Warnings that are about unknown keys, or about values that are not used as written.
+	// Misread maps a setting to its warning, if its key is unknown or its value is not used as written. These warnings
+	// are also in Warnings.
 	Misread map[KV]string
 
 	targets     []Target
@@ -125,7 +127,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A setting that an admin request has changed at run time must not keep the server from starting again.
+			// A setting that an admin request has changed at run time must not keep the server from starting again. So
+			// such a setting is never reported as an unsupported safety feature.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -143,8 +146,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 }
 
 // protects reports whether the setting s controls a safety or security feature that Goddard does not have. If the value
-// turns that feature on, protects remembers s, so that the method Unsupported reports it. A later value of the same
-// setting replaces the remembered value.
+// turns that feature on, protects remembers s, so that the method Unsupported reports it. If a later layer turns the
+// feature off again, protects forgets s.
 func (l *Loaded) protects(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {
@@ -280,9 +283,9 @@ func (l *Loaded) nameMisread(err error) error {
 	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
 }
 
-// Unused returns a warning for each setting that the user has changed from its default, but whose effect other settings
-// cancel or limit. A Config reports such settings with the method Unused() map[string]string. That map has the reason
-// for each key, worded to follow "KEY=VALUE" in a sentence.
+// Unused returns a warning for each setting that the user has changed from its default, but that has no effect or only
+// a partial effect because of another setting. A Config reports such settings with the method Unused()
+// map[string]string. That map has the reason for each key, worded to follow "KEY=VALUE" in a sentence.
 func (l *Loaded) Unused() []string {
 	var warnings []string
 	for _, t := range l.targets {

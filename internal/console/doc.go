@@ -9,9 +9,9 @@
 // the pages. A page shows the result of a GET operation with a template from web/. The path of the page is the path of
 // the operation without /api/v1. HTML forms send the same requests as programs do.
 //
-// The watcher asks the brokers for rates, lag and disk usage every few seconds. Its latest result is called the
-// snapshot. Lists are searched and sorted in the snapshot. The history stores these measurements for the last two
-// weeks, and the charts show them.
+// A background task, the watcher, asks the brokers for rates, lag and disk usage every few seconds. Its latest result
+// is called the snapshot. Lists, such as the list of topics, are searched and sorted in the snapshot, without a new
+// request to the brokers. The history stores these measurements for the last two weeks, and the charts show them.
 //
 // The console is a role of a server. It reaches the cluster only over the network, so it also works with RocketMQ's
 // brokers (RocketMQ: rocketmq-dashboard).
@@ -21,10 +21,11 @@
 // The reasons for this design are:
 //   - The console draws its charts as SVG with its own code (chart.go). Reason: chart libraries write colours and
 //     styles into the picture, and these neither follow the theme nor pass the content security policy.
-//   - Statistics are stored in a file of fixed-size ring buffers (history.go). Reason: two weeks of history then
-//     need neither a database nor a cleanup task.
+//   - Statistics are stored in a file of fixed-size ring buffers (history.go). Reason: new values overwrite the oldest
+//     ones, so two weeks of history need neither a database nor a cleanup task.
 //   - Visible pages poll for new content every 10 seconds. Only the live view of a topic uses server-sent events
-//     (web/app.js). Reason: browsers allow six connections per server, which a few open tabs would use up.
+//     (web/app.js). Reason: each stream of events keeps a connection open, and browsers allow only six connections per
+//     server. If every page had a stream, a few open tabs would use them all.
 //   - Cross-site requests are recognized by the headers Sec-Fetch-Site and Origin (server.go). Reason: forms then
 //     need no CSRF tokens, and the server needs no sessions for such tokens.
 //   - Programs that consume over HTTP use POP (package httpconsumer). Reason: the brokers hold the state, so any

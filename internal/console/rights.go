@@ -5,7 +5,7 @@ package console
 
 // The role of a user decides which operations the user may call. With access control, the user's ACL entries that deny
 // access also apply. The console has to check those entries itself, because it sends its requests to the brokers with
-// the rights of a server.
+// the rights of a server. The brokers therefore do not apply the user's entries.
 
 import (
 	"encoding/json"
@@ -27,7 +27,7 @@ type names struct {
 	Name  string `json:"name"`
 	Key   string `json:"key"`
 
-	DeadLetter bool `json:"deadLetter"` // whether the operation copies a message of Topic
+	DeadLetter bool `json:"deadLetter"` // the operation copies a message of Topic, so it needs the right Sub
 }
 
 // require adds the rights that the operation needs to the check k. An operation that can reach a message of any topic
@@ -56,7 +56,8 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "POST /messages/{topic}/{place}/resend":
 		topic(auth.Sub, n.Topic)
 		if protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic) || protocol.IsSystemTopic(n.Topic) {
-			// The resent message goes to the topic of the original message, which can be any topic.
+			// A message in such a topic is a copy of a message from another topic. The operation sends it to that
+			// original topic, which can be any topic. So require the right to send (Pub) to all topics.
 			n.Topic = ""
 		}
 		topic(auth.Pub, n.Topic)
@@ -75,7 +76,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		group(auth.Sub, n.Group)
 		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 		topic(auth.Pub, "")
-	case "GET /timers", "GET /transactions": // these lists show the keys of messages
+	case "GET /timers", "GET /transactions": // these lists show message keys, so they need a right on the topic
 		topic(auth.Get, n.Topic)
 	case "GET /transactions/{transaction}":
 		topic(auth.Sub, "")
@@ -133,8 +134,8 @@ func (c *call) checkRights(o *operation, in any) error {
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
-		// A message in a retry or dead-letter topic can claim to come from any other topic, so require the right to
-		// send to all topics.
+		// A message in a retry or dead-letter topic names its original topic in a property, and consumers treat it as a
+		// message of that topic. The sender can name any topic there, so require the right to send to all topics.
 		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {

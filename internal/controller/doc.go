@@ -14,7 +14,8 @@
 //     Only these brokers can be elected.
 //   - An epoch is the number of a master's term of office. Each election begins a new epoch.
 //   - The registration number of a broker counts the starts of its process.
-//   - A suspect broker may have lost messages that it had confirmed.
+//   - A broker is suspect if it may have lost messages that it had confirmed, for example in a power cut. It is
+//     normally not elected.
 //   - A voter is a controller that takes part in raft's elections.
 //   - The leader is the voter that raft has elected. Only the leader proposes events.
 //   - The goroutine of consensus is the goroutine that runs the raft loop, consensus.run.
@@ -61,39 +62,44 @@
 //
 // # Decisions
 //
-//   - The controllers recognize a broker by random strings, and not by a counter. The broker generates a new string at
-//     each start (State.register). Reason: a broker that was restored from a backup could reach the expected counter by
-//     starting twice.
+//   - A broker generates a random string at each start, and presents its earlier strings when it registers
+//     (State.register). If the string that the controllers know is not among them, the broker's data is an old copy.
+//     Reason: a counter of starts would not show this reliably. A broker that was restored from a backup could reach
+//     the expected number just by starting again.
 //   - A change of the in-sync set that was refused once is always refused (State.alter). Reason: the master forgets a
-//     refused request, but delayed duplicates of that request may still arrive. For the same reason, the leader does
-//     not refuse a master's request to be the only member of the set, but adds the followers to the requested set
-//     (registry.proposeSet).
+//     refused request, but delayed duplicates of that request may still arrive. A duplicate that succeeded would change
+//     the set without the master's knowledge. So the leader does not refuse a master's request to be the only member of
+//     the set just because the followers are alive, since that can change. It adds the followers to the requested set
+//     instead (registry.proposeSet).
 //   - If only one broker of a new group has messages, that broker becomes the first master. If several have messages,
-//     an operator decides (Liveness.chooseFirst). Reason: the other brokers copy the master's log, and their own
-//     messages may differ from it.
+//     an operator decides (Liveness.chooseFirst). Reason: the other brokers must copy the master's log, so they would
+//     lose any messages of their own that differ from it.
 //   - A server whose address has changed is found by its id, also while there is no leader. The new address is stored
-//     later (addresses.go). Reason: all servers may have moved at once, and raft messages name their receiver by id.
+//     later (addresses.go). Reason: all servers may get new addresses at once. They must then find each other before
+//     they can elect a leader, and only a leader can store the addresses.
 //   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
-//     elect the broker with the longest log (Liveness.allLostMemory). Reason: ASYNC_FLUSH accepts this loss.
-//   - Without a placement (State.Placement), a broker group has no fixed preferred master. If one server runs at least
-//     two masters more than another, one of its masters moves to the other server (spread.go). Reason: each such switch
-//     makes the difference smaller, so masters never move back and forth, for any number of servers and groups.
-//   - With a placement, each group has a preferred master (placement/masters.go). Reason: a server with too many
-//     masters may have no broker group in common with a server that has too few, so no master could move directly
-//     between them.
+//     elect the broker with the longest log (Liveness.allLostMemory). Reason: even the longest log may lack the last
+//     messages, but an operator who chooses ASYNC_FLUSH accepts that a power cut loses them.
+//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. If one
+//     server runs at least two masters more than another, one of its masters moves to the other server (spread.go).
+//     Reason: each such switch makes the difference smaller, so masters never move back and forth, for any number of
+//     servers and groups.
+//   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
+//     (placement/masters.go). Reason: a server with too many masters may have no broker group in common with a server
+//     that has too few, so no master could move directly between them.
 //   - The flag --replicas applies only when a cluster is created (newPlacement). Reason: a changed flag or an upgraded
 //     Helm chart must not delete replicas, and servers with different flags must not work against each other.
 //   - A cluster of two servers has one voter, and a cluster of three has three (voters). Reason: with two voters, a
 //     majority would need both servers, so the failure of either would stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
-//   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not read the
-//     heartbeats that arrived during the pause.
+//   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not yet read the
+//     heartbeats that arrived during the pause, so running brokers would look as if they had failed.
 //   - A server that has only itself in --join waits 1.5 s before it creates a cluster (joiner.join). Reason: the server
 //     may have lost its disk. In that case the controllers of its old cluster send it messages, and it joins that
 //     cluster.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old
-//     id, and has forgotten that vote.
+//     id, and has forgotten that vote. With the old id, it could vote twice in the same election.
 package controller

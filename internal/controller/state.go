@@ -38,8 +38,8 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released lists the instance strings (Replica.Instance) of the brokers that were moved off their servers, see
-	// Assignment.Released. The newest is last.
+	// Released lists the brokers whose replica was moved to another server, so that their old server may delete their
+	// store; see Assignment.Released. Each broker is identified by its Replica.Instance. The newest is last.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is nil unless the cluster was created as a mirror of another cluster.
@@ -49,16 +49,16 @@ type State struct {
 	Metadata *Metadata `json:"metadata,omitempty"`
 	// RefuseOlder keeps versions of Goddard that do not know the field Metadata from loading this state. It is set
 	// together with Metadata. Such a version would drop Metadata from a snapshot, and its state would then differ from
-	// that of the other controllers. Go ignores upper and lower case in JSON keys, so that version reads this key as
-	// groupCount, finds a text instead of a number, and stops.
+	// that of the other controllers. The JSON key differs from groupCount only in case, which Go's decoder ignores. So
+	// an older version reads this field as groupCount, finds a text instead of a number, and stops.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
 	// Format is the data format of the last finished upgrade, or the format with which an empty cluster was created. 0
 	// means that no format above dataformat.LastAutomatic is in use.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 keeps versions of Goddard that do not know the field Format from loading this state. It is set
-	// together with Format. Such a version reads this JSON key as defaultGroup, finds a number instead of a text, and
-	// stops.
+	// together with Format. The JSON key differs from defaultGroup only in case, which Go's decoder ignores. So an
+	// older version reads this field as defaultGroup, finds a number instead of a text, and stops.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -68,26 +68,26 @@ type Group struct {
 	Cluster string `json:"cluster"`
 	// Epoch is the number of the newest election. It is 0 until the first master is elected.
 	Epoch int32 `json:"epoch"`
-	// Master is the id of the broker that was elected in Epoch. It is 0 if there is no master, because the process of
-	// that broker has ended.
+	// Master is the id of the broker that was elected in Epoch. It is 0 before the first election, and after the
+	// elected broker has restarted: the new process of that broker is not the master until it is elected again.
 	Master int64 `json:"master"`
 	// InSync lists the ids of the brokers in the in-sync set, sorted.
 	InSync []int64 `json:"inSync"`
 	// SetEpoch is the version of the in-sync set. It increases with each change of InSync.
 	SetEpoch int32 `json:"setEpoch"`
 	// MaxEpoch is the highest epoch that a broker has reported in its registration. The next election uses a higher
-	// epoch.
+	// epoch, so that no epoch on a broker's disk is used a second time.
 	MaxEpoch int32 `json:"maxEpoch"`
 	// NextID is the id that the next new broker gets.
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
 	// Origin is the id of the server that had messages of this group before the cluster existed, as in Replica.Server.
-	// The broker of that server has to become the first master. Origin is "" if there was no such server, or if it was
-	// removed.
+	// The broker of that server has to become the first master, so that these messages are not lost. Origin is "" if
+	// there was no such server, or if it was removed.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of all servers that had messages of this group when the cluster was created. The first
-	// election waits for their brokers. Earlier releases know only Origin.
+	// election waits for their brokers. Earlier releases ignore this field, and use only Origin.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -112,8 +112,9 @@ type Replica struct {
 	LogEnd int64 `json:"logEnd"`
 	// Lease is true if the broker needs a lease while it is the master. See package lease.
 	Lease bool `json:"lease"`
-	// Since is the epoch of the group at the time when the broker was added, or ceased to be suspect. The broker must
-	// not act in this epoch or an older one, because an earlier process of the broker may have been the master then.
+	// Since is the epoch of the group at the time when the broker was added, or ceased to be suspect. An earlier
+	// process of the broker may have been the master in this epoch or an older one. So the present process takes a role
+	// only in a newer epoch.
 	Since int32 `json:"since"`
 }
 
@@ -146,8 +147,8 @@ func (s *State) setNode(n Node) {
 	s.Nodes = slices.Insert(s.Nodes, i, n)
 }
 
-// removeNode removes a server, and remembers its id in Removed. A broker group that has not elected its first master
-// yet stops waiting for that server.
+// removeNode removes a server, and remembers its id in Removed. The first election of a broker group waits for the
+// servers that had messages of the group (Group.Holders). It no longer waits for the removed server.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -314,7 +315,8 @@ func (s *State) hasRoom() error {
 }
 
 // maxEpoch is the highest epoch that a broker may report in its registration, unless its group already has a higher
-// epoch. The numbers above maxEpoch are reserved for later elections.
+// epoch. Each election needs a higher epoch, so without this limit a broker could report a number that leaves no int32
+// value for later elections.
 const maxEpoch = 1 << 30
 
 // Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Replica describes
@@ -326,15 +328,17 @@ type Register struct {
 	Addr string
 	// Instance is a random string that the broker's process generated at its start. It is "" for a RocketMQ broker.
 	Instance string
-	// Previous lists the Instance strings of the broker's earlier processes. It begins with the last process that the
-	// controllers admitted, and includes all later processes.
+	// Previous lists the Instance strings of the broker's earlier processes. The first string is that of the last
+	// process whose registration succeeded. The others belong to the processes that have started since. If the list
+	// lacks the string that the controllers have stored, the broker's data is an old copy.
 	Previous []string
 	Suspect  string
 	Epoch    int32
 	LogEnd   int64
 	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
 	Server string
-	// Groups raises State.GroupCount to at least this number, if Server belongs to the cluster.
+	// Groups is the number of broker groups that the broker's server asks for. If that server belongs to the cluster,
+	// State.GroupCount is raised to at least this number.
 	Groups int
 	Lease  bool
 }
@@ -358,15 +362,15 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	// The broker is new, or its group was removed. If the request is a retry, the group already has a broker with this
-	// Instance.
+	// If the id is unknown, the broker is new, or its group was removed. But the request may also be a retry whose
+	// first attempt has already added the broker. So look for a broker with the same Instance.
 	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
 	switch {
 	case r == nil:
-		// A broker of a mirror has copied its messages from the same source as the master, so its messages do not
-		// differ from those of the master.
+		// A new broker that already has messages is refused if the group has had a master, because the two logs may
+		// differ. The exception is a broker of a mirror: it has copied its messages from the same source as the master.
 		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch
 		if e.LogEnd > 0 && g.Epoch > 0 && !copied {
 			return g, nil, protocol.Errorf(protocol.ControllerInvalidReplicas,
@@ -381,9 +385,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // The request is a repetition.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// Either the broker's store is a copy or an old backup, or this request is a delayed request of an earlier
-		// process. In the first case, the process will register again as suspect. Nothing changes until then, because a
-		// delayed request must not affect the present process.
+		// The sender does not know the process that registered last. Either its store is a copy or an old backup, or
+		// this is a delayed request of an earlier process. A delayed request must not affect the present process, so
+		// the request is refused and changes nothing. A broker with an old store then registers again, and reports
+		// itself as suspect.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -396,7 +401,8 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			// A broker with the same address ran on the same server, with an earlier disk.
+			// An older entry with the same address is this server's broker from before its disk was replaced. So that
+			// entry belongs to the same server.
 			old.Server = r.Server
 		}
 	}
@@ -406,7 +412,7 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 		s.GroupCount = max(s.GroupCount, min(e.Groups, MaxGroups))
 	}
 	if g.Master == r.ID {
-		// The process that was the master has ended.
+		// The master has restarted. Its new process is not the master until it is elected again.
 		g.Master = 0
 	}
 	return g, r, nil
@@ -483,7 +489,8 @@ type Alter struct {
 	// SetEpoch is the version of the in-sync set that the master wants to replace.
 	SetEpoch int32
 	// Registrations maps the id of each broker that joins the set to that broker's Replica.Registration, as far as the
-	// master knows it.
+	// master knows it. If the number has changed, the broker has restarted since the master saw it catch up, and the
+	// request is refused.
 	Registrations map[int64]int64
 }
 
@@ -525,7 +532,8 @@ func (s *State) alter(e *Alter) (*Group, error) {
 	return g, nil
 }
 
-// clearSuspects ends the suspect state of brokers that have left the in-sync set.
+// clearSuspects ends the suspect state of brokers that have left the in-sync set. Such a broker cannot be elected
+// anyway, and must catch up with the master before it joins the set again.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {

@@ -3,9 +3,10 @@
 
 package controller
 
-// This file keeps messages on at least two brokers for as long as possible. A master that has lost all its followers
-// may be the faulty broker itself. So the master may continue alone only if the controllers agree that the followers
-// are gone. Until then, producers wait. This is rule R10 of test/model.
+// This file keeps messages on at least two brokers for as long as possible. If a master loses contact with all its
+// followers, the fault may be at the master, for example in its network link. Messages that only this master stores
+// would then be at risk. So the master may continue alone only if the controllers agree that the followers are gone.
+// Until then, producers wait. This is rule R10 of test/model.
 
 import (
 	"slices"
@@ -17,13 +18,16 @@ const (
 	// leader can notice by itself that the followers are gone. The value must stay below one second, because a master
 	// that waits longer regards itself as isolated.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap is a timeout. If the master has not asked to continue alone for this long, its followers count as
-	// recovered.
+	// loneRequestGap is the longest pause between two requests of a master to continue alone that still belong to the
+	// same incident. After a longer pause, the followers are assumed to have recovered in between, and a new loneMaster
+	// record begins.
 	loneRequestGap = 3 * time.Second
-	// strandedAfter is a timeout. If no follower has copied anything for this long, another broker becomes the master.
+	// strandedAfter is how long the followers may copy nothing while their master asks to continue alone. After this
+	// time, the master is assumed to be at fault, and another broker becomes the master.
 	strandedAfter = 4 * time.Second
-	// unreachableAfter is a timeout. If no follower has copied anything for this long, the followers count as gone. By
-	// then, a change of the master has not helped, which shows that the brokers cannot reach each other.
+	// unreachableAfter is how long the followers may copy nothing before their master is allowed to continue alone. It
+	// is longer than strandedAfter, so a change of the master is tried first. If that has not helped, the brokers
+	// cannot reach each other.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -35,7 +39,9 @@ type loneMaster struct {
 	epoch int32
 	// logEnds maps the id of each broker to the end of its log at the last request.
 	logEnds map[int64]int64
-	// progress is the time at which the log of a follower last grew, plus the time that a slow disk needs to sync.
+	// progress is the time until which the followers count as copying. Whenever the log of a follower grows, progress
+	// is set to the present time plus twice that follower's sync time. So a follower with a slow disk is not mistaken
+	// for one that receives nothing.
 	progress time.Time
 	// relieved is the epoch of the master that was told to hand its role over to another broker. It is 0 if no master
 	// was told to.
@@ -50,8 +56,8 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// A master with a lease does not wait for all members of the in-sync set. So followers that stayed in the set would
-	// only fall further behind.
+	// A master with a lease does not wait for all members of the in-sync set. So keeping the followers in the set would
+	// not make the master wait for them, and they would only fall further behind.
 	if master.Lease {
 		return nil
 	}
@@ -72,7 +78,7 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	return kept
 }
 
-// noteLoneRequest records a master's request to continue without followers, and whether a follower has made progress
+// noteLoneRequest records a master's request to continue without followers, and whether the log of a follower has grown
 // since the last request.
 func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	m := l.lone[g.Name]
@@ -104,7 +110,8 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 }
 
 // stranded reports whether the master of a group should hand its role over to another broker, because its followers
-// receive nothing from it. If the next master has the same problem, stranded returns false for that master.
+// receive nothing from it. Only one such handover is tried. If the next master has the same problem, the master was not
+// the cause, so stranded returns false.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -117,9 +124,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 }
 
 // proposeSet proposes the in-sync set that a master has asked for. The parameter "requested" is the time of that
-// request. proposeSet adds the followers that have to stay, see Keep. It does not refuse the request, because delayed
-// duplicates of the request stay valid until the set gets a new version. Masters of all releases use the set in the
-// response, and not the set that they asked for.
+// request. proposeSet adds the followers that have to stay, see Keep. It does not refuse the request, because a refusal
+// would leave the version of the set unchanged. A delayed duplicate of the request could then still succeed later.
+// Changing the request is safe: masters of all releases use the set in the response, and not the set that they asked
+// for.
 func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64

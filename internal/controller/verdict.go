@@ -21,8 +21,8 @@ const (
 	// reportLifetime is how long the health report in a heartbeat counts for the verdict. It is longer than
 	// masterTimeout, because the heartbeats of an impaired server may be late.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long a health verdict is passed on to brokers. If the last verdict is older, this
-	// controller is probably waiting for its disk, and may no longer be the leader.
+	// verdictLifetime is how long a health verdict is passed on to brokers. A verdict is normally renewed more often.
+	// If the last verdict is older, this controller is probably waiting for its disk, and may no longer be the leader.
 	verdictLifetime = time.Second
 )
 
@@ -86,14 +86,15 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 }
 
 // healthier reports whether the broker `to` is clearly healthier than the broker `from`, so that `to` should replace
-// `from` as master. This is the only rule that moves masters for their health. No other planned switch of the master
-// goes against this rule.
+// `from` as master. Every move of a master for health reasons uses this function. Other planned switches never choose a
+// broker if the present master is healthier, because the master role would move back at once.
 func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
 	if next != old || next == disabled {
 		return next < old
 	}
-	// If most disks are full, no server counts as impaired. So the disks of the two brokers are compared directly.
+	// Only a minority of the servers can be impaired, so the verdict does not help if most disks are full. Therefore
+	// compare the free disk space of the two brokers directly.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -112,8 +113,9 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	})
 }
 
-// reliefWait is how long a follower must have been healthier than the master before it takes over, unless the master
-// has a lasting symptom. The wait is needed because disks that fill up together are measured up to a second apart.
+// reliefWait is how long a follower must have been healthier than the master before it takes over. The disks of a group
+// often fill up together, but are measured up to a second apart, so a follower can look better for a moment. There is
+// no wait if the verdict already shows a lasting symptom of the master, or if no follower can copy from the master.
 const reliefWait = 1500 * time.Millisecond
 
 // relieve returns the Handover that replaces the running but unhealthy master of a broker group with a better broker.
@@ -142,9 +144,9 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 }
 
 // startingSet returns the in-sync set with which a new master begins. The set consists of the live members, except the
-// brokers that would slow the new master down. Those are the brokers on slow servers, and the old master if it is
-// unhealthy, because it has to reopen its store before it can follow. If too few members would remain, all live members
-// stay.
+// brokers that would slow the new master down. Two kinds of brokers are left out. The first is a broker on a slow
+// server. The second is the old master if it is unhealthy, because it has to reopen its store before it can follow. If
+// fewer than two members, or fewer than the master's MinCopies, would remain, all live members stay.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -159,8 +161,8 @@ func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []
 }
 
 // advice returns what the leader of the controllers tells the members of a broker group about health: which brokers to
-// keep out of the in-sync set, and whether a follower has room on its disk. Followers get the advice, too, so that they
-// already have it when they are elected.
+// keep out of the in-sync set, and whether a follower has enough free disk space to take over. Followers get the
+// advice, too, so that they already have it when they are elected.
 func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	if now.Sub(l.judged) > verdictLifetime {
 		return protocol.HealthAdvice{}
@@ -204,8 +206,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// If the broker group uses a master lease, the shorter log may lack acknowledged messages. So the length of the log
-	// is compared first, and the health second.
+	// A master with a lease acknowledges a message without waiting for all members of the in-sync set. In such a group,
+	// the shorter log may lack acknowledged messages. So the length of the log is compared first, and the health
+	// second.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}

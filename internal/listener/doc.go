@@ -8,7 +8,8 @@
 // # Terms
 //
 //   - A listener has a name, a main port and an advertised address. In the routes that the listener returns, the
-//     advertised address replaces the address of every broker (names.go).
+//     advertised address replaces the address of every broker (names.go). So clients send their requests for all
+//     brokers to the listener.
 //   - A group port is an additional port that leads to one broker group. It serves old clients, whose requests do not
 //     name the broker.
 //   - A session is the connection of one client (session.go).
@@ -23,8 +24,10 @@
 //
 //   - The server that executes a request checks the client's rights. A relayed request keeps all of its fields, so its
 //     signature stays valid. Before it relays the first request, the listener sends DECLARE_ORIGIN on its connection to
-//     that server. From then on, the connection has only the rights of the client.
-//   - A request that may have reached a broker is never sent again, except for heartbeats (presence.go).
+//     that server. That request tells the server who the client is. From then on, the server grants the connection only
+//     the rights of that client, and not those of a server.
+//   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
+//     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.
 //   - No lock is held during a call to a peer or to a connection.
 package listener

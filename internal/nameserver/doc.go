@@ -5,8 +5,8 @@
 // it which brokers have a topic.
 //
 // Brokers register with every name server. Name servers do not exchange routes with each other, and keep the routes
-// only in memory. A restarted name server has all routes again when each broker has repeated its registration, which
-// takes at most a minute. The key-value settings are stored on disk.
+// only in memory. A restarted name server has all routes again after at most a minute, because brokers repeat their
+// registration regularly. The key-value settings are stored on disk.
 //
 // routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
 // unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters a broker

@@ -16,7 +16,7 @@ import (
 // unregisterQueue holds the unregistrations that Server.Run has not applied yet. Because of the queue, connections and
 // handlers do not wait for the route table, and many simultaneous unregistrations are applied together.
 type unregisterQueue struct {
-	// wake has room for one value. It receives a value when pending is no longer empty.
+	// wake wakes Server.Run when unregistrations are added. It buffers one signal, so add never blocks.
 	wake chan struct{}
 	// mu guards pending.
 	mu      vsync.Mutex
@@ -132,8 +132,8 @@ func (s *Server) applyUnregistrations() {
 	}
 }
 
-// expire unregisters the brokers whose heartbeat has timed out. It closes their connections, unless another live broker
-// uses them.
+// expire unregisters the brokers whose heartbeat has timed out. It closes their connections, except a connection
+// through which another broker is still registered.
 func (s *Server) expire(now time.Time) {
 	us, conns := s.table.expired(now)
 	if len(us) == 0 {

@@ -19,19 +19,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A client uses a route for 30 s, and keeps asking the same name server as long as that server responds. So a wrong
-// route does lasting harm. If a controller runs in the same process, the name server can tell when its routes are
-// incomplete or outdated. Route queries then wait for the missing registrations. If the registrations do not arrive,
-// the name server makes its clients ask another name server. It still answers their queries, because the other name
-// servers may have failed.
+// A client uses a route for 30 s, and keeps asking the same name server as long as that server responds. So a client
+// that gets a wrong route keeps using it for a long time. If a controller runs in the same process, the name server can
+// tell when its routes are incomplete or outdated. Route queries then wait for the missing registrations. If the
+// registrations do not arrive, the name server makes its clients ask another name server. It still answers their
+// queries: if the other name servers have failed, an outdated route is better than none.
 
 const (
-	// queryWait is the longest time that a query waits for a registration. Java clients give up after 3 s.
+	// queryWait is the longest time that a query waits for a registration. It is shorter than the 3 s after which Java
+	// clients give up.
 	queryWait = 2 * time.Second
 	// outdatedTime is how long the routes must disagree with the controller about the masters before they count as
-	// outdated. An election takes less time.
+	// outdated. An ordinary election takes less time, so it does not make clients change their name server.
 	outdatedTime = time.Second
-	// clientTime is how long the connection of a client stays open while the routes are outdated.
+	// clientTime is the delay before the name server closes a client's connection while the routes are outdated.
 	clientTime = 500 * time.Millisecond
 	// checkEvery is the time between two comparisons in watchRoutes.
 	checkEvery = 250 * time.Millisecond
@@ -101,8 +102,9 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	c := m.table.compare(masters)
 	c.noLeader = !known
 	m.last = c
-	// Registrations are expected when a master has just failed or been elected, and when the network is back. If only
-	// the leader of the controllers has failed, the routes are as good as before, and queries need not wait.
+	// Let queries wait if brokers are about to register. That is the case when a master has just failed or been
+	// elected, and when the controller has regained contact with a leader. If only the leader of the controllers has
+	// failed, the routes are as good as before, and queries need not wait.
 	masterMissing := c.noMaster != "" && before.noMaster == ""
 	leaderIsBack := before.noLeader && known
 	if masterMissing || c.absent > before.absent || leaderIsBack {
@@ -131,13 +133,14 @@ type comparison struct {
 	// noMaster is the name of a broker group that has registered brokers, but whose master has not registered its
 	// topics. It is "" if there is no such group.
 	noMaster string
-	// absent counts the broker groups without any registered broker. Such a group may never register, because it may
-	// use other name servers, or no longer exist.
+	// absent counts the broker groups without any registered broker. Such a group may use other name servers, or may no
+	// longer exist. So queries wait for it only briefly, and its absence does not make the routes outdated.
 	absent int
 }
 
 // ownTopics is the number of topics in the first registration of a new master. One topic has the name of the master's
-// cluster, and the other has the name of its broker group.
+// cluster, and the other has the name of its broker group. A group with no more topics than these has not registered
+// its real topics yet.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters, which are given by broker name.
@@ -222,7 +225,8 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 	return ok
 }
 
-// watchRoutes runs until ctx ends. While the routes are outdated, it closes the connections of clients.
+// watchRoutes runs until ctx ends. While the routes are outdated, it closes the connections of clients, so that they
+// ask another name server.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
 	case <-s.masterCheck.set:
@@ -259,8 +263,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // close. It maps the id of each connection to the time when closeClients first saw it. The argument seen is the result
 // of the previous call.
 //
-// If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5
-// connect to every name server every 3 s, and would otherwise continue with this name server.
+// If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5 open
+// a connection to every name server every 3 s, before they need it. If that connection stayed open, they would use it
+// for their next query, and so stay with this name server.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

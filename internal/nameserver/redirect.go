@@ -3,10 +3,10 @@
 
 package nameserver
 
-// This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. At the cut-over to a
-// mirror, clients keep the addresses of their old name servers. The old name servers then pass each query on to the
-// name servers of the mirror. The old brokers stay registered, but they no longer appear in any route, even after they
-// elect a new master.
+// This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. A mirror is a cluster that
+// copies this one, and the cut-over is the planned move of the clients to it. At the cut-over, clients keep the
+// addresses of their old name servers. The old name servers then pass each query on to the name servers of the mirror.
+// The old brokers stay registered, but they no longer appear in any route, even after they elect a new master.
 
 import (
 	"context"
@@ -31,11 +31,13 @@ import (
 
 const (
 	// redirectFile is the file that stores the redirect, in the directory of the key-value settings. The redirect is
-	// not itself a key-value setting, because mirrors and backups copy those settings.
+	// not itself a key-value setting, because mirrors and backups copy those settings. A mirror with a copy of the
+	// redirect would send its clients to itself.
 	redirectFile = "redirect.json"
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
-	// redirectTimeout is how long a query waits for the other site. Java clients give up after 3 s.
+	// redirectTimeout is how long a query waits for the other site. It is shorter than the 3 s after which Java clients
+	// give up.
 	redirectTimeout = 2500 * time.Millisecond
 	// maxRedirected is the highest number of queries that wait for the other site at the same time.
 	maxRedirected = 10_000
@@ -89,8 +91,9 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
-// set saves a redirect, and puts it into effect. It refuses a redirect that conflicts with the present one, or that
-// comes from an earlier 'goddard mirror promote' command than the present redirect.
+// set saves a redirect, and puts it into effect. It refuses the new redirect in two cases: clients are already sent to
+// a different mirror, or the request is outdated. A request is outdated if a later 'goddard mirror promote' command has
+// set the present redirect.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
@@ -208,8 +211,9 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// The other site has encoded the route as standard JSON, because this server has a new version. A client older than
-	// 4.9.4 needs RocketMQ's old JSON dialect, so encode the route again.
+	// The forwarded query carried the protocol version of this server, and not that of the client. So the other site
+	// has answered in standard JSON. A client older than 4.9.4 needs RocketMQ's old JSON dialect, so encode the route
+	// again.
 	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
 		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData

@@ -45,12 +45,16 @@ type routeTable struct {
 	// conns maps the id of each connection to the brokers that have registered through it. A broker's value is false if
 	// the broker has since registered again through another connection.
 	conns map[uint64]map[brokerKey]bool
-	// seq counts the registrations so far.
+	// seq counts the registrations so far. It shows whether a broker has registered again after its unregistration was
+	// queued; that unregistration is then skipped.
 	seq uint64
-	// changes counts the changes of brokers so far. See brokerGroup.changed.
+	// changes counts the changes of broker groups that affect routes. It serves to recognize outdated cached routes;
+	// see brokerGroup.changed.
 	changes uint64
 	// lost remembers the ordered topics (brokerGroup.ordered) of each broker group that has no registered broker at
-	// present. The key is the broker name. lost is nil if the process has no controller.
+	// present. The key is the broker name. Routes keep counting the queues of such a group, so that producers keep
+	// sending each sharding key to the same queue. lost is nil if the process has no controller, because only a
+	// controller can tell whether the group will return.
 	lost map[string]map[string]int32
 }
 
@@ -86,7 +90,8 @@ type brokerGroup struct {
 	// from before that change are invalid.
 	changed  uint64
 	replaced replacementLog
-	// complete is true if the master's registrations list all its topics, so that they also remove deleted topics.
+	// complete is true if each registration of the master lists all its topics. A topic that is missing from a
+	// registration is then removed from the route table.
 	complete bool
 }
 
@@ -107,7 +112,8 @@ type liveBroker struct {
 	// seq is the value that routeTable.seq had when the broker registered.
 	seq uint64
 	// lacking holds the topics that the broker has registered, but that deleteTopic has removed from the route table
-	// since then.
+	// since then. While it is not empty, the name server treats the broker's registration as out of date, so that the
+	// broker registers these topics again.
 	lacking map[string]bool
 }
 
@@ -253,7 +259,8 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 //
 // abandoned is true if the sender no longer waits for the response. Such a request may have waited while this process
 // was paused, and the topic may have been created again since. So deleteTopic then skips each broker group whose
-// registrations list all of its topics: if the topic is really deleted, the next registration removes it.
+// registrations list all of its topics: if the topic is really deleted, the next registration of that group will lack
+// the topic, and thus remove it.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -13,8 +13,9 @@
 // # Decisions
 //
 //   - A server deletes a store only if the controllers' state explicitly lists the store's broker as released, that is,
-//     no longer needed by its broker group (placement.go). Reason: a controller that has just started has an old state,
-//     which may not contain the broker group yet.
+//     no longer needed by its broker group (placement.go). Reason: a controller that has just started may have an old
+//     state, which may not contain the broker group yet. So a group that is missing from the state is no proof that its
+//     store is unneeded.
 //   - The port and the name of a broker group are never reused for another group (broker.go, ownSettings). Reason: a
 //     consumer with an old route would commit its offsets at the wrong broker group.
 //   - All ports are opened before anything on disk is changed (listen.go). Reason: if a port is in use, the start fails
@@ -25,13 +26,15 @@
 //   - Profiles are served only to the same machine (http.go). Reason: pprof profiles show the content of memory.
 //   - Health checks work from the beginning of the start, and report the progress of recovery (health.go). Reason: an
 //     orchestrator must be able to tell a slow server from a dead one.
-//   - A stop during recovery cancels the recovery (broker.New). Reason: the next start repeats the recovery, and an
-//     orchestrator does not wait for minutes.
+//   - A stop during recovery cancels the recovery (broker.New). Reason: recovery can take minutes, and an orchestrator
+//     would kill the process before that. Nothing is lost, because the next start repeats the recovery.
 //   - A stop waits 700 ms for requests in progress, and a second signal ends the process immediately (node.go,
 //     cli/signals.go). Reason: the process should end within a second, and acknowledged messages are on disk anyway.
 //   - Between two garbage collections, a small heap may grow by 200 %, and a large heap by at least 25 %. The memory
-//     limit is 80 % of the container's limit (memory.go). Reason: little of the broker's data is on the heap. So
-//     collections are rare, and resident memory stays below 200 MB under full load with 20,000 queues.
+//     limit is 80 % of the container's limit (memory.go). Reason: little of the broker's data is on the heap, so
+//     generous growth costs little memory and makes collections rare. Resident memory stays below 200 MB under full
+//     load with 20,000 queues.
 //   - Without haListenPort, slaves connect to the port after the main port, or to any free port if that one is in use
-//     (listen.go). Reason: slaves learn the port from the name server, and a default must not stop the start.
+//     (listen.go). Reason: a port that the operator has not chosen must not make the start fail. Any port works,
+//     because slaves learn it from the name server.
 package node

@@ -59,8 +59,8 @@ const (
 )
 
 // drainTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
-// because they are answered at once. The limit cannot cause a loss of acknowledged messages, because they are already
-// on disk.
+// because they are answered at once. Requests that take longer are cut off. That loses no acknowledged message, because
+// such messages are already stored.
 const drainTime = 700 * time.Millisecond
 
 // furtherRetry is how long a server waits before it tries again to start the broker of a further group. A further
@@ -74,7 +74,7 @@ type Addresses struct {
 	Broker      string
 	Fast        string // the broker's port minus 2, where old clients send all requests but pulls (VIP channel)
 	HTTP        string
-	GRPC        string   // the name server's address if the endpoint could not open its own port
+	GRPC        string   // if the gRPC port could not be opened, the name server's address, which serves gRPC too
 	Further     []string // "NAME at HOST:PORT" for each broker except that of the first group
 	Groups      []string // the names of the broker groups on this server
 	Advertised  string   // the address of the broker that name servers give to clients
@@ -114,7 +114,7 @@ type node struct {
 	dialRemote tlsconfig.DialFunc  // connects with the TLS options in Config.Remote
 	key        *clusterkey.Key     // Key.Shared reports whether a cluster key is configured
 	audit      *audit.Log          // nil if the process keeps no audit log
-	process    uint64              // a random id; it shows tools that two ports serve the same audit log
+	process    uint64              // a random id; if two ports report the same id, they belong to one process
 	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
 	metadata   *metadata.Store
@@ -139,7 +139,7 @@ type node struct {
 	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
 	ownID    int64
 	member   bool           // the server already belonged to a cluster when it started
-	unjoined faultlog.Fault // limits the log lines about a server that cannot join this one
+	unjoined faultlog.Fault // keeps repeated failures of other servers to join from flooding the log
 
 	history     *diagnostics.History
 	diagnostics *diagnostics.Service
@@ -155,7 +155,7 @@ type node struct {
 	undeleted    faultlog.Fault  // limits the log lines about a store that cannot be deleted
 	removalTimer *time.Timer     // makes Run call wasRemoved again
 	stops        []func() error  // one function for each started part; stop calls them in reverse order
-	drain        time.Duration   // the part of drainTime that the stop has not used yet
+	drain        time.Duration   // what is left of drainTime; all parts share that time during a stop
 	running      sync.WaitGroup  // counts the goroutines of all parts
 
 	mu     vsync.Mutex   // guards faults
@@ -164,8 +164,8 @@ type node struct {
 }
 
 // MinFiles is the number of open files that the operating system must allow, or the server does not start. With a lower
-// limit, clients could use up the file descriptors that the server needs to reach the other servers. RaiseFileLimit is
-// the advice for the operator.
+// limit, the connections of clients could use up the file descriptors that the server needs to reach the other servers.
+// RaiseFileLimit is the advice for the operator.
 const (
 	MinFiles       = 1000
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
@@ -491,7 +491,8 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	return p
 }
 
-// stopParts stops several roles in parallel. Their requests in progress may take as long as is left of drainTime.
+// stopParts stops several roles in parallel. All calls of stopParts share drainTime: the requests in progress get only
+// the time that earlier calls have not used.
 func (n *node) stopParts(parts ...*part) error {
 	each := func(do func(i int, p *part)) {
 		var running sync.WaitGroup
@@ -538,9 +539,9 @@ func (n *node) fault(err error) {
 	}
 }
 
-// stop stops the started parts in reverse order. So a broker can unregister from a name server that still listens, and
-// health checks are answered until the end. The result joins the errors of all parts, including those from before the
-// stop.
+// stop stops the started parts in reverse order. The name server thus stops after the brokers, which can still
+// unregister from it. The HTTP server stops even later, so health checks are answered until the end. The result joins
+// the errors of all parts, including those from before the stop.
 func (n *node) stop() error {
 	n.health.stopping.Store(true)
 	for i := len(n.stops) - 1; i >= 0; i-- {

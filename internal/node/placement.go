@@ -38,8 +38,8 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 const removalPoll = 500 * time.Millisecond
 
 // storedBrokers returns the instance ids of the brokers whose stores are on this disk; see replication.Saved. The key
-// is the name of the broker group, or "" for the server's first store, because the name of that store's directory does
-// not contain the name of a broker group.
+// is the name of the broker group, which is taken from the name of the store's directory. The directory of the server's
+// first store contains no group name, so its key is "".
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -83,7 +83,7 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.members:
-			defer n.clusterChanged() // Run must see the notification that was consumed here
+			defer n.clusterChanged() // send the signal again, because followChanges needs it too
 		}
 	}
 	if want := n.cfg.Cluster.Replicas; want != 0 && want != a.Replicas {
@@ -141,8 +141,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// A broker group may have left this server and returned since the last call. The controllers have still released
-	// its old store for deletion, so its broker is stopped here, and starts again with an empty store.
+	// A broker group may have left this server and returned since the last call. The group is then assigned to this
+	// server, but its old store is listed for deletion. So its broker is stopped here, and starts again with an empty
+	// store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -156,7 +157,7 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	}
 	undeleted := map[string]error{}
 	// Read the instance ids from the stores again. Before a broker stopped, it may have registered with a new instance
-	// id. That id is not released, so the store must not be deleted.
+	// id. The controllers have not listed the new id for deletion, so that store must be kept.
 	for _, group := range released() {
 		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // the group number 0 affects only the ports
 		if err == nil {

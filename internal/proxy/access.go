@@ -4,7 +4,7 @@
 package proxy
 
 // This file implements access control. Each call is checked here before its handler runs. The handler then sends its
-// requests to the brokers with the rights of a server.
+// requests to the brokers with the rights of a server, so the brokers do not check the client's rights again.
 
 import (
 	"cmp"
@@ -75,8 +75,8 @@ var ofMember = callRights{"Sub on the group; a producer needs no right", func(k 
 	}
 }}
 
-// rightsOfCalls maps the name of a method to the rights that it needs. A method that is not listed needs the rights of
-// a server.
+// rightsOfCalls maps the name of a method to the rights that it needs. Only other servers may call a method that is not
+// listed.
 var rightsOfCalls = map[string]callRights{
 	"QueryRoute":                      onTopic(auth.Pub|auth.Sub, "Pub or Sub on the topic"),
 	"RecallMessage":                   onTopic(auth.Pub, "Pub on the topic"),
@@ -171,8 +171,8 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 }
 
 // admit checks the rights for one request of a call, and returns the user. If req is nil, admit only authenticates the
-// caller. If the connection lasting is not nil, auth.Guard closes that connection when one of the checked rights is
-// revoked.
+// caller. A stream passes itself as the parameter "lasting", and other calls pass nil. auth.Guard closes that stream if
+// one of the checked rights is revoked later.
 func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
@@ -193,8 +193,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// A session holds the receipt handles and the telemetry stream of its client, so no other user may use its client
-	// id.
+	// The client id selects a session, which holds the client's receipt handles and telemetry stream. Another user who
+	// sent the same id would gain access to them, so that user is refused.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
@@ -230,7 +230,7 @@ func (s *service) guardUnary(
 		return handle(context.WithValue(ctx, userKey{}, user), req)
 	}
 	// Clients replace their receipt handle with the one in this response even after a failure. So the refusal must
-	// contain the handle from the request.
+	// contain the handle from the request. With an empty handle, the client could no longer acknowledge the message.
 	if change, ok := req.(*pb.ChangeInvisibleDurationRequest); ok {
 		return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: change.ReceiptHandle}, nil
 	}
@@ -298,7 +298,8 @@ func (s *service) guardStream(
 		return status.Error(codes.PermissionDenied, statusOf(g.refused).Message)
 	}
 	s.requests.Reader(stream.Context(), connectionOf(stream.Context()).Conn, intake.Stream).Discard()
-	// Delay the refusal, because the Go client repeats a failed receive after only 20 ms.
+	// Delay the refusal, because the Go client repeats a failed receive after only 20 ms. Without the delay, a refused
+	// client would keep the server busy.
 	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4)
 	return stream.SendMsg(refusedResponse(g.method, g.refused))
 }

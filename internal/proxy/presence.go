@@ -20,9 +20,9 @@ import (
 
 // presence tells the masters which clients are connected to this proxy.
 //
-// For each topic that its clients send to, the proxy joins a producer group with the topic's name, so that brokers can
-// ask the proxy about open transactions. Goddard's brokers also list each client as a member of the client's own
-// producer or consumer group.
+// For each topic that its clients send to, the proxy joins a producer group with the topic's name, because a broker
+// asks a member of the producer group for the outcome of an open transaction. The proxy passes that question on to a
+// client. Goddard's brokers also list each client as a member of the client's own producer or consumer group.
 type presence struct {
 	id       string // the client id that the proxy itself uses at the brokers
 	cluster  *cluster
@@ -48,8 +48,8 @@ type announcement struct {
 }
 
 const (
-	// announceAgain is how often each broker gets the complete announcement again. Brokers remove a client after 120 s
-	// without a heartbeat.
+	// announceAgain is how often each broker gets the complete announcement again. The repetition serves as a
+	// heartbeat: brokers remove a client that was not announced for 120 s.
 	announceAgain = 30 * time.Second
 	// announcePause is the minimum time between two rounds of announcements, so that one round covers many changes.
 	announcePause = 100 * time.Millisecond

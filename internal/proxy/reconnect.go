@@ -5,9 +5,11 @@ package proxy
 
 // This file lets a push consumer keep its messages when its server restarts, or when it connects to another server.
 //
-// A broker keeps a lease for each message that a consumer holds. Each renewal stores the client id in that lease. Each
-// server regularly sends the ids of its push consumers to the brokers. A broker then renews the leases of these
-// clients, except the leases that a server has already renewed.
+// A broker keeps a lease for each message that a consumer is processing. The lease hides the message from other
+// consumers, and expires unless the consumer's server renews it. Each renewal stores the client id in that lease. Each
+// server regularly sends the ids of its push consumers to the brokers. The broker then finds the leases of these
+// clients, and renews those that are close to expiry. So a client's new server can keep its leases alive without
+// knowing the receipt handles.
 
 import (
 	"context"
@@ -50,7 +52,8 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 
 // renewInherited asks the brokers to renew the message leases that this server's clients got through another server, or
 // before a restart. A running server renews a lease when half of its time is left. So if only a third is left, no
-// server takes care of that lease. Errors are ignored, because the next round tries again.
+// server is renewing that lease. The brokers renew only such leases. Errors are ignored, because the next round tries
+// again.
 func (s *service) renewInherited(ctx context.Context) {
 	renewal := s.cfg.Timings.Renewal
 	ctx, cancel := context.WithTimeout(ctx, renewal/12)

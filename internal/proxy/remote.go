@@ -112,8 +112,9 @@ func (r *remote) Send(
 	return h, err
 }
 
-// Pop implements Broker. It ignores the context, because the protocol cannot cancel a request: the broker may lease
-// messages in any case, and the caller must get those messages so that it can make them visible again.
+// Pop implements Broker. It ignores the context, and waits for the response even if the client has gone. The protocol
+// cannot cancel a request, so the broker may still lease messages. The caller needs their handles to make them visible
+// to other consumers again.
 func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	result, records, err := r.poll(protocol.PopMessage, req, req.PollTime)
 	if err != nil {

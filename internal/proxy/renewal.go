@@ -21,7 +21,8 @@ type renewal struct {
 	broker    string
 	ordered   bool
 
-	// mu guards the fields below. It is held during a request to the broker, so that an ack waits for the new handle.
+	// mu guards the fields below. It is held during a renewal request to the broker. So an acknowledgement waits until
+	// the renewal is complete, and then uses the new handle.
 	mu       sync.Mutex
 	delivery delivery
 	taken    bool // handles.take has removed this renewal, so it must not be renewed
@@ -96,12 +97,13 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 }
 
 // renewAll renews the handles that expire soon. It also removes the sessions of clients that have stopped making calls,
-// and releases their messages.
+// and makes their messages visible to other consumers again.
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// The client may have moved to another server and still be working on its messages. Releasing an ordered
-		// message could then break the order, so only stop renewing it. It becomes visible if no server renews it.
+		// The client may have moved to another server and still be working on its messages. If an ordered message
+		// became visible now, a second consumer could process it at the same time, which would break the order. So only
+		// stop renewing it. It becomes visible if no server renews it.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -142,7 +144,8 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 // false if the client no longer holds the message.
 //
 // The first renewal of an ordered message happens at once, because it tells the broker which client holds the message.
-// If the broker did not know that client, a crash of this server would break the order of delivery.
+// If this server crashes, the client's next server can then keep the message invisible (reconnect.go). Otherwise
+// another consumer would get the message while the client still processes it, which would break the order.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,9 +23,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 )
 
-// description returns the gRPC service description, with handlers that authenticate, read and check each
-// request. These steps are not interceptors of the grpc.Server, because such interceptors run only after a request is
-// decoded, and apply to health checks too.
+// description returns the gRPC service description, with handlers that authenticate, read and check each request.
+// Interceptors of the grpc.Server cannot do this work. They run only after a request is decoded, when its memory is
+// already in use. They would also apply to health checks.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
 	desc.Methods = slices.Clone(desc.Methods)
@@ -99,8 +99,9 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		checkRights = s.guardUnary
 	}
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
-		// A small ChangeInvisibleDuration request is decoded before its caller is authenticated, because a refusal must
-		// repeat the receipt handle in the request. guardUnary checks the caller afterwards.
+		// Normally the caller is authenticated before the request is decoded. A small ChangeInvisibleDuration request
+		// is the exception: a refusal must repeat the receipt handle, which is known only after decoding. guardUnary
+		// checks the caller afterwards.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err
@@ -137,7 +138,8 @@ type readingStream struct {
 	grpc.ServerStream
 	reader    *intake.Reader
 	telemetry bool
-	// limit is how long the rest of a telemetry command may take to arrive. An incomplete command holds memory.
+	// limit is the timeout for reading a telemetry command, counted from its first bytes. Without it, a client could
+	// occupy memory forever by sending only part of a command.
 	limit time.Duration
 }
 

@@ -57,8 +57,8 @@ type service struct {
 // each call. If all of them are busy, a call gets a new goroutine.
 const streamWorkers = 128
 
-// windowBytes is the HTTP/2 flow control window of a connection. With a fixed window, package grpc sends no pings to
-// estimate the bandwidth.
+// windowBytes is the HTTP/2 flow control window of a connection. It is fixed, because package grpc would otherwise send
+// extra pings to estimate the bandwidth and adjust the window.
 const windowBytes = 4 << 20
 
 // New returns a server. The server connects to brokers and name servers only when a call needs them. The caller must
@@ -141,8 +141,8 @@ func (s *Server) serve(l net.Listener) error {
 	return nil
 }
 
-// Adopt serves a connection that was accepted on a shared port, such as a listener. It blocks until Run has started.
-// After Shutdown, Adopt closes conn instead.
+// Adopt serves a gRPC connection that another part of the server has accepted, on a port that serves several protocols
+// (see package listener). It blocks until Run has started. After Shutdown, Adopt closes conn instead.
 func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 
 // Evict closes the connections that were opened before the given time, so that their clients move to another server.
@@ -179,7 +179,8 @@ func (s *service) maintain(ctx context.Context) {
 // calls in progress, until ctx ends. Messages that were delivered but not acknowledged stay invisible, so that their
 // clients can acknowledge them at another server.
 //
-// If ctx ends first, some calls may still wait for a broker in this process. A second call of Shutdown waits for them.
+// If ctx ends first, Shutdown returns although some calls may still be waiting for a broker in this process. A second
+// call of Shutdown waits for them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	stopped := make(chan error, 1)
 	go func() {

@@ -36,9 +36,10 @@ type watchKey struct {
 	ordered bool
 }
 
-// watch tracks which broker groups may have messages for the receives with one watchKey. These receives share the watch
-// because a notification request cannot be canceled. Otherwise each receive would leave a pending request behind at
-// every broker group that has no messages.
+// watch tracks which broker groups may have messages for the receives with one watchKey. A receive often ends because
+// one broker group has a message, while its notification requests to the other groups still wait and cannot be
+// canceled. The next receive reuses these requests through the shared watch. Otherwise they would pile up at every
+// broker group that has no messages.
 type watch struct {
 	watchKey
 	notify  notifier
@@ -51,9 +52,10 @@ type watch struct {
 	turn    int
 }
 
-// notifier sends a notification request to a source in the background. It passes the result to w.notified, but only
-// after a minimum delay, which is the argument shortest. If wait is false, the request does not wait for messages: it
-// only checks that the broker responds, and makes the broker set the start offsets of a new consumer group.
+// notifier sends a notification request to a source in the background. It passes the result to w.notified. If the
+// result arrives in less time than the argument "shortest", the notifier first waits for the rest of that time. If wait
+// is false, the request does not wait for messages: it only checks that the broker responds, and makes the broker set
+// the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
 // source is the state of a watch for the master of one broker group. watch.mu guards all fields except master.
@@ -66,7 +68,7 @@ type source struct {
 	pops     int   // the number of pops in progress
 	asked    bool  // at least one pop or notification request was sent
 	watched  bool  // a notification request is in progress
-	slow     bool  // a pop is taking too long, and no pop has ended since
+	slow     bool  // set by stalled when a pop takes too long; cleared when any pop ends
 	misses   int   // the number of requests in a row that have failed or found no message
 	err      error // the error of the last request, or nil
 	failedAt time.Time
@@ -75,8 +77,9 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits in a watch.
 type visit struct {
 	began time.Time
-	// repeats is true if the receive may be the retry of an earlier ordered receive. The broker then returns the same
-	// messages again, but no notification reports them. So the receive pops once from each source.
+	// repeats is true if the receive may be the retry of an earlier ordered receive. A pop then returns the messages of
+	// the earlier receive again. No notification reports these messages, because they are already leased. So the
+	// receive pops once from each source without waiting for a notification.
 	repeats bool
 	tried   []*source
 }
@@ -195,8 +198,9 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 }
 
 // pause returns the minimum time until the next pop at a source. A broker may keep failing, or keep reporting messages
-// that a pop does not find, so the pause grows to 256 ms. With a filter, such empty pops are normal. The pause then
-// grows only to 8 ms, so that it does not delay a matching message by much.
+// that a pop does not find. To avoid a busy loop, the pause doubles with each further miss, up to 256 ms. With a
+// filter, such empty pops are normal. The pause then grows only to 8 ms, so that it does not delay a matching message
+// by much.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
@@ -208,8 +212,8 @@ func (w *watch) pause(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the broker has refused a request at or after the time t. An error does not count as a
-// refusal if the request can be repeated at the next master; see repeatable.
+// refusedSince reports whether the broker has refused a request at or after the time t. An error that a failover can
+// cure is not a refusal, because the request can be repeated at the next master; see repeatable.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)

@@ -17,8 +17,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// scheduleTopic is the topic in which messages with a delay level wait. In its queues, the tags code of a message is
-// not the hash of its tags, but the time at which the message is due.
+// scheduleTopic is the topic in which messages with a delay level wait. Each entry of a consume queue has a field
+// called the tags code, which normally holds the hash of the message's tags. In the queues of this topic, it holds the
+// time at which the message is due.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 
 // maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, whose names start with
@@ -41,7 +42,7 @@ type appender struct {
 
 	now func() time.Time // returns the current time for computing the age of messages; see Store.Now
 
-	stateCounter commitlog.Counter // takes the place of a queue's counter for state records, which are in no queue
+	stateCounter commitlog.Counter // the offset counter for records of broker state, which belong to no queue
 	rejected     atomic.Int64      // counts the appends that were refused at once, before any write
 }
 
@@ -58,8 +59,8 @@ func (a *appender) Append(m *Message, w Waiter) {
 	w.Flush()
 }
 
-// Commit writes the messages that were appended so far. A connection calls Commit once after it has handled all
-// requests that it has received.
+// Commit writes the messages that were appended so far. A connection first handles all requests that it has received so
+// far, and then calls Commit once. So one write stores the messages of many requests.
 func (a *appender) Commit() { a.log.Commit() }
 
 // Sync blocks until everything that is written to the log is synced, even with ASYNC_FLUSH. That includes all messages
@@ -196,7 +197,7 @@ func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Stat
 }
 
 // queued reports whether a record with these system flags is added to its queue. Prepared and rolled-back messages of
-// transactions are not added.
+// transactions are not added, because consumers must not see them.
 func queued(sysFlag int32) bool {
 	t := message.Transaction(sysFlag)
 	return t == 0 || t == message.TransactionCommit
@@ -263,13 +264,14 @@ var drafts = sync.Pool{New: func() any { return new(draftList) }}
 // pool.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom blocks until the log can accept a large message of the given size. The room in the log's memory stays
-// reserved for this message until the caller calls done. AwaitRoom returns at once for a small message, and stops
-// waiting if the log is stuck.
+// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes. That
+// memory stays reserved until the caller has appended the message and called done. AwaitRoom returns at once for a
+// small message. If the buffer does not drain for some time, AwaitRoom returns without a reservation, and the append
+// may then be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {
-	clear(b.list) // The pool must not keep the bodies of messages alive.
+	clear(b.list) // Otherwise the pool would keep the message bodies from being garbage collected.
 	b.list = b.list[:0]
 	b.properties = b.properties[:0]
 	if cap(b.properties) > maxPooledProperties {
@@ -315,7 +317,8 @@ func (a *appender) draftItem(
 		// the old memory.
 		from := len(b.properties)
 		if _, sealed := message.FindProperty(own, commitlog.RecordCRCName); sealed {
-			// The message was stored before. Leave out the checksum of its old record.
+			// The properties already contain a checksum, so the message is a copy of a stored record. That checksum
+			// would be wrong for the new record, so leave it out.
 			b.properties = message.NormalizeProperties(b.properties, own, commitlog.RecordCRCName)
 		} else {
 			b.properties = append(b.properties, own...)

@@ -46,7 +46,7 @@ type serverFlags struct {
 	grpc             grpcFlags
 	set              []string
 	printConfig      bool
-	asScript         bool // asScript is true if the program stands in for a start script of RocketMQ, such as mqbroker.
+	asScript         bool // asScript is true if the program runs in place of a RocketMQ script, such as mqbroker.
 	allowUnsupported bool
 	ignored          []string
 	auth             authMode
@@ -325,7 +325,7 @@ func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 }
 
 // defaultHost returns the host that the ports listen on if no setting names a host. It is normally 127.0.0.1, because
-// access control is off by default.
+// access control is off by default, so anyone who can reach a port has all rights.
 //
 // The ports listen on all addresses in two cases. First, the server is started in RocketMQ's way, with a configuration
 // file or in place of a start script. Second, the server joins a cluster on other machines.

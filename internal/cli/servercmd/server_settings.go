@@ -41,8 +41,8 @@ type settings struct {
 
 	// firstKey is true if the server must create an administrator when there is none.
 	firstKey bool
-	// accessFault is the reason why access control cannot be enforced, or nil. The server does not start with this
-	// error, but a running server can still reload its settings.
+	// accessFault is the reason why access control cannot be enforced, or nil. It prevents the start of a server. The
+	// method load does not return it as an error, so that a running server can still reload its settings.
 	accessFault error
 
 	// bootLines is true if the startup banner must end with the lines that RocketMQ's servers print after a start.
@@ -90,7 +90,8 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	}
 	if r.console && !r.broker {
 		s.node.AuditDir = s.node.Console.Dir
-		// The console gets its own metadata directory, because a server may use the same data directory.
+		// Another process with a broker may use the same data directory. The console gets its own metadata directory,
+		// so that the two processes do not write the same files.
 		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata")
 		return s, f.loadConsole(s, flags, environ)
 	}
@@ -176,8 +177,8 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 		return err
 	}
 	// The changes made at run time are stored in a file whose path is a setting itself. So that file can be read only
-	// after the other layers have been loaded. The layers in the parameter "above" are then applied again, because they
-	// take precedence.
+	// after the other layers have been loaded. The layers in the parameter "above" are then applied a second time, so
+	// that they override those changes.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -239,7 +240,8 @@ func (s *settings) completeBroker() {
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// Several brokers may share the data directory, so this broker keeps its metadata in its own store.
+		// The store is not in its default place, so several brokers with different stores may share the data directory.
+		// Each needs its own metadata, so keep the metadata inside the store.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -257,8 +259,8 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 }
 
 // auditDir returns the directory of the audit log. Each role has a different directory, because processes with
-// different roles may share a data directory. A process with a console uses the directory of the console, where
-// existing installations have their audit log.
+// different roles may share a data directory. A process with a console uses the directory of the console, because
+// existing installations already have their audit log there.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:
@@ -391,8 +393,8 @@ func (f *serverFlags) layersAbove(
 }
 
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics. If the user
-// has not asked for this port, the process starts even if the port is in use. The reason is that several servers may
-// share a machine, and that many other applications use port 8080.
+// has not asked for this port, and another process already uses it, the server starts without HTTP. A conflict is
+// likely, because several servers may share a machine, and because many other applications use port 8080.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole
@@ -407,8 +409,8 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 
 // nameServersOf returns the name servers in NAMESRV_ADDR. As in RocketMQ, the configuration file overrides this
 // variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: the user may have set it for client
-// commands, and it must not connect the broker to another cluster. The Java property rocketmq.namesrv.addr overrides
-// the variable, and follows the same rules.
+// commands, and the broker would then register with another cluster by accident. The Java property
+// rocketmq.namesrv.addr overrides the variable, and follows the same rules.
 func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}

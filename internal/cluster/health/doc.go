@@ -11,8 +11,8 @@
 // # Terms
 //
 //   - A symptom is a measured value that is bad in itself, or much worse than at the other brokers of the broker group.
-//   - A server is impaired if it is blamed for a lasting symptom. Only a minority of the servers can be impaired at a
-//     time.
+//   - A server is impaired if a symptom has lasted for some time, and Judge regards this server as its cause. Only a
+//     minority of the servers can be impaired at a time.
 //   - The probation is the time that an impaired server must run without symptoms before it counts as healthy again.
 //   - The floor of a measurement is its lowest value in the last few seconds.
 //
@@ -22,12 +22,13 @@
 // # Decisions
 //
 //   - Measured durations are compared only within a broker group (symptomOf). Reason: the brokers of a group write the
-//     same log, so high load does not look like a fault.
+//     same log. High load therefore slows all of them, and none looks worse than the others.
 //   - A broker's floor, its lowest recent value, is compared with the mean values of the other brokers. Reason: an
-//     overloaded machine has high peaks, whereas a faulty machine is slow in every second.
-//   - The Meter times the real writes of the log, and makes no test writes. Reason: an idle server delays nobody, and
-//     its disk should stay idle.
+//     overloaded machine has high peaks, whereas a faulty machine is slow in every second. So only a faulty machine has
+//     a high floor.
+//   - The Meter times the real writes of the log, and makes no test writes. Reason: test writes would add information
+//     only on a server without traffic. A slow disk delays no client there, and the disk should stay idle.
 //   - A master is not blamed for lagging followers if the followers of another master have lagged recently (Judge).
-//     Reason: only a change of the master shows whether the cause is the master's network link or the load, and one
-//     change is enough to show it.
+//     Reason: followers lag either because of the master's network link or because of high load. If they still lag
+//     after the master was replaced, the cause is the load, and replacing the master again would not help.
 package health

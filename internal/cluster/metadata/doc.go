@@ -5,7 +5,7 @@
 //
 // The controllers keep a Table in their raft log. Each server has a Store, which is a copy of that table on the
 // server's own disk. The server reads its Store without waiting for the controllers. A server without a controller also
-// has a Store, and decides changes by itself.
+// has a Store, and applies changes to it directly.
 //
 // # Terms
 //
@@ -14,8 +14,9 @@
 //   - A recorded deletion is an entry without a value (a tombstone). It lets a server that was offline tell a deleted
 //     entry from an entry that the cluster never had.
 //   - The source of a Store is the id of the table that the Store is a copy of.
-//   - An import takes place when a Store was not copied from the table of its present cluster. Entries that the Store
-//     has and the cluster's table lacks are then added to the cluster's table.
+//   - An import takes place when a server's Store is not a copy of its cluster's table, for example because the server
+//     ran alone before it joined. Entries that the Store has and the cluster's table lacks are then added to the
+//     cluster's table.
 //
 // RocketMQ has no counterpart, because each of its brokers has its own tables. See docs/operate/metadata.md.
 package metadata

@@ -13,7 +13,8 @@ import (
 	"slices"
 )
 
-// maxDeletions limits the recorded deletions (tombstones) in a table. If there are more, the older half is dropped.
+// maxDeletions limits the recorded deletions (tombstones) in a table. If there are more, the table forgets the older
+// half of them.
 const maxDeletions = 30_000
 
 // Table holds the entries of the metadata. The outcome of Apply depends only on the table and the change, so all
@@ -104,12 +105,13 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin marks all entries as imported from an earlier table, which this table replaces. The parameter source is the
-// id of the earlier table. If newer revisions of its entries are imported later, they replace the marked entries. If
-// the parameter keep is true, an entry that already has an origin keeps it.
+// SetOrigin records in each entry that the entry comes from an earlier table, whose id is the parameter source. It is
+// used when a cluster is recovered from one server. Other servers may have newer copies of the earlier table. When such
+// a copy is imported, the recorded origin shows which entries are older and must be replaced. If the parameter keep is
+// true, an entry that already has an origin keeps it.
 //
-// Origins take up room in the table. Topics and consumer groups are marked last, and stay unmarked if the table is
-// full.
+// Origins count towards the size limit MaxTable. So topics and consumer groups get their origin last, and get none once
+// the table has exceeded that limit.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
@@ -194,7 +196,8 @@ type Update struct {
 }
 
 // Since returns the update for a copy that is at the given revision. With revision 0, the update holds the whole table.
-// The caller has to set Source.
+// The same is true if the copy is so old that it has missed deletions which the table no longer records. The caller has
+// to set Source.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
 	if u.Whole {

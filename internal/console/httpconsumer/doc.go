@@ -8,10 +8,11 @@
 // contains the broker's receipt handle. The brokers then hold all state, so any server can serve any HTTP request
 // (pop.go, receipt.go).
 //
-// POP ignores how the pull consumers of a consumer group have divided the queues among themselves. So while a group has
-// pull consumers, this server instead joins the group as one more pull consumer (pull.go). The server also pulls where
-// POP is not available: at Java brokers, at brokers of earlier releases, and for topics with batch queues. The receipts
-// for pulled messages are valid only at this server.
+// POP ignores how the pull consumers of a consumer group have divided the queues among themselves, so both would
+// deliver the same messages. Therefore, while a group has pull consumers, this server instead joins the group as one
+// more pull consumer (pull.go). The server also pulls where POP is not available: at Java brokers, at brokers of
+// earlier releases, and for topics with batch queues. This server itself tracks which pulled messages are acknowledged,
+// so their receipts are valid only at this server.
 //
 // Lock order: Service.mu and member.mu are never held together. No lock is acquired while puller.mu is held.
 //

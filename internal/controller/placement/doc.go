@@ -8,7 +8,8 @@
 // # Terms
 //
 //   - A replica is the broker that one server runs for a broker group.
-//   - A rack is a set of servers that can fail together. A server without a rack counts as a rack of its own.
+//   - A rack is a set of servers that can fail together. A server that was started without --rack counts as a rack with
+//     only that server.
 //   - The load of a server is the number of its replicas. The amount of data in a replica does not count.
 //   - The preferred master of a group is the replica that is the master while all servers run.
 package placement

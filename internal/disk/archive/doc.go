@@ -8,9 +8,9 @@
 //   - An object consists of a header and blocks. It is written only once, and its name ends with a hash of its content.
 //   - A block is the smallest part of an object that is read. Each block has its own checksum.
 //
-// Two objects with different content never have the same name. So a write can always be repeated, and one writer cannot
-// overwrite what another writer has stored. That also holds for a former master that does not know yet that it was
-// replaced.
+// Two objects with different content never have the same name. So repeating a write stores the same bytes again, and
+// one writer cannot overwrite what another writer has stored. That also holds for a former master that does not know
+// yet that it was replaced.
 //
 // An object is in use only when the manifest of a backup (package backup) or the catalog of a broker group (package
 // tier) refers to it.

@@ -11,10 +11,12 @@
 //     last record of a page is the valid one.
 //
 // Only the position of each page's valid record is kept in memory. Open reads all records to find these positions.
-// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. A record
-// that marks a page as removed need not be copied, because no older file exists that could still contain that page.
+// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. A removal
+// record only serves to cancel older records of its page. Compact does not copy it, because those older records are in
+// the same file, or in files that are already gone.
 //
-// A crash undoes all changes since the last Sync, or since the last time that a file became full.
+// Changes become durable at each Sync, and whenever a file becomes full. A crash undoes the changes that were made
+// after that.
 //
 // The lock order is: Pack.writing, Pack.removing, Pack.mu.
 //

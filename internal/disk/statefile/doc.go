@@ -13,15 +13,18 @@
 //
 // A Table also combines a file and a journal, but its content has no version, and its owner decides when it is saved.
 // New code should use Table. JournaledFile and Table write the same records to disk, and both write the complete file
-// as a stream. Both follow the same rule (policy.go): a small file is written completely, and a large file is written
-// only when its journal has become as large as the file.
+// as a stream. Both follow the same rule (policy.go): a small file is written again after each change. A large file is
+// written again only when its journal has become as large as the file, so that a small change does not cause a large
+// write.
 //
 // The corresponding code of RocketMQ is MixAll.string2File and ConfigManager, which write the same files.
 //
 // # Decisions
 //
-//   - If a file is damaged, its backup is used. If there is no backup either, the broker does not start (file.go). If
-//     the broker started with an empty table of offsets, all consumer groups would silently start from the beginning.
+//   - If a file is damaged, its backup is used. If there is no usable backup, the broker does not start (file.go).
+//     Reason: if the broker started with an empty table of offsets, all consumer groups would silently start from the
+//     beginning.
 //   - A file that is valid JSON but lacks the field with its table of entries counts as damaged (statefile.Load and its
-//     callers). Every server writes the table even if it is empty, so the content {} cannot mean "no consumer groups".
+//     callers). Reason: every server writes that field, even if the table is empty. So a file with the content {} is
+//     not a correct file without entries.
 package statefile

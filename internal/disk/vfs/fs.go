@@ -84,8 +84,8 @@ func (u Usage) Ratio() float64 {
 	return float64(u.Total-u.Free) / float64(u.Usable())
 }
 
-// DataLost reports whether a read error means that the data is lost, because the disk cannot read the data or the file
-// is too short. After any other error, a later read may succeed.
+// DataLost reports whether a read error means that the data is lost, because the disk cannot read the data, or because
+// the file ends before the requested offset. After any other error, a later read may succeed.
 func DataLost(err error) bool {
 	if errors.Is(err, io.EOF) {
 		return true

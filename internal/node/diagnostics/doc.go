@@ -11,8 +11,9 @@
 //     that is down are missing until the server returns.
 //   - A tool asks only one server, and that server collects the data from the other servers (search.go). Reason: the
 //     tool may be able to reach only one address.
-//   - Only a process with brokers collects from other servers (routes.go). Reason: the collecting process acts with the
-//     full rights of a server, so it must check the caller first, and other processes may not know the users.
-//   - Profiles contain call stacks and counts, but not the arguments of calls (files.go). Reason: a debug bundle is
-//     passed on to other people.
+//   - Only a process with brokers collects from other servers (routes.go). Reason: the collecting process asks the
+//     other servers with the full rights of a server, so it must check the caller's rights itself. A process without
+//     brokers may not have the list of users for that check.
+//   - Profiles contain call stacks and counts, but not the arguments of calls (files.go). Reason: arguments could
+//     contain secrets or message data, and a debug bundle is passed on to other people.
 package diagnostics

@@ -31,7 +31,8 @@ type promotion struct {
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
-			// The timeout is short, because the source cluster already refuses messages, so clients are waiting.
+			// Copy the users and settings of the source one last time. The timeout is short, because the source already
+			// refuses messages, so producers wait until the promotion is complete.
 			short, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			if err := p.site.copyMetadata(short, p.controller); err != nil {
@@ -137,8 +138,9 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server, because clients are already connected to it. Its log may have been shorter by only a few
-	// records of broker state, so ask this server once more to finish copying.
+	// Prefer this server, because clients are already connected to it. Another server may have ranked first only
+	// because it had copied a few more records of broker state. So ask this server once more to finish copying, and
+	// choose it if that succeeds.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

@@ -7,5 +7,5 @@
 // The old directory has controller state, election epochs and tables of topics and offsets that differ from those of
 // the promoted cluster, so the server must copy that cluster from the beginning. Nothing is deleted: the old files are
 // renamed to before-mirror-TIME.NAME. The end of each log may have messages that the promoted cluster never received.
-// This part, the tail, is also copied to truncated/before-mirror-TIME, where 'goddard message restore' can read it.
+// These messages are also copied to truncated/before-mirror-TIME, where 'goddard message restore' can read them.
 package oldsite

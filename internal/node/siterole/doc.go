@@ -9,9 +9,10 @@
 //   - Kept flag: a flag --mirror that names the same site as at the last start. Such a flag may simply be left over
 //     from the time before the promotion.
 //   - Demotion: the site renames its files and becomes a mirror again; see package oldsite.
-//   - Conflict: both sites accept messages for the same broker group. Two sites cannot form a majority, so only an
-//     operator can end a conflict.
+//   - Conflict: both sites accept messages for the same broker group. With only two sites, no majority can decide which
+//     of them is right. So only an operator can end a conflict.
 //
-// Suppose that a site has continued to serve clients after the other site was promoted. A kept flag never demotes such
-// a site, because the promotion may have been only a disaster recovery test.
+// Suppose that a site has continued to serve clients after the other site was promoted. The promotion may then have
+// been only a disaster recovery test, and this site may have the real data. So a kept flag never turns such a site into
+// a mirror.
 package siterole

@@ -103,9 +103,9 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 	return New(topic, data), nil
 }
 
-// GetOrTemplate returns the route to use for sending to a topic. If the topic does not exist, it returns the route
-// of the template topic, limited to the given number of queues per broker. The first message then auto-creates the
-// topic on those brokers. GetOrTemplate blocks like Get.
+// GetOrTemplate returns the route to use for sending to a topic. If the topic does not exist, it returns the route of
+// the template topic, limited to the given number of queues per broker. Each of those brokers auto-creates the topic
+// when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
 // A cached route that is older than maxAge is requested again. A maxAge of 0 accepts any age. If that request
 // fails, the cached route stays in use. This also applies if the name server no longer knows the topic, because the
@@ -129,7 +129,8 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	}
 	data, templateErr := Fetch(ctx, c.servers, template)
 	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
-		// Without the template topic, the brokers do not auto-create topics.
+		// The template topic is missing, which means that no broker auto-creates topics. So report that the requested
+		// topic does not exist.
 		return nil, err
 	}
 	if templateErr != nil {
@@ -294,8 +295,8 @@ func (c *Cache) Brokers() []Broker {
 }
 
 // setLocked replaces the route of a topic, or removes it if r is nil. It also updates c.brokers. If two routes have
-// different addresses for the same broker, the addresses in the newer route are used. A broker that is no longer in
-// any route is removed.
+// different addresses for the same broker, the addresses in the route that was stored last are used. A broker that is
+// no longer in any route is removed.
 func (c *Cache) setLocked(topic string, r *Route) {
 	old := c.routes[topic].Route
 	delete(c.routes, topic)
