@@ -42,8 +42,8 @@ type offsetHandler struct {
 }
 
 // query returns the offset at which a consumer group continues in a queue. A group without a committed offset starts at
-// 0 if the first message of the queue is still recent. So the group does not miss messages that were sent just before
-// its first consumer connected.
+// 0 if the queue still has its first message, and that message is near the end of the log (see store.Store.Recent). So
+// the group does not miss messages that were sent just before its first consumer connected.
 func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
@@ -84,7 +84,8 @@ var resetPending = &remoting.Command{
 }
 
 // isBrokerGroup reports whether a consumer group is the system group that tracks transactions. Only the broker itself
-// may commit the offset of that group, because at the next start all transactions before the offset count as ended.
+// may commit the offset of that group. At its next start, the broker treats all transactions before that offset as
+// ended, so a wrong offset from a client would lose pending transactions.
 func isBrokerGroup[T string | []byte](group T) bool { return string(group) == protocol.GroupSysTrans }
 
 var errBrokerGroup = protocol.Errorf(protocol.NoPermission,
@@ -148,8 +149,9 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted delays the response to an offset commit until the slaves have the new offset, and returns nil. If there
-// is nothing to wait for, it returns the response instead.
+// whenCommitted returns the response to an offset commit if the broker does not replicate its offsets to slaves.
+// Otherwise it returns nil, and the response is sent later, when the slaves have the new offset. A oneway request gets
+// no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {
 		return okEmpty

@@ -6,9 +6,10 @@ package broker
 // This file handles PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361), for all client versions.
 //
 // A pull runs on the goroutine that read the request if its messages are in memory, or if there are no messages.
-// Otherwise it runs on the pull lane, so that the other requests of the connection do not wait for the disk. A pull
-// that finds no message waits in longpoll.PendingPulls, and is answered from there. A pull whose SQL92 expression is
-// slow to evaluate is also passed to longpoll.PendingPulls.
+// Otherwise it runs on the pull lane, which is a pool of worker goroutines, so that the other requests of the
+// connection do not wait for the disk. A pull that finds no message waits in longpoll.PendingPulls, and is answered
+// from there. A pull whose SQL92 expression is slow to evaluate is also passed to longpoll.PendingPulls, which runs it
+// on separate goroutines, so that it does not delay other pulls.
 //
 // Not supported: cold-data control, static topics, filter servers.
 
@@ -77,7 +78,7 @@ func (h *pullHandler) serveInline(x *remoting.Exchange) (*remoting.Command, erro
 	return h.serve(x, true)
 }
 
-// serveOnLane serves a pull on the pull lane.
+// serveOnLane serves a pull on a worker goroutine of the pull lane, where it may wait for the disk.
 func (h *pullHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
@@ -103,7 +104,8 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 }
 
 // firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts. That is 0 if the queue
-// still has its first message and the message is recent (see store.Store.Recent). Otherwise it is the end of the queue.
+// still has its first message and the message is near the end of the log (see store.Store.Recent). Otherwise it is the
+// end of the queue.
 func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	first, end := b.store.QueueRange(topic, queue)
 	if first <= 0 && b.store.Recent(topic, queue, 0) {

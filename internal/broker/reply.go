@@ -40,8 +40,8 @@ type replyHandler struct {
 }
 
 // serve checks a reply, and then pushes and stores it. The sender gets its response when the receiving client has
-// confirmed the push. Until then the broker keeps only the header of that response, so that a client that never
-// confirms cannot fill the memory with replies.
+// confirmed the push. Until then the broker keeps only the header of that response, and not the reply message. In this
+// way, a client that never confirms cannot fill the memory with replies.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -133,8 +133,8 @@ type reply struct {
 	unfinished atomic.Int32 // how many of the two steps, push and store, have not finished
 }
 
-// pushed records the outcome of the push, where nil means success. This outcome alone determines the response code.
-// pushed does not block.
+// pushed records the outcome of the push, where nil means success. The response code depends only on the push, not on
+// whether the reply could also be stored. pushed does not block.
 func (r *reply) pushed(err *protocol.Error) {
 	if err != nil {
 		r.result.Code, r.result.Remark = err.Code, err.Remark

@@ -15,9 +15,9 @@ import (
 // must use the returned Gate to check the rights of its own callers.
 func (b *Broker) Gate() router.Gate { return b.gate }
 
-// routes returns the routes of the main port and of the fast port. A route's Inline handler runs on the goroutine that
-// reads the connection, and so does the handler of a route that has no lane (a pool of worker goroutines). These
-// handlers must not block.
+// routes returns the routes of the main port and of the fast port. A route can name a lane, which is a pool of worker
+// goroutines that runs its Handle function. Two kinds of handlers run on the goroutine that reads the connection
+// instead, and so must not block: every Inline function, and the Handle function of a route without a lane.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes

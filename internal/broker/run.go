@@ -52,8 +52,9 @@ const (
 // master.
 //
 // If enableShutdownGracefully is set, Leave then moves the clients to other brokers. It unregisters the broker from the
-// name servers, and responds with GO_AWAY to clients that support this code. Older clients are still served until their
-// next route refresh. Leave waits while they keep sending messages, but at most for shutdownWaitTimeSeconds.
+// name servers, and responds with GO_AWAY to clients that support this code. Older clients learn that the broker is
+// leaving only at their next route refresh, so the broker still serves them. Leave waits while they keep sending
+// messages, but at most for shutdownWaitTimeSeconds.
 func (b *Broker) Leave() {
 	b.role.Leave()
 	c := b.cfg.Load().Stop
@@ -85,8 +86,8 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	b.pendingPulls.Close()
 	b.Pop().EndPolls()
 	b.ports.drain(ctx)
-	// The background tasks stop only now, because the requests that were still in progress may have needed them while
-	// waiting for slaves or for another master.
+	// Stop the background tasks only after the requests in progress have finished. A request that waits for slaves or
+	// for another master cannot finish without these tasks.
 	b.background.Stop()
 	b.ports.close()
 	return b.close()

@@ -161,7 +161,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Create the retry topics before recovery, which ignores the messages of unknown topics.
+	// Create the retry topics before the store recovers its log. Recovery ignores the messages of unknown topics, so it
+	// would otherwise lose retries.
 	if cfg.Identity.Role != Slave {
 		state.EnsureRetryTopics(b.topics, b.groups)
 	}
@@ -342,9 +343,10 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole applies the changes that the log records for the tables (topics, offsets and so on), and gives the broker
 // its first role.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// The offset table must also see the topic creations that are replayed now. A replayed deletion marks the consumer
-	// groups that read the topic, and the creation that follows clears the mark. If the mark stayed, the next start
-	// would send these groups back to the first message.
+	// Replaying the log may delete a topic and then create it again, and the offset table must see both steps. At the
+	// deletion, the offset table notes that the topic's consumer groups must read a new topic of that name from the
+	// start. At the creation, it resets these groups and removes the note. Without this hook the note would stay, and
+	// the next start would send the groups back to the first message again.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

@@ -14,15 +14,16 @@
 //
 //   - The owner of an account is the authenticated user. An account without a user is its own owner. An owner that
 //     holds half of the capacity gets no more memory.
-//   - Owners that wait for memory get equal numbers of bytes (fair queuing). A new reservation does not overtake
-//     reservations that wait.
+//   - When several owners wait for memory, the memory that becomes free is shared equally among them, counted in bytes
+//     (fair queuing). A new reservation does not overtake reservations that wait.
 //   - The reserve is extra memory beyond the capacity. Accounts that hold at most SmallBytes can use half of the
 //     reserve without waiting. This keeps heartbeats, acknowledgements and clients with little traffic working.
 //     Account.TryControl may use the whole reserve.
-//   - While memory is short, the budget closes connections that hold memory and have made no progress for StallTime.
-//     The connection that holds the most is closed first.
+//   - While memory is short, the budget closes connections that hold memory but whose peer has sent or received almost
+//     nothing for StallTime. The connection that holds the most is closed first.
 //   - A caller that waits for memory should hold none. Otherwise callers that each have a part of what they need could
-//     wait for each other forever. A caller that cannot release its memory uses an [Overdraft].
+//     wait for each other forever. A caller that cannot release its memory uses an [Overdraft], which lets one such
+//     caller at a time exceed the budget and finish.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

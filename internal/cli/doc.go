@@ -25,8 +25,9 @@
 // Two packages serve all commands. Package command has the shared flags, the connection to a cluster and the errors.
 // Package render formats the output.
 //
-// The tests of this package run whole command lines against real servers. They stay in one package because each test
-// program that contains the server takes seconds to link.
+// The tests of this package run whole command lines against real servers. Go links one test program for each package,
+// and a program that contains the server takes seconds to link. So these tests stay in one package, instead of next to
+// their commands.
 //
 // RocketMQ: mqnamesrv, mqbroker, mqadmin.
 package cli

@@ -3,14 +3,16 @@
 
 // Package longpoll implements long polling: it holds pulls until a message arrives.
 //
-// A pull that finds no message is held in a list of the pulls that wait for the same queue. It is resumed once: when a
-// message with a wanted tag arrives, at its deadline, or when the broker stops. A message with another tag resumes the
-// pull a few seconds later, so that the consumer's offset advances past that message. If the connection closes, the
-// pull is dropped.
+// A pull that finds no message is held in a list of the pulls that wait for the same queue. To resume a pull means to
+// take it out of the list and run it again. A held pull is resumed once: when a message with a wanted tag arrives, at
+// its deadline, or when the broker stops. A message with another tag also resumes the pull, but a few seconds later.
+// The consumer does not get that message, but the response moves its offset past the message. Otherwise the skipped
+// message would count as lag. If the connection closes, the pull is dropped.
 //
 // A held pull needs memory, but no goroutine. One goroutine watches all deadlines. Resumed pulls run on a limited
-// number of goroutines that exist only while there is work. They never run on the goroutine that reports an arrival.
-// Pulls with slow filters have their own goroutines, so that they do not delay other pulls.
+// number of goroutines that exist only while there is work. They never run on the goroutine that reports a new message,
+// so that goroutine is not delayed. Pulls with slow filters have their own goroutines, so that they do not delay other
+// pulls.
 //
 // RocketMQ: PullRequestHoldService, NotifyMessageArrivingListener.
 package longpoll

@@ -22,7 +22,7 @@ var (
 )
 
 // DefaultMissDelay is the delay after which a held pull is resumed when only a message with an unwanted tag has
-// arrived. RocketMQ checks every 5 s, so its delay is 2.5 s on average.
+// arrived. RocketMQ checks its held pulls every 5 s, so its delay is 2.5 s on average.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
@@ -94,8 +94,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// A single connection cannot use the whole Config.Capacity. Its held pulls may not exceed the capacity that is still
-// free, so one connection alone gets half (see fairshare.Share).
+// A single connection cannot use the whole Config.Capacity. The number of its held pulls may not exceed the number of
+// places that are still free. With a capacity of 1000, a connection that is alone can hold 500 pulls, because then 500
+// places are left (see fairshare.Share).
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
@@ -197,9 +198,10 @@ func (l *PendingPulls) WakeAll() {
 	}
 }
 
-// DropConn drops all pulls of a closed connection without resuming them. A pull that is held after this call would stay
-// until its deadline. So the caller of Hold must check afterwards whether the connection is closed, and call DropConn
-// if so.
+// DropConn removes all held pulls of a closed connection. They are not resumed, and get no response.
+//
+// Another goroutine may call Hold for the same connection just after DropConn, and that pull would stay until its
+// deadline. So after Hold, the caller must check whether the connection is closed, and if so call DropConn again.
 func (l *PendingPulls) DropConn(connID uint64) {
 	if l.held.Used() == 0 {
 		return
@@ -224,13 +226,14 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	_ = r.add(p, math.MaxInt) // cannot fail, because Close empties the shards before it closes the runners
 }
 
-// ResumeNow resumes a pull that was never held, on one of the goroutines for slow filters. It returns ErrFull if
-// Config.Capacity pulls already wait for these goroutines.
+// ResumeNow runs a pull without holding it first. The pull runs on one of the goroutines for slow filters, so that its
+// filter does not delay other requests. It returns ErrFull if Config.Capacity pulls already wait for these goroutines.
 func (l *PendingPulls) ResumeNow(p *Pull) error {
 	return l.slow.add(p, l.cfg.Capacity())
 }
 
-// Closing reports whether Close was called. Pulls that are resumed now should be answered quickly.
+// Closing reports whether Close was called. If so, a resumed pull should be answered quickly, because Close waits for
+// it.
 func (l *PendingPulls) Closing() bool { return l.closing.Load() }
 
 func (l *PendingPulls) removeLocked(s *shard, p *Pull) {
@@ -273,8 +276,8 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 			timer.Reset(untilTick(due, now))
 			continue
 		}
-		// Reset nextDue before checking the shards. If a pull is held after its shard was checked, Hold then sets
-		// nextDue again.
+		// Reset nextDue before checking the shards, not afterwards. Hold may add a pull to a shard that was already
+		// checked. Hold then stores the pull's deadline in nextDue, and a later reset would lose that deadline.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
 			l.expect(due)

@@ -9,8 +9,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// runner resumes pulls in the order in which they were added, on at most runner.limit goroutines. Its queue is a list
-// that is linked through the pulls themselves. So add never blocks, and allocates nothing but goroutines.
+// runner resumes pulls in the order in which they were added, on at most runner.limit goroutines. The waiting pulls
+// form a linked list through their field Pull.next. This list needs no memory of its own, so add never blocks, and
+// allocates only when it starts a goroutine.
 type runner struct {
 	limit int
 

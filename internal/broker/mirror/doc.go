@@ -14,10 +14,13 @@
 // their position. It follows these rules:
 //
 //  1. The mirror reads only records that the source has confirmed.
-//  2. A table that holds progress, such as consumer offsets, is applied only when the copied log has reached that
-//     progress. Progress ahead of the log would lose messages, whereas progress behind the log only repeats them.
-//  3. On each new connection, the mirror compares its last record with the source. The mirror stops if the records
-//     differ, or if the source's retention has removed records that the mirror lacks.
+//  2. The mirror applies the source's consumer offsets only after it has copied the messages before these offsets. The
+//     same holds for other tables that record how far messages were processed. After a promotion, an offset beyond the
+//     end of the log would make consumers skip new messages. An offset that is too low only makes them receive messages
+//     twice.
+//  3. On each new connection, the mirror compares its last record with the source. The mirror stops copying in two
+//     cases. If the records differ, the two logs have different histories. If the source's retention has removed
+//     records that the mirror lacks, the copy would have a gap.
 //  4. A mirror appends no records of its own. So each of its servers can read the source independently, and their logs
 //     differ only in length.
 //  5. Objects in tiered storage are copied to an object store that belongs to the mirror. Two clusters that shared an

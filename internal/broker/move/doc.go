@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package move frees old log files that still hold waiting messages: timed, delayed and half messages. It appends a
-// copy of each such message to the log, so that retention can remove the old file.
+// Package move lets retention remove old log files that still hold waiting messages: timed, delayed and half messages.
+// Such a file must stay as long as one of its messages waits. So the package appends a copy of each waiting message to
+// the end of the log, and the old file is then no longer needed.
 //
 //	retention ──Free──> Mover ──Job──> timer, delay, transaction ──copies──> log
 //
-// Each copy names the record that it replaces (see Origin). So the log alone shows which record is valid: after a
-// crash, at a new master, and in a restored backup. To a Java broker, the copies are ordinary records:
+// Each copy names the record that it replaces (see Origin). So a broker can tell from the log alone whether the old
+// record or its copy is the valid one. It needs that after a crash, when it becomes the master, and after a backup was
+// restored. To a Java broker, the copies are ordinary records:
 //
 //	message   its copy is a                           the old record becomes invalid by
 //	timed     timed message                           its removal from the timer index
 //	delayed   timed message with the same due time    the progress of its delay level
 //	half      half message                            an op message, as at the end of a transaction
 //
-// A delayed message cannot be put back into the queue of its delay level, because it would wait there behind messages
-// that are due later.
+// The copy of a delayed message is a timed message, because the queue of a delay level is delivered in order. At the
+// end of that queue, the copy would wait behind messages that are due later.
 package move

@@ -27,21 +27,23 @@ type Options struct {
 	FS vfs.FS // the file system; nil means vfs.OS
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
 	Path string
-	// Before is the path of the file that was used before enableLmq changed, or "". If there is no file at Path, this
-	// file is moved there.
+	// Before is the path of the offset file that is not in use now, or "". The setting enableLmq selects either
+	// consumerOffset.json or lmqConsumerOffset.json. If the setting has changed, there is no file at Path yet, and the
+	// file at Before is renamed to Path.
 	Before string
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
 
-	// Sync, if set, makes all stored messages durable. It is called before the offset file is written. A consumer
-	// commits past a failed message as soon as the broker has a copy for the retry. With ASYNC_FLUSH, a power failure
-	// could otherwise keep the offset but lose that copy.
+	// Sync, if set, makes all stored messages durable. It is called before the offset file is written. The reason is a
+	// message that a consumer has failed to process: the broker stores a copy for the retry, and the consumer then
+	// commits an offset past the original. With ASYNC_FLUSH and without Sync, a power failure could keep that offset
+	// but lose the copy. The message would then never be retried.
 	Sync func() error
 
-	// Exists reports whether both a topic and a consumer group exist. If not, an offset commit of a client adds no
-	// entry for them. This check is needed because either may be deleted after the request has passed the handler's
-	// checks. Exists is called with locks held, and must not block. If it is nil, all topics and groups count as
-	// existing.
+	// Exists reports whether both a topic and a consumer group exist. If one of them is missing, an offset commit of a
+	// client adds no entry to the table. The request handler checks the same thing, but the topic or group may be
+	// deleted between that check and the commit. Exists is called with locks held, and must not block. If it is nil,
+	// all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
 	// ReadsLite reports whether a consumer group is bound to a parent topic of lite topics. It is called with locks
@@ -51,8 +53,9 @@ type Options struct {
 	// AllowJournal is passed on as statefile.TableOptions.AllowJournal.
 	AllowJournal func() error
 
-	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. See
-	// Generation for its use. Since must not block. If it is nil, the offset is always 0.
+	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. This
+	// offset tells a topic from an earlier topic of the same name, see Generation. Since must not block. If it is nil,
+	// the offset is always 0.
 	Since func(topic string) int64
 
 	// FlushInterval returns the time between two writes of the file (flushConsumerOffsetInterval).
@@ -60,7 +63,8 @@ type Options struct {
 	// VersionStep returns the number of commits after which the data version advances
 	// (consumerOffsetUpdateVersionStep).
 	VersionStep func() int64
-	// Recorded reports whether the table collects its changes for TakeChanges. If it is nil, the table never does.
+	// Recorded reports whether the table has to collect its changes, so that the broker can fetch them with TakeChanges
+	// and write them to the log as state records. If it is nil, the table never does.
 	Recorded func() bool
 	// LogOffset returns a physical offset in the log. The table already contains the changes of all state records
 	// before that offset. The offset is saved in the file, and the next start replays the records from there. A result
@@ -75,8 +79,9 @@ type Options struct {
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
-	// entries holds the entries of ordinary topics, and is read without a lock. There are too many LMQ topics for a
-	// nametable.Table, so their entries are looked up in byTopic.
+	// entries holds the entries of ordinary topics, and is read without a lock. Each write to a nametable.Table copies
+	// a part of it, which is too slow for the large number of LMQ topics. So their entries are looked up in byTopic
+	// instead.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
@@ -87,8 +92,9 @@ type Table struct {
 
 	generations generations
 
-	// Each of these feeds lists the entries that have changed since its reader last took them. TakeChanges reads the
-	// feed unrecorded, Flush reads unsaved, and TakeAdvances reads uncounted.
+	// A feed lists the entries that have changed since its reader last emptied it. TakeChanges reads the feed
+	// unrecorded, to write the changes to the log. Flush reads the feed unsaved, to write them to the file.
+	// TakeAdvances reads the feed uncounted, for the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
@@ -120,8 +126,9 @@ func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// Publish is like CommitBytes, but does not change the result of Table.Revision. The POP service commits with Publish,
-// so a new revision tells the service that someone else has changed the offsets.
+// Publish is like CommitBytes, but does not change the result of Table.Revision. The POP service uses Publish for its
+// own commits. So when the service sees a new revision, it knows that someone else has changed the offsets, for example
+// an operator with a reset.
 func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
@@ -165,7 +172,8 @@ func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, 
 }
 
 // strayLocked returns the number of queue ids that have a committed offset, but do not exist in a topic with the given
-// number of queues. It returns 0 without counting if the number cannot have reached MaxStray.
+// number of queues. If the entry has fewer than MaxStray queues in total, the limit cannot be reached, so strayLocked
+// returns 0 without counting.
 func (e *entry) strayLocked(queues int32) (n int) {
 	if len(e.queues) < MaxStray {
 		return 0
@@ -179,7 +187,7 @@ func (e *entry) strayLocked(queues int32) (n int) {
 }
 
 // commit sets the committed offset of a queue. It returns false, and changes nothing, if the entry was removed from the
-// table.
+// table. The caller then looks up the entry again, and repeats the commit.
 func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -313,9 +321,10 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Members that are still connected create the group again, and continue at the offsets in their own memory. If a topic
-// was deleted, these offsets do not fit a re-created topic. So if hasMembers is true, the table remembers that the
-// group must read such topics from their start (see TopicCreated).
+// hasMembers is true if consumers of the group are still connected. They will auto-create the group again, and continue
+// at the offsets in their own memory. If one of their topics was deleted and is created again, these offsets are wrong
+// for the new topic. So in this case the table keeps its note that the group must read the new topic from the start
+// (see TopicCreated).
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	restarts := map[string][]int32{} // for each topic, the queues that must be read from their start
@@ -434,8 +443,9 @@ func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	// RemoveGroup and RemoveTopic run after the consumer group or topic was deleted, and they also lock t.mu. So either
-	// they find the new entry, or the check below sees the deletion.
+	// RemoveGroup and RemoveTopic run after the consumer group or topic was deleted, and they also lock t.mu. If they
+	// get the lock after this function, they remove the new entry. If they get it first, the check below sees the
+	// deletion. In both cases, no entry is left for a deleted name.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.exists(string(topic), string(group)) {

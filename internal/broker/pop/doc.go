@@ -8,21 +8,23 @@
 // is "in flight": it is invisible to the group until a consumer acknowledges it or the lease ends. When a lease
 // ends, the message is copied to the retry topic, or after its last attempt to the dead-letter topic.
 //
-// In an ordered queue, the leases lock the whole queue, and a message whose lease has ended is delivered again from the
-// same queue. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key.
-// See keys.go.
+// For ordered consumption, the rules differ. While any message of a queue has a lease, the group gets no further
+// messages from that queue. When the lease ends, the message is delivered again from the same queue, not from the retry
+// topic. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key. See
+// keys.go.
 //
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
 // The type table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
-// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So the current state
-// can be rebuilt from any snapshot, even one that was taken while the table changed, by applying all changes again,
-// starting at any moment before the snapshot began.
+// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So it does no harm to
+// apply a change again. To rebuild the state, load a snapshot, and apply all changes in order, starting at any moment
+// before the snapshot began. This works even if the table changed while the snapshot was taken.
 //
 // The work that this package does depends on the traffic, not on the number of queues. A pop skips queues that have no
-// new messages (ready.go), and an idle lite topic has no state here (idle.go).
+// new messages (ready.go), and the state of a lite topic is removed from memory when it has no leases and is not being
+// popped (idle.go).
 //
 // Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. polls.mu is never
 // held together with another lock. No lock is acquired while readySets.mu is held.

@@ -24,8 +24,8 @@ import (
 const (
 	// expiryBatch is the maximum number of ended leases that one round of the expiry task handles.
 	expiryBatch = 1024
-	// expiryBytes limits the copies for retry and dead-letter topics that are being appended. When they reach this many
-	// bytes, the expiry task waits until they are stored.
+	// expiryBytes limits the memory that the expiry task uses. After the task has appended this many bytes of messages
+	// to retry and dead-letter topics, it waits until they are stored before it reads more.
 	expiryBytes = 4 << 20
 	// expiryPause is the pause after a round that has handled fewer than expiryBatch leases.
 	expiryPause = 10 * time.Millisecond
@@ -36,8 +36,9 @@ const (
 	checkPause = time.Second
 )
 
-// Run runs the background tasks of the service until ctx ends. The tasks handle ended leases, import the
-// checkpoints of a Java broker, cancel abandoned requests, and release idle lite topics. Only the master calls Run.
+// Run runs the background tasks of the service until ctx ends. The tasks handle ended leases, import the unacknowledged
+// messages that a Java broker has left, cancel the long-polling requests of disconnected clients, and free the memory
+// of unused lite topics. Only the master calls Run.
 func (s *Service) Run(ctx context.Context) error {
 	e := &expirer{Service: s, wasReset: map[key]bool{}}
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
@@ -60,10 +61,12 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 type expirer struct {
 	*Service
 	// found caches, for each queue of a retry or dead-letter topic, the last messages that an earlier master has copied
-	// there. The inner map goes from a copy's PreparedOffset to its store time. See copiedBefore.
+	// there. The key of the inner map is the copy's PreparedOffset, which identifies the original message. The value is
+	// the copy's store time. copiedBefore uses this cache to avoid a second copy.
 	found map[store.QueueName]map[int64]int64
-	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset. Their messages are
-	// forwarded again (see forward.go), even if a copy already exists.
+	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset. The operator wants
+	// these messages to be consumed again. So they are forwarded again (see forward.go), even if they were forwarded
+	// before the reset.
 	wasReset map[key]bool
 }
 
@@ -137,15 +140,16 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Commit the pending changes of the leases before any message is copied. copiedBefore works only if the end
-		// time of a lease reaches the log before the copy of its message. An error is ignored: at worst, a crash then
-		// causes a second copy.
+		// Commit the pending changes of the leases before any message is copied. After a crash, copiedBefore recognizes
+		// a copy by comparing its store time with the end time of the lease. So that end time must be in the log before
+		// the copy is. An error is ignored: at worst, a crash then causes a second copy.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Commit the removal of the leases now. A crash can leave messages that were copied but still have a lease, and
-		// this commit limits them to the messages of a single round.
+		// Commit the removal of the leases before the next round. A crash can leave messages that were copied but still
+		// have a lease. With this commit, they all belong to one round, so copiedBefore has to search only the last
+		// expiryBatch messages of a queue.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -168,7 +172,8 @@ type copying struct {
 
 func (c *copying) Appended(a *store.Appended) {
 	// It is enough that the copy for the retry or dead-letter topic is in the log, even if it is not committed yet. The
-	// record that removes the lease comes later in the log, so it cannot be committed before the copy.
+	// record that removes the lease comes later in the log, so it cannot be committed before the copy. So a failure
+	// cannot keep the removal and lose the copy.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -230,8 +235,9 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 }
 
 // isDue reports whether an ended lease is still in the table, so that its message has to be copied. If the topic or the
-// consumer group has been deleted, isDue drops the POP state of the queue and returns false. If the group still has a
-// committed offset in the queue, that offset does not advance past the message.
+// consumer group has been deleted, isDue removes the group's cursor and leases in the queue, and returns false. This
+// removal does not count as an acknowledgement: a committed offset that the group still has in the queue does not
+// advance past the message.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
@@ -296,8 +302,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 }
 
 // toRetryTopic addresses the copy m to a queue of the consumer group's retry topic, and creates that topic if
-// necessary. It also gives the group an offset in the queue. Without an offset, nothing would show that the copy is
-// waiting for the group.
+// necessary. It also gives the group an offset in the queue. Lag is computed from that offset, so without it nothing
+// would show that the copy is waiting for the group.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	cfg := s.d.Config()
 	queues := int32(1)

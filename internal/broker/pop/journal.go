@@ -30,19 +30,20 @@ func (waiterFunc) Flush()                {}
 // journal is the state of the goroutine that writes the changes in table.out to the message log, as state records.
 // It is guarded by Service.mu.
 //
-// Only one record is being committed at a time. The changes that are made in the meantime form the next record.
-// Changes stay in table.out until they are committed, so if a record fails, the next record repeats its changes.
-// Otherwise the log could contain a new cursor without the leases of the messages before that cursor.
+// Only one record is being committed at a time. The changes that are made in the meantime form the next record. Changes
+// stay in table.out until they are committed, so if a record fails, the next record repeats its changes. If they were
+// not repeated, the log could lack some leases, but contain a later cursor that is past their messages. After a
+// restart, these messages would look acknowledged, and would be lost.
 type journal struct {
 	waiters []Waiter // are notified when the changes made so far are committed
 	writing bool     // whether a goroutine is running Service.write
 	writer  sync.WaitGroup
 	failed  error // the error of the last record, or nil
 	closed  bool
-	// unconfirmed is true if a state record must be written even though there are no changes. It is set by an
-	// acknowledgement that matches no lease. In that case, another broker may have become the master and granted the
-	// lease. Only a committed record proves that this broker is still the master. The field is also set after a record
-	// has failed.
+	// unconfirmed is true if a state record must be written even though there are no changes. It is set in two cases.
+	// The first is an acknowledgement that matches no lease. Another broker may have become the master and granted that
+	// lease, and this broker must then not report success. A committed record proves that this broker is still the
+	// master. The second case is a failed record: pops are refused until another record is committed.
 	unconfirmed bool
 }
 
@@ -178,8 +179,8 @@ func answer(waiters []Waiter, err error) {
 	}
 }
 
-// Close makes the service refuse further changes. The returned function blocks until the last state record is no
-// longer being written. That happens, at the latest, shortly after the store is closed.
+// Close makes the service refuse further changes. The returned function blocks until the goroutine that writes state
+// records has ended. That happens, at the latest, shortly after the store is closed.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

@@ -38,8 +38,8 @@ type queue struct {
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
-	// contended is used while one pop reads archived messages of this queue. It holds the time when other pops began to
-	// wait for that pop. It is nil if no pop waits.
+	// contended is the time when other pops began to wait for the mutex reading, or nil if no pop waits. It is set only
+	// for messages in tiered storage, which can be slow to read. After maxContention, the waiting pops give up.
 	contended atomic.Pointer[time.Time]
 	seen      observed
 	// users is the number of pops that have opened the queue with taking.open and have not ended yet.
@@ -81,9 +81,11 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 	return l.redeliveries
 }
 
-// locked reports whether an ordered pop has to wait. That is the case while a consumer holds a lease in the queue,
-// and while a message that has used its last attempt waits to be moved to the dead-letter topic. A pop that repeats
-// the previous attempt id does not wait for the leases of that attempt.
+// locked reports whether an ordered pop has to wait. That is the case while a consumer holds a lease in the queue, and
+// while a message that has used its last attempt waits to be moved to the dead-letter topic.
+//
+// There is one exception. A client repeats the attempt id of its previous pop if it has not received the response. The
+// leases of that attempt belong to this client, so its pop does not wait for them.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
@@ -108,8 +110,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the first message has no attempts left, make the expiry task look at the queue now. The task may
-			// not expect this message, because the group's retry limit may just have been lowered.
+			// If the first message has no attempts left, make the expiry task look at the queue now. The task moves the
+			// message to the dead-letter topic, which unlocks the queue. It might not check the queue by itself,
+			// because the message may have had attempts left until the group's retry limit was lowered.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -119,9 +122,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This would be the last attempt of the message. A consumer does not process the messages that follow a
-			// failed message, so the attempt could be wasted. Save the attempt until the message is the first in the
-			// queue.
+			// This would be the last attempt of the message, and other messages are before it in the batch. If one of
+			// those fails, the consumer does not process this message, which would then become a dead letter without
+			// being tried. So hold the message back until it is the first in the queue.
 			break
 		}
 		again = append(again, l)
@@ -288,8 +291,8 @@ func (t *table) finish(q *queue, l lease) {
 	}
 }
 
-// postpone extends a lease whose message could not be copied, so that the leases after it can be processed in the
-// meantime.
+// postpone extends a lease whose message could not be copied to the retry or dead-letter topic. The copy is tried again
+// when the lease ends at the time until. In the meantime, the expiry task can handle the other ended leases.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until

@@ -22,8 +22,9 @@ var errBatchTooLarge = errors.New("batch is too large")
 // or empty gets the response code SYSTEM_ERROR, because RocketMQ's broker throws an exception in these cases.
 //
 // In a topic with queue.type=BatchCQ, a batch that has a UNIQ_KEY is stored as one record, called an inner batch. The
-// consumer's client splits that record. Deduplication and compaction need single messages, so in topics that use them
-// each message gets its own record. An inner batch that is too large gets MESSAGE_ILLEGAL instead of SYSTEM_ERROR.
+// consumer's client splits that record. Topics with deduplication or compaction are an exception. These features work
+// on single messages, so each message of the batch gets its own record. An inner batch that is too large gets
+// MESSAGE_ILLEGAL instead of SYSTEM_ERROR.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message

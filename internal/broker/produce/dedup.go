@@ -17,7 +17,7 @@ import (
 )
 
 // duplicateWait is how long a send waits for the deduplication window to be loaded, or for the original message to be
-// committed. It is less than the 3 s after which clients give up.
+// committed. Clients time out after 3 s, so this shorter wait lets them still receive the broker's error.
 const duplicateWait = 2 * time.Second
 
 // appendOnce is the last step of Start for a topic with a deduplication window. It appends only the messages that are

@@ -8,8 +8,9 @@
 // the client's rights. Response codes and remarks are those of package protocol.
 //
 // A send is first checked. A delayed message, a timed message or the half message of a transaction is then redirected
-// to the system topic in which it waits. Finally the message is appended to the log. With Sender.Start, no goroutine
-// has to wait for the store. Sender.Send is the blocking form.
+// to the system topic in which it waits. Finally the message is appended to the log. Sender.Start returns without
+// waiting for the write, and the store reports the result through a callback. Sender.Send does the same work, but
+// blocks until the result is known.
 //
 // Not supported: static topics.
 //

@@ -13,8 +13,9 @@ import (
 )
 
 // Pending is a send that waits for the store. It holds only the data for the response, and is kept small for two
-// reasons: each send in flight has a Pending, and that Pending is usually not in the CPU cache when the response is
-// built. Callers embed a Pending in their store.Waiter, and may reuse it.
+// reasons. Each send in flight has a Pending, so their memory adds up. And a Pending has usually left the CPU cache
+// when the response is built, so a larger one would cause more cache misses. Callers embed a Pending in their
+// store.Waiter, and may reuse it.
 type Pending struct {
 	sender *Sender
 	cfg    *Settings
@@ -83,8 +84,8 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 }
 
-// Many reports whether so many messages were stored together that the caller should let other goroutines write the
-// responses. The result is valid after Finish.
+// Many reports whether the store wrote this message together with many others. One goroutine would take long to write
+// all their responses, so the caller should leave the writing to other goroutines. The result is valid after Finish.
 func (p *Pending) Many() bool { return p.many }
 
 // Send is like Start, but blocks until the message is stored or refused. A refusal is returned as a *protocol.Error,

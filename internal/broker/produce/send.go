@@ -21,8 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait allows a large message to wait for room in the log even if Inline is set. The caller sets it if the wait
-	// delays only the sender's own connection.
+	// MayWait allows Start to block for a large message, even if Inline is set. Such a message may have to wait until
+	// the log has enough free buffer memory. The caller sets MayWait if this wait delays only the sender's own
+	// connection.
 	MayWait bool
 }
 
@@ -41,7 +42,7 @@ type Result struct {
 }
 
 // Start checks a message or a batch, and appends it to the log. It does not wait for the append to be written, but a
-// large message may wait for room in the log. Start keeps no reference to req.
+// large message may wait until the log has enough free buffer memory. Start keeps no reference to req.
 //
 // If both results are nil, the store calls w later, possibly before Start returns. w.Appended must then call p.Finish
 // to get the result.
@@ -79,6 +80,7 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 }
 
 // mustNotRunInline reports whether the request may have to create a topic, or to wait until a new topic is on disk.
+// Both can block, which a request with Inline must not do.
 func (h *Sender) mustNotRunInline(req *protocol.SendRequest) bool {
 	if hasPrefix(req.Topic, protocol.RetryPrefix) {
 		return true
@@ -156,23 +158,25 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Unlike RocketMQ, refuse sends to rmq_sys_wheel_timer: there, one message without TIMER_OUT_MS stops the delivery
-	// of all timed messages. Also refuse sends to StateTopic, because slaves would mistake a rolled-back message in
-	// that topic for a change of the master's tables.
+	// Refuse sends to rmq_sys_wheel_timer. RocketMQ allows them, but in that topic a single message without
+	// TIMER_OUT_MS stops the delivery of all timed messages. Also refuse sends to StateTopic, because slaves would
+	// mistake a rolled-back message in that topic for a change of the master's tables.
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
 	if t == nil {
-		// Check the broker name only if the topic is missing. A wrong name alone is no reason to refuse: when an
-		// asynchronous send fails, Java clients send the unchanged request to another broker.
+		// Check the broker name only if the topic is missing. If the topic exists, accept a request that names another
+		// broker. Such requests are normal: when an asynchronous send fails, Java clients send the unchanged request,
+		// with the old broker name, to the next broker.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}
 		if s.req.abandoned() {
-			// Do not auto-create the topic for a client that is gone. The request may have been delayed in the network,
-			// while the client sent the message elsewhere and the topic was deleted. The connection is checked after
-			// the topic was looked up, so a topic that is deleted after the client has disconnected is never created
-			// again.
+			// Do not auto-create the topic for a client that has disconnected. Its request may have been delayed in the
+			// network. In the meantime, the client may have sent the message elsewhere, and an operator may have
+			// deleted the topic. The old request must not bring the topic back. This check comes after the lookup of
+			// the topic: if the client left before the deletion, and the lookup saw the deletion, then the check sees
+			// the closed connection.
 			return nil, topicMissing(name)
 		}
 		var err error

@@ -92,9 +92,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 // deadLetterExists is how long a repeated send-back of a dead letter is recognized as a duplicate.
 const deadLetterExists = 10 * time.Minute
 
-// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is the delay of its
-// delay level minus one millisecond. Store times are truncated to milliseconds, so the retry may be due that much
-// earlier.
+// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is until the retry
+// is due, because a send-back after that time may report a new failure. The result is one millisecond less than the
+// delay of the level: store times are rounded down to milliseconds, so the retry may be due that much earlier.
 func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists
@@ -103,10 +103,11 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 }
 
 // answer returns the response to a send-back after the store has finished appending m, the copy for the retry or
-// dead-letter topic. After a failure, the client sends the message to the retry topic itself.
+// dead-letter topic. If the response reports a failure, the client sends the message to the retry topic itself.
 //
-// A missing slave does not count as a failure. The slave may be missing for hours, so the client's own copy would fail
-// in the same way, and the number of copies would double with every attempt.
+// A missing slave is reported as success, because the master has stored the copy. After an error, the client would send
+// its own copy, which would also be stored and also get an error. A slave may be missing for hours, and during that
+// time the number of copies would double with every attempt.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)
@@ -139,7 +140,7 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 
 // target returns where a message that a consumer has sent back goes. Usually it goes to the retry topic, after a delay.
 // It goes to the dead-letter topic if it has used up its retries, or if the client asks for that. The result "since" is
-// the topic.Config.Since of the chosen topic.
+// the topic.Config.Since of the chosen topic, which tells that topic from a deleted one of the same name.
 func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, since int64, err error) {

@@ -72,7 +72,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 // dead-letter topic of the consumer group, otherwise nil.
 //
 // A message is a dead letter in two cases. Either it has used up its retries, or the members of the group hold queue
-// locks. Such members consume in order: they retry locally, and send back only the messages that they have given up.
+// locks. Members with queue locks consume in order. They retry a failed message in their own process, and send it to
+// the broker only after they have given up. So such a message needs no further retry.
 func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	name := protocol.GroupOfRetryTopic(s.message.Topic)
 	g := h.d.Groups.Find(name)
@@ -100,7 +101,8 @@ var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the 
 var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
 
 // isTombstone reports whether a message without a body is a tombstone, which deletes its message key from a compacted
-// topic. The retry of a tombstone is a tombstone, too.
+// topic. For a message to a retry or dead-letter topic, isTombstone checks the original topic, so that a consumer can
+// retry a tombstone.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
@@ -128,8 +130,8 @@ func (h *Sender) checkLimits(s *sending) error {
 }
 
 // checkLMQs checks a message that names light message queues (LMQs). It returns an error if the list of queues is
-// invalid, or if body and properties together exceed the maximum message size. The list must be checked now, because
-// that is no longer possible when the message is stored or waits for its delay.
+// invalid, or if body and properties together exceed the maximum message size. The list must be checked now, while the
+// producer can still get the error. A delayed message, for example, reaches its LMQs long after the response.
 func (h *Sender) checkLMQs(s *sending) error {
 	m := &s.message
 	err := store.CheckLMQs(m.Topic, s.sent.lmqs)

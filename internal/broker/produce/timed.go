@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// timed reports whether a message asks for delivery at a certain time. It returns false for a copy of a timed message
-// that was already delivered.
+// timed reports whether a message asks for delivery at a certain time. A copy of a timed message that was already
+// delivered, such as a retry, still has the timer properties. It must not wait again, so timed returns false for it.
 func (p *sentProperties) timed() bool {
 	return !p.wasTimed && (p.delaySec != nil || p.delayMs != nil || p.deliverMs != nil)
 }
@@ -61,7 +61,9 @@ func illegalTime(c *TimerSettings) error {
 }
 
 // RecallTime returns the delivery time to put into the recall handle of a timed message. The parameter slot is the
-// value of the message's property TIMER_OUT_MS. A recall with this time finds the same slot of the timer wheel.
+// value of the message's property TIMER_OUT_MS. A recall computes the slot from this time with timer.SlotOf, which
+// assigns a time exactly on a boundary to the slot before. So 1 ms is added, and the recall finds the slot of the
+// message.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.

@@ -47,9 +47,10 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// The broker sometimes moves a half message to another position in the log. End then waits for the move to finish.
-// movePoll is the interval between its checks, and moveWait is the longest wait. End does not refuse the request,
-// because most producers do not read the response, and so would not repeat the request.
+// The broker sometimes copies a half message to the end of the log, so that retention can remove an old file (package
+// move). End then waits for the move to finish. movePoll is the interval between its checks, and moveWait is the
+// longest wait. End does not refuse the request, because most producers do not read the response, and so would not
+// repeat the request.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second
@@ -103,9 +104,9 @@ func (h *Sender) endAt(
 	return taken, err
 }
 
-// late reports whether the time of the first transaction check has passed. It applies only to a half message that sets
-// this time itself. As in RocketMQ, the producer must then wait for the check, and cannot end the transaction on its
-// own.
+// late reports whether a producer's own commit or rollback comes too late. A half message can set the time of its first
+// transaction check (see transaction.Half.Immunity). As in RocketMQ, after that time the producer can end the
+// transaction only by answering a check of the broker. For a half message that sets no such time, late returns false.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -131,9 +132,9 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 }
 
 // notStoredHalf reports whether a property of a half message is dropped. The delay level is dropped, because a Java
-// broker loses half messages that have one. PropCheckTimes and PropPreparedQueueOff are dropped, because they mark a
-// copy of a half message that a Java broker has stored. At the next start, a message with these properties would
-// replace the half message with the same id.
+// broker loses half messages that have one. PropCheckTimes and PropPreparedQueueOff are dropped, because a Java broker
+// sets them when it stores a new copy of a half message. If a client could set them, the next start would take its
+// message for such a copy, and let it replace the half message with the same id.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -207,8 +208,9 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 	return half, nil
 }
 
-// begin starts the append that stores the commit or rollback. If the same transaction is already being ended, the
-// request may join that attempt instead. See End for the results.
+// begin starts the append that stores the commit or rollback. If the same transaction is already being ended, begin
+// appends nothing, and the request may instead get the result of the append that is in progress. See End for the
+// results.
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
 	h := e.handler
 	r := half.Record

@@ -11,17 +11,20 @@
 // which survives restarts. A Deliverer restores the original form of the messages that are due, with a function that is
 // specific to the system topic, and appends these messages together.
 //
-// The Position advances when the messages are stored as flushDiskType requires. It is saved only after the log is
-// synced. So after a crash some messages are delivered twice, but no message is lost.
+// The Position advances when the appended messages are written or synced, as flushDiskType requires. It is saved to
+// disk only after the log is synced, so the saved Position is never ahead of the messages on disk. After a crash, the
+// Follower starts again at the saved Position. Some messages may then be delivered twice, but no message is lost.
 //
-// Each delivered message records its former place in the system topic: see Delivered.
+// Each delivered message records the physical offset at which it waited in the system topic. From these offsets, a new
+// master learns what the previous master has already delivered: see Delivered.
 //
 // The type Requests detects duplicate requests of clients, so that a message that a consumer sends back twice gets only
 // one copy. The outcome of a request is final when the client gets its response.
 //
 // A record can hold message.MaxProperties bytes of properties. A copy needs more properties than the original, because
-// it records where the message first came from and, while it waits, where it will go. The function Fit makes room for
-// these properties, so that every message that the broker has accepted can be redelivered.
+// it records where the message first came from and, while it waits, where it will go. The copy can therefore exceed the
+// limit. The function Fit then reduces its properties, for example by removing some that the broker has added. In this
+// way, every message that the broker has accepted can be redelivered.
 //
 // The corresponding code of RocketMQ is ScheduleMessageService and AbstractSendMessageProcessor.consumerSendMsgBack.
 package redelivery

@@ -26,19 +26,23 @@
 // if the slave cannot apply a state record. In the second case, failover.watchTables keeps the slave from being elected
 // until the copy is done.
 //
-// At a new master, State.CatchUp applies the state records that are in the log but not released to consumers yet.
-// State.Lead then finds out which delayed and timed messages were already delivered (redelivery.FindDelivered).
+// At a new master, State.CatchUp applies the state records at the end of the log, which the broker has copied but does
+// not know to be confirmed yet. State.Lead then finds out which delayed and timed messages were already delivered
+// (redelivery.FindDelivered).
 //
-// An election may remove the unconfirmed end of the log. The saved progress of delayed messages, timed messages and
-// transactions must never depend on that part. So a master waits for the confirmations of its followers before it saves
-// progress (State.Tasks, redelivery.Deliverer). With asynchronous replication, that is not enough for transactions, so
-// transaction.Manager.Rewind runs before the log is truncated.
+// An election may remove the unconfirmed end of the log. A broker saves how far it has processed delayed messages,
+// timed messages and transactions, and this progress must never include work in the unconfirmed part. For example, a
+// delayed message would be lost if it were saved as delivered, and the election then removed the delivered copy. So a
+// master waits for the confirmations of its followers before it saves progress (State.Tasks, redelivery.Deliverer).
+// With asynchronous replication, the removed part may still contain the commit or rollback of a transaction. So before
+// the log is truncated, transaction.Manager.Rewind makes such transactions pending again.
 //
 // # Forwarding
 //
 // The type forwarder in broker/role/forward.go passes requests from a replica on to the master. A replaced master that
-// is still in the in-sync set forwards only oneway requests until it has been opened again. The reason is that the new
-// master waits for this broker before it answers.
+// is still in the in-sync set forwards only oneway requests until it has been opened again. Until then, this broker
+// does not copy the log, and the new master, which waits for the whole in-sync set, cannot answer. Oneway requests need
+// no answer, so they are not affected.
 //
 // # Decisions
 //
@@ -46,19 +50,21 @@
 //     again (broker/reopen.go). Reason: the log of a new master only grows. A replaced master may have to undo changes
 //     in all its tables, and the recovery at a restart already does that.
 //   - When a damaged record is read, it is replaced by the record of another broker. Only damage after the last
-//     checkpoint makes a broker cut its log and copy it again (failover.repair, failover.unusable). Reason: when only
-//     one record is replaced, all other records stay readable, and the other broker may have damage elsewhere. That is
-//     not enough for damage after the checkpoint, because the queues and tables then lack the damaged messages, too.
+//     checkpoint makes a broker cut its log and copy it again (failover.repair, failover.unusable). Reason: cutting the
+//     log would also remove intact records, and the other broker's copies of those may be damaged. But after the last
+//     checkpoint, recovery builds the queues and tables from the log. They then lack the damaged messages, and a
+//     replaced record would not bring those back.
 //   - A replacement for a damaged record is copied only from a log that has the record in the same epoch
 //     (Role.LogPart). Reason: the logs of other brokers may have a different record at that offset.
-//   - A follower copies a damaged part of the log unchanged, after the master has confirmed that its own log is damaged
-//     there (damaged_log.go). Reason: the logs stay identical, and bytes that were damaged in the network are never
-//     stored.
+//   - When a follower receives damaged bytes, it asks the master whether the master's own log is damaged there. Only
+//     then does it store the bytes, unchanged (damaged_log.go). Reason: the two logs must stay identical, but bytes
+//     that were damaged in the network must never be stored.
 //   - A damaged message is skipped, and a damaged part is sent to other brokers, only after all other brokers of the
 //     replica group have answered that they have no intact copy (failover.copyRecords). Reason: a message is given up
 //     only if it is lost everywhere.
-//   - A broker remembers the parts of the log that are lost everywhere (replication.LostParts). Reason: otherwise its
-//     consumers would have to wait at such a part whenever another broker of the replica group is down.
+//   - A broker remembers the parts of the log that are lost everywhere (replication.LostParts). Reason: otherwise it
+//     would have to ask all other brokers again whenever a consumer reaches such a part. If one of them were down, the
+//     consumer would have to wait.
 //   - If the log of a broker has nothing in common with the master's log, the broker renames its files instead of
 //     deleting them (setAside). Reason: they may hold the only copy of their messages.
 //   - A broker sends each controller request to all controllers at once, and uses the first response
@@ -66,7 +72,7 @@
 //     have no effect.
 //   - A replica that cannot apply a state record registers again as suspect (failover.watchTables). Reason: the
 //     controllers of all releases know suspect brokers, do not elect them, and let an operator override that.
-//   - A slave keeps track of the pending transactions, but keeps no index of timed messages (transaction/follow.go,
-//     timer/progress.go). Reason: a new master must accept messages at once, and it can build the index while it
-//     delivers.
+//   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
+//     commits and rollbacks at once. A slave keeps no index of timed messages (timer/progress.go). Reason: a new master
+//     can build that index while it already delivers.
 package role

@@ -41,7 +41,9 @@ type failover struct {
 	vitals   vitals
 	// instance is a random text that identifies this start of the broker.
 	instance string
-	// previous lists the values that the field instance had at earlier starts of the broker. See replication.Saved.
+	// previous lists the values that the field instance had at earlier starts of the broker. The controllers look for
+	// the last start that they know in this list. If it is missing, the broker runs on an old copy of its data. See
+	// replication.Saved.
 	previous string
 	// suspect is the reason why this broker may lack messages that it has confirmed, or "" if there is none.
 	suspect string
@@ -53,7 +55,8 @@ type failover struct {
 
 	// savedLog is a copy of identity.Log that other goroutines may read.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the last call of roomFor has found too little disk space.
+	// noRoom is true if the disk is too small for the log that is being moved to this server, according to the last
+	// call of roomFor.
 	noRoom atomic.Bool
 
 	// Each of the following fields limits the log lines about one kind of fault.
@@ -67,7 +70,8 @@ type failover struct {
 	ready chan struct{}
 	// wake receives a value when followDecisions has something to do.
 	wake chan struct{}
-	// ask receives a value when the controllers have made a new decision.
+	// ask receives a value when the broker should send a heartbeat at once, for example to fetch a new decision of the
+	// controllers.
 	ask chan struct{}
 	// lost receives a value when a follower has disconnected.
 	lost chan struct{}
@@ -94,15 +98,18 @@ type failover struct {
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset at which the log ended when this broker was elected master.
+	// settled is the offset at which the log ended when this broker was elected master. Until the log is readable up to
+	// this offset, consumers may have received messages from the old master that this broker cannot serve yet. See
+	// mode.settling.
 	settled int64
 	// numbers maps the id of each broker of the replica group to its registration number. The controllers send these
-	// numbers to the master.
+	// numbers to the master. A follower that reports with a different number cannot join the in-sync set.
 	numbers map[int64]int64
 
 	// stops has the same value as the field leaving. The heartbeats read this copy, because they must not wait for mu.
 	stops atomic.Bool
-	// stopsSent counts the finished heartbeats that have told the controllers that this broker is about to stop.
+	// stopsSent counts the finished heartbeats that have told the controllers that this broker is about to stop. Before
+	// the broker stops, it waits briefly until this count reaches the number of controllers.
 	stopsSent atomic.Int32
 }
 
@@ -136,8 +143,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// The broker may have been reopened to cut its log, or to become suspect. Save that first, so that the next start
-	// still does it after a crash.
+	// The broker may have been reopened to cut its log, or to become suspect. This request exists only in memory, so
+	// save it in the identity file first. If the broker crashes now, the next start finds the request there.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -193,8 +200,8 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is full of messages that the master has already removed. This broker must remove them too, to make room
-	// for the identity file.
+	// The identity file cannot be written, because the disk is full. But this broker's log holds only outdated
+	// messages, which the master has already removed. So delete the log now to free disk space, and try again.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -225,7 +232,8 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// If the log has a newer epoch than the identity file, a Java broker has used the store.
+	// Goddard saves each epoch in the identity file before it uses the epoch. So if the log has a newer epoch than that
+	// file, a Java broker has used the store.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -317,8 +325,9 @@ func (f *failover) masterAddr() string {
 }
 
 // delaysMaster reports whether this broker has been replaced as the master, but is still in the in-sync set. The new
-// master then acknowledges no message until this broker has been opened again and follows it. A send that this broker
-// forwarded would therefore be answered only after its client had been disconnected.
+// master then acknowledges no message until this broker has been opened again and follows it. Reopening closes the
+// connections of this broker's clients. So if this broker forwarded a send, the client would be disconnected before the
+// response could arrive.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -456,8 +465,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 		return nil, err
 	}
 	// A broker that could not apply a change of its tables must not become the master. The exception is a broker that
-	// was already suspect: an operator has elected it, or there is no other broker. Such a broker continues without the
-	// change.
+	// was already suspect, and has not had complete tables since it was opened. The controllers elect a suspect broker
+	// only if an operator demands it, or if there is no other broker. So the loss is accepted, and the broker continues
+	// without the change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -486,8 +496,8 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 // unready returns the reason why the broker is not a full member of its replica group, or "" if it is one.
 func (f *failover) unready() string {
 	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
-		// A mirror counts as ready even if its source is down, because that is when an operator needs to reach the
-		// mirror.
+		// A mirror counts as ready even if its source is down. A load balancer sends no requests to a server that is
+		// not ready, and an operator must reach the mirror to promote it.
 		return ""
 	}
 	f.mu.Lock()
@@ -516,7 +526,7 @@ func (f *failover) unready() string {
 // returns nil if this broker accepts the message, or can forward it to the master.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		// This is not a fault, because no client should send to a mirror.
+		// A mirror stores no messages of clients. That is its normal state, so it is not reported as a refusal.
 		return nil
 	}
 	select {

@@ -18,8 +18,9 @@ import (
 //
 //	mirror ──promotion──> register ──> like any other broker, see failover
 //
-// The copied log counts as the epoch protocol.MirrorEpoch. So the first master and its followers find the common part
-// of their logs in the same way as after any election.
+// An epoch is the part of the log that one master has written. The copied log counts as one epoch, with the number
+// protocol.MirrorEpoch. So after the promotion, the first master and its followers can compare their epochs to find the
+// common part of their logs, as after any election.
 
 // attachMirror passes the store to Deps.Mirror, which copies the source. It does nothing if Deps.Mirror is nil. It is
 // called when the store is open.

@@ -223,8 +223,8 @@ func (r *Role) Run(ctx context.Context) error {
 }
 
 // promote makes the broker the master. If the broker was a slave, the caller must have ended the slave's tasks and
-// called State.CatchUp. The connections of clients stay open, because requests that the slave was forwarding wait for
-// the promotion.
+// called State.CatchUp. The connections of clients stay open. Requests that the slave was forwarding to the old master
+// wait until the promotion is done, and are then answered on these connections.
 //
 // promote calls the function ready when the broker's tables are complete. If ready returns a *protocol.Error, the
 // master accepts no messages yet, and that error is the reason.
@@ -278,8 +278,8 @@ func reopenForQueueType(err error) error {
 func (r *Role) Settling() bool { return r.mode.settling() }
 
 // LacksTables reports whether the broker follows a master, but has not copied the master's tables (topics, offsets and
-// so on) since this broker was opened. This matters after a master has lost its disk, because clients with an old route
-// still take that server for the master.
+// so on) since this broker was opened. For example, a master may lose its disk, and restart as a follower with empty
+// tables. Clients with an old route still take it for the master, and must not get answers from the empty tables.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -298,7 +298,8 @@ func (r *Role) Registration() registration.Broker {
 // Both are empty if the name server knows no master.
 func (r *Role) MasterFound(addr, haAddr string) { r.mode.masterFound(addr, haAddr) }
 
-// SettingsChanged must be called after the result of Deps.Config has changed.
+// SettingsChanged applies the new settings to the rules for acknowledging messages. It must be called after the result
+// of Deps.Config has changed.
 func (r *Role) SettingsChanged() { r.mode.update() }
 
 // ApplyIdentity puts changes of the settings brokerRole and brokerId into effect, unless the controllers decide the

@@ -4,7 +4,8 @@
 package role
 
 // The controllers judge the health of each server (package cluster/health). This file measures what a broker reports to
-// them, and keeps the advice that they send back.
+// them, and keeps the advice that they send back. The advice says, for example, which slow brokers the master should
+// keep out of the in-sync set.
 
 import (
 	"context"
@@ -19,8 +20,9 @@ import (
 )
 
 const (
-	// adviceLifetime is how long the advice of the controllers stays valid. It is longer than the controllers need to
-	// elect a new leader. Advice has to expire, because the next leader may run a release that gives no advice.
+	// adviceLifetime is how long the advice of the controllers stays valid. Only their leader gives advice. The
+	// lifetime is longer than an election of a new leader, so the advice stays valid during the election. It still has
+	// to expire: the next leader may run an older release that gives no advice, and would never replace the old advice.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -93,8 +95,9 @@ func (f *failover) healthReport() health.Report {
 	return r
 }
 
-// noteRoundTrip stores how long a heartbeat to a controller took. If the heartbeat failed before its timeout, the
-// duration says nothing about the network, and the controller's entry is removed.
+// noteRoundTrip stores how long a heartbeat to a controller took. failedEarly is true if the heartbeat failed before
+// its timeout, for example because the connection was refused. Such a duration says nothing about the speed of the
+// network, so the controller's entry is removed instead.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

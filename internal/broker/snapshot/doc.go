@@ -6,6 +6,7 @@
 // parts, and writes them to the archive itself: see package backup.
 //
 // The master reads the state files first. The end of the log at that moment becomes the end of the snapshot. The master
-// returns the snapshot only when the log is committed up to the end of the snapshot. So a restored store is in the same
-// condition as the store of a slave that has lost its master.
+// returns the snapshot only when the log is committed up to the end of the snapshot. So the state files never refer to
+// messages that the snapshot lacks, but they may lack the latest changes in its log. A slave that has lost its master
+// is in the same condition, and a restored store recovers in the same way.
 package snapshot

@@ -30,13 +30,14 @@
 //	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
 //	what if a deletion arrives late?  RemoveBefore                             State.RemoveBefore
 //
-// Three operations go through the tables in the order of the list: copying, becoming the master, and closing. So a
-// table may rely on the tables before it. Each table needs a test case in test/contract.
+// Three operations go through the tables in the order of the list: copying, becoming the master, and closing. So during
+// these operations, a table may assume that the tables before it in the list have already been handled. Each table
+// needs a test case in test/contract.
 //
 // Two rules hold for all tables:
-//   - A missing file must not be treated as an empty table. A replica with a lost or outdated file copies the
-//     tables before it can lead. A broker that has no other broker to copy from rebuilds the table, or reports the
-//     file and the remedy. See lost_files.go.
+//   - A missing file must not be treated as an empty table, because the broker would then silently lose its content. A
+//     replica with a lost or outdated file copies the tables before it can lead. A broker that has no other broker to
+//     copy from rebuilds the table, or reports the file and the remedy. See lost_files.go.
 //   - A deletion is recorded before it is carried out, so that it resumes after a crash or at the next master. See
 //     deletion.go.
 //

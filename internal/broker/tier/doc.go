@@ -16,8 +16,9 @@
 //	master   log ──> object ──upload──> archive ──read back──> record of the catalog ──committed──> catalog
 //	replica                                                                           └───────────> catalog
 //
-// An object is in use only when the catalog lists it. A master that was replaced can still upload objects, but cannot
-// add them to the catalog. The next master deletes such objects.
+// An object is in use only when the catalog lists it. A master that was replaced may not know that yet, and can still
+// upload objects. But it can no longer commit records, so it cannot add them to the catalog. The next master deletes
+// such objects.
 //
 // A broker removes a log file only if two conditions hold. First, the catalog on the broker's own disk must list
 // objects for all tiered messages of that file. Second, the archive must not report any of these objects as missing.

@@ -14,7 +14,7 @@
 //	           └──────── rolled: due much later ─────┘
 //
 // A message that is due in more than two days (timerRollWindowSlot) is rolled: it is appended to the log again every
-// two days, so that old files of the commit log can be removed.
+// two days, so that it does not keep retention from removing the old file of the commit log that held it.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
@@ -24,14 +24,15 @@
 // last delivered message in that order. These cases need special handling:
 //
 //   - Scheduler.Cancel stores a cancellation in the same slot as the message that it cancels. When a slot is loaded,
-//     its cancellations are read first.
-//   - If the clock is set back, a new message can be due earlier than the last delivered message. Such messages wait in
-//     a separate queue.
+//     its cancellations are read first, so that the cancelled messages are left out.
+//   - If the clock is set back, a new message can be due earlier than the last delivered message. In the normal order,
+//     it would then look delivered already. So such messages wait in a separate queue.
 //   - A message that cannot be read or stored when it is due is added to a later slot.
 //
-// For a message that was moved to a later slot, or that arrived after its due time, the due time does not show whether
-// the message was delivered. Index.late tracks these messages. Until they are delivered, the progress that is reported
-// to slaves and to retention does not move past them.
+// Normally, a message has been delivered if its due time is before the progress. That is not true for a message that
+// was moved to a later slot, or that arrived after its due time. Index.late tracks these messages. The progress that is
+// reported to slaves and to retention stays before them until they are delivered. Otherwise a new master could skip
+// them, or retention could remove them.
 //
 // Due times refer to Deps.Clock, which an operator can change. Code that compares with a due time must use
 // Scheduler.Now.

@@ -26,8 +26,8 @@ type FirstSend struct {
 //
 // The error is a *protocol.Error if the broker has the maximum number of topics, or if Options.Known refuses the topic.
 //
-// Unlike RocketMQ, AutoCreate does not change the template topic if autoCreateTopicEnable is off. So the setting can be
-// turned on again without a restart.
+// If autoCreateTopicEnable is off, RocketMQ removes the inherit permission from the template topic. AutoCreate leaves
+// the template unchanged, and checks the setting at each call. So the setting can be turned on again without a restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -45,7 +45,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	}
 	if _, own := t.system[s.Topic]; !own && strings.HasPrefix(s.Topic, protocol.SystemTopicPrefix) {
 		t.mu.Unlock()
-		// Administrators would not be able to delete a topic with this prefix.
+		// Refuse to create the topic. With this prefix it would count as a system topic, which administrators cannot
+		// delete.
 		return nil, protocol.SystemTopicConflict(s.Topic)
 	}
 	if t.o.Limit != nil && t.names.Len() >= t.o.Limit() {
@@ -95,8 +96,8 @@ func (t *Table) fullLocked() error {
 // the disk, so call WaitDurable before you store a message in the topic.
 //
 // As in RocketMQ, an existing topic is updated: its order flag is set to the parameter order, and missing queues are
-// added. Otherwise messages would be sent to queues that no consumer of the group reads. The other settings of the
-// topic do not change.
+// added. The broker spreads retries over as many queues as the group's settings name. If the topic had fewer queues,
+// some retries would go to queues that no consumer reads. The other settings of the topic do not change.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }

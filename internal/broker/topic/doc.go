@@ -16,8 +16,8 @@
 // (topic.Table.WaitDurable), even if another request is creating the topic.
 //
 //   - A change is made in memory and appended to the journal under one lock, so that memory and journal see the changes
-//     in the same order. The wait for the disk comes after the unlock, because JournaledFile needs the same lock to
-//     write the file.
+//     in the same order. The caller releases that lock before it waits for the disk. JournaledFile needs the same lock
+//     to write the file, so waiting with the lock held would be a deadlock.
 //   - A topic that Table.Get returns may not be on disk yet. Before you store a message in the topic, check
 //     Table.Durable, or call Table.WaitDurable where blocking is allowed.
 //
@@ -25,5 +25,5 @@
 //
 //   - A topic is on disk before it accepts messages (topic.Table.WaitDurable, broker/lanes.go). Reason: recovery
 //     ignores the messages of unknown topics. The wait is cheap, because waiting requests share one sync: 20,000 first
-//     heartbeats take one second.
+//     heartbeats of consumers, which create retry topics, take one second in total.
 package topic

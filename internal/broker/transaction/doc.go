@@ -15,12 +15,14 @@
 //
 // # Ending a transaction
 //
-// The Manager tracks the half messages of pending transactions in memory. It is told about a half message when the
-// message becomes readable, which is before the producer gets its response.
+// The Manager tracks the half messages of pending transactions in memory. It learns of a half message when the message
+// becomes readable, which is before the producer gets its response. So when the producer's commit or rollback arrives,
+// the Manager already knows the transaction.
 //
 // A commit appends the final message and the op message with one call of AppendTogether on the store. A rollback
 // appends only the op message. If a crash keeps the final message but loses the op message, the final message is the
-// last record of the log. Manager.Load detects this case and writes the op message.
+// last record of the log. The transaction would then look pending, and could be committed twice. So Manager.Load checks
+// the last record, and writes the missing op message.
 //
 // Transactions that stay pending for long are checked periodically (Manager.CheckNow): the broker asks a producer of
 // the same producer group for the outcome.

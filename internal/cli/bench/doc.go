@@ -11,6 +11,6 @@
 //
 //   - A closed loop sends the next request when a response arrives.
 //   - An open loop sends requests at a fixed rate. It measures the latency from the time at which a request was
-//     scheduled. So the result includes the time that requests had to wait while the broker stalled. Leaving that time
-//     out is the error known as coordinated omission.
+//     scheduled. If the broker stalls, requests are sent later than scheduled, and this delay counts as latency, too.
+//     Leaving that time out is the error known as coordinated omission.
 package bench

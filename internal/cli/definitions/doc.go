@@ -4,8 +4,8 @@
 // Package definitions reads and writes a YAML file with the topics, consumer groups and settings of a cluster, and
 // compares such a file with a cluster. The package sends no requests. See docs/operate/metadata.md.
 //
-//   - An entry is a topic or a consumer group in the file. A name has several entries if its settings differ between
-//     brokers.
+//   - An entry is a topic or a consumer group in the file. If a topic or group has different settings on different
+//     brokers, the file has one entry for each variant.
 //   - A plan lists the changes that make the cluster match the entries. A plan never deletes anything.
 //
 // RocketMQ: mqadmin exportMetadata. RocketMQ has no command that applies the exported file.

@@ -12,7 +12,8 @@
 //	padding.go  turns a DLedger log into an ordinary log
 //	resume.go   finds where to continue, and checks that both logs have the same history
 //
-// The log is read byte after byte, and not queue by queue. So no record can be skipped, and neither the number of
-// queues nor their permissions matter. The reader keeps only a few chunks in memory, however large the lag is. Package
-// state copies the tables (topics, consumer offsets and so on), in the same way as for the slave of a Java master.
+// The log is read byte after byte, and not queue by queue. So the reader cannot miss a record, even in a queue without
+// read permission, and many queues cause no extra work. The reader keeps only a few chunks in memory, however large the
+// lag is. Package state copies the tables (topics, consumer offsets and so on), in the same way as for the slave of a
+// Java master.
 package javasource

@@ -19,9 +19,10 @@
 //
 // A line that is missing or only partly written also accepts any content. So a crash never makes a file look lost.
 //
-// Earlier releases replace state files without updating the inventory. So all lines of the inventory are ignored after
-// such a release has used the store. The file retention.json shows this case, because these releases write it in each
-// run.
+// Earlier releases replace state files without updating the inventory. The checksums are then outdated, although no
+// file was lost. So the whole inventory is ignored after such a release has used the store. To detect this case, the
+// inventory also has a line for retention.json. These releases rewrite that file each time they run, so its checksum
+// then no longer matches.
 //
 // The journals of state files also have lines in the inventory. See journal.go.
 //

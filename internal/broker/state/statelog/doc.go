@@ -20,11 +20,11 @@
 //
 // The reasons for this design are:
 //   - A slave that connects first copies the complete tables (broker/state/copy.go), and the master writes no records
-//     until the first slave has asked for the tables. Reason: a broker without slaves writes nothing, and a slave does
-//     not need to know which changes it has missed.
+//     until the first slave has asked for the tables. Reason: a broker without slaves writes nothing, and the complete
+//     copy brings a slave up to date, whichever changes it has missed.
 //   - A record contains the complete new state of an item, and the Applier applies it again if it is unsure whether the
-//     record was applied. Reason: positions in the log are then sufficient, and brokers do not have to agree on version
-//     numbers.
+//     record was applied. Reason: applying such a record twice does no harm. So a slave only needs a position in the
+//     log from which to continue, and brokers do not have to agree on version numbers.
 //   - The deletion of a topic removes the topic's queues only after the deletion is committed (State.removeQueues).
 //     Reason: an election can undo an uncommitted deletion, but it cannot bring back removed queues.
 package statelog
@@ -40,8 +40,9 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a record that slaves may ignore. It is either empty (see Recorder.Barrier), or it wraps the record of
-	// another kind.
+	// Mark is a record that older releases ignore. It is either empty (see Recorder.Barrier), or it wraps a record of
+	// another kind. A table that brokers can do without wraps its records in this way, so that older slaves do not fail
+	// on them.
 	Mark = "mark"
 	// Reload tells slaves to copy the tables again, because an earlier record could not be written.
 	Reload = "reload"
