@@ -6,8 +6,8 @@ package client
 // As long as nothing fails, a message that is sent with SendAsync needs no goroutine of its own:
 //
 //  1. The caller encodes the request into the buffer of the broker's connection.
-//  2. The flusher writes all requests in that buffer with one system call. The broker reads, stores and answers
-//     them together.
+//  2. The flusher, a goroutine of the producer, writes all requests in that buffer with one system call. The broker
+//     reads, stores and answers them together.
 //  3. The goroutine that reads the connection decodes the response.
 //  4. The callback queue calls the application's done function.
 //
@@ -44,14 +44,16 @@ var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
 // function. It does not block. The caller must not use c afterwards.
 func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	c.result, c.err = res, err
-	// Stop counting the call before done runs, because done may send the next message.
+	// Stop counting the call before done runs. The done function may send the next message, and that send must not find
+	// the MaxInFlight limit reached because of this finished call.
 	p.inFlight.end()
 	p.callbacks.add(c)
 }
 
 // report passes the result of a call to the tracers and to the application.
 func (p *Producer) report(c *asyncCall) {
-	// This is deferred so that it also runs if done calls runtime.Goexit.
+	// Flush and Close wait until this call is counted as ended. The statement is deferred so that it also runs if done
+	// calls runtime.Goexit.
 	defer c.generation.calls.Done()
 	if c.traced {
 		for _, tracer := range p.cfg.tracers {
@@ -88,8 +90,9 @@ type asyncSend struct {
 	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
 	unwatch func() bool
 
-	// users counts how many of the two methods begin and answered still use this asyncSend. The count is needed
-	// because the response or a timeout can arrive while begin is still reading the message body.
+	// users counts how many of the two methods begin and answered still use this asyncSend. The response or a timeout
+	// can arrive while begin is still reading the message body, so either method may finish first. Only the method that
+	// finishes last may complete the send, see leave.
 	users atomic.Int32
 	// onAnswer holds the method answered as a function value. Storing it here saves an allocation for each message.
 	onAnswer func(*remoting.Command, error)
@@ -194,7 +197,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	p := a.p
 	addr := a.trip.addr
 	if resp.Code == protocol.Success {
-		// An error can be ignored here: resume decodes the response again and gets the same error.
+		// An error can be ignored here. The result then does not count as stored, so the method resume decodes the
+		// response again and handles the same error.
 		a.result, _ = sendResult(addr, &a.out, p.cfg.cluster.shortQueue(a.queue), resp)
 	}
 	if !a.result.Stored() {

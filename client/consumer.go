@@ -65,7 +65,8 @@ type Consumer struct {
 	// or DrainTimeout has passed.
 	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
-	// lockRenewal waits for lockLoop, which returns when handlerCtx is canceled.
+	// lockRenewal lets Close wait for lockLoop, the goroutine that renews the locks of an orderly consumer's queues at
+	// their brokers. lockLoop returns when handlerCtx is canceled.
 	lockRenewal sync.WaitGroup
 
 	// startMu is held while Start and Close run.
@@ -75,8 +76,9 @@ type Consumer struct {
 	startedAt     time.Time
 	queuesAtStart map[Queue]bool // queues that the topics had when Start was called
 
-	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without it, a lock
-	// renewal could lock a queue again that has just been unlocked for another member. Acquire locking before mu.
+	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without this mutex, the
+	// periodic renewal of the locks could lock a queue again just after the consumer has unlocked it. The member that
+	// takes the queue over could then not lock it. Acquire locking before mu.
 	locking vsync.QueuedMutex
 
 	// mu guards the fields below.
@@ -175,9 +177,9 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return errors.Join(err, c.Close())
 }
 
-// Start joins the consumer group and starts to consume. It blocks until queues have been assigned to this member. If
-// a broker does not respond, or if ctx ends during the assignment, the remaining queues are assigned in the
-// background.
+// Start joins the consumer group and starts to consume. It blocks until the first rebalance, which assigns this member
+// its share of the queues, has finished. If a broker does not respond, or if ctx ends during the assignment, the
+// remaining queues are assigned in the background.
 //
 // A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
 // error, for example if no name server responds, Start may be called again.
@@ -288,11 +290,12 @@ func (c *Consumer) Close() error {
 	c.cancel() // mu is held, so no background goroutine can start after this call
 	c.mu.Unlock()
 	c.work.Wait()
-	// Store the consumer offsets before waiting too, in case the process is killed while it waits for the handlers.
+	// Store the consumer offsets a first time now, because the process may be killed while it waits for the handlers.
+	// They are stored again after the wait.
 	_ = c.commitAll(c.s.ctx, true)
 	late := c.pool.drain(c.cfg.drain)
-	// Store the progress before canceling the handlers that still run: a handler that returns nil
-	// because it was canceled has not processed its message.
+	// Store the progress before canceling the handlers that still run. A canceled handler may return nil although it
+	// has not processed its message, and the stored progress must not move past that message.
 	errs := c.commitAll(c.s.ctx, false)
 	c.cancelHandlers()
 	c.lockRenewal.Wait()
@@ -308,7 +311,8 @@ func (c *Consumer) Close() error {
 	}
 	if c.locksQueues() {
 		c.locking.Lock()
-		// Queues whose handlers still run stay locked. Their brokers unlock them after a minute.
+		// Queues whose handlers still run stay locked, so that no other member handles their messages at the same time.
+		// Their brokers unlock them after a minute.
 		c.unlockQueuesLocked(unused)
 		c.locking.Unlock()
 	}
@@ -390,8 +394,9 @@ func (c *Consumer) commitLoop() {
 }
 
 // commitAll stores the consumer offsets of all queues of this member. The parameter last is true when the consumer is
-// giving up the queues, see [groupQueue.commit]. After a network error at a broker, commitAll skips the other queues
-// of that broker, because each of them could take as long as CallTimeout.
+// giving up the queues, see [groupQueue.commit]. After a network error at a broker, commitAll skips the other queues of
+// that broker, because the request for each of them would probably fail too, and could take as long as CallTimeout to
+// do so.
 func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)

@@ -16,8 +16,9 @@ import (
 // groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the
 // worker pool and tracks which of them are done (RocketMQ: ProcessQueue).
 //
-// The progress is the offset of the first message that is not done. Handlers finish in any order, so one slow
-// message holds the progress back. After a crash, the messages that follow the slow message are delivered again.
+// The progress is the offset of the first message that is not done. Handlers finish in any order, so one slow message
+// holds the progress back. After a crash, consumption continues at the stored progress. So the messages that follow the
+// slow message are delivered again, even those that were done.
 //
 // The consumer gives up a queue in two steps, because an orderly consumer must keep the queue locked at the broker
 // until the running handler has returned:
@@ -30,19 +31,20 @@ type groupQueue struct {
 	queue        Queue
 	subscription *protocol.SubscriptionData
 	start        int64
-	found        bool            // whether the consumer group already had a stored offset for this queue
-	room         chan struct{}   // signals that pulling can continue
-	tasks        *taskQueue      // the messages that wait for a worker of the pool
-	ctx          context.Context // the context of the pull requests
-	stop         context.CancelFunc
+	found        bool // whether the consumer group already had a stored offset for this queue
+	// room wakes pullLoop, which pauses while too many messages wait. It gets a signal when enough of them are done.
+	room  chan struct{}
+	tasks *taskQueue      // the messages that wait for a worker of the pool
+	ctx   context.Context // the context of the pull requests
+	stop  context.CancelFunc
 
 	// handlerCtx is the parent of the contexts of this queue's handlers. In an orderly consumer, it is canceled
 	// when the queue's lock at the broker is lost.
 	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
 
-	// committing is held while the progress is stored, so that the stored progress never moves backwards. It guards
-	// the fields waiting and stored.
+	// committing is held while the progress is stored. Otherwise an older offset could overtake a newer offset on its
+	// way to the broker, and the stored progress would move backwards. The mutex guards the fields waiting and stored.
 	committing vsync.QueuedMutex
 	waiting    bool  // true until the final progress of the queue's previous owner has been loaded
 	stored     int64 // the progress that was last stored, or -1 if that is unknown
@@ -59,7 +61,8 @@ type groupQueue struct {
 	released bool
 	// final is true once the progress must no longer change, because another member may own the queue.
 	final bool
-	// lost is true if the queue's lock at the broker is lost. The progress must not be stored then.
+	// lost is true if the queue's lock at the broker is lost. The progress must not be stored then, because it could
+	// overwrite the progress of the member that has the lock now.
 	lost     bool
 	lockedAt time.Time
 
@@ -71,8 +74,8 @@ type groupQueue struct {
 // task is a pulled message that a handler has to process.
 type task struct {
 	q *groupQueue
-	// m is the message. It is set to nil when the task is done, because the task stays in groupQueue.pending until
-	// all earlier tasks are done too.
+	// m is the message. It is set to nil when the task is done, to free the memory of the message early. The task
+	// itself stays in groupQueue.pending until all earlier tasks are done too.
 	m *Received
 	// s is the subscription that has the handler. It is nil for a retried message of a topic to which this member
 	// does not subscribe.
@@ -108,8 +111,9 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 	return g
 }
 
-// drop stops pulling and discards the messages that wait for a handler. It returns true if the caller must release
-// the queue with Consumer.release.
+// drop stops pulling and discards the messages that wait for a handler. It is the first step of giving up the queue. It
+// returns true if the caller must now take the second step with Consumer.release, which stores the progress and forgets
+// the queue.
 //
 // In an orderly consumer, a handler that is still running can advance the progress, because the queue is still
 // locked. In other consumers, a running handler cannot advance the progress, because another member may already own
@@ -126,8 +130,8 @@ func (q *groupQueue) drop() bool {
 	return q.releasableLocked()
 }
 
-// abandon drops the queue and cancels its handlers, after the queue's lock at the broker was lost. It returns true
-// if the caller must release the queue.
+// abandon is called after the queue's lock at the broker was lost. It stops pulling and cancels the queue's handlers,
+// because another member may now consume the queue. It returns true if the caller must call Consumer.release.
 func (q *groupQueue) abandon() bool {
 	q.mu.Lock()
 	q.lost = true
@@ -137,12 +141,14 @@ func (q *groupQueue) abandon() bool {
 	return q.drop()
 }
 
-// dropAt drops the queue and makes offset its final progress. It returns true if the caller must release the queue.
+// dropAt stops consuming the queue, as drop does, and sets the progress to offset, where it stays. It returns true if
+// the caller must call Consumer.release, which stores that progress.
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	// It is unknown which progress the broker has stored. Pull requests store progress too, even a pull that the
-	// broker answers with an offset reset.
+	// Forget which progress was stored last, so that the next commit stores the new offset in any case. The broker may
+	// have another value than q.stored, because each pull request stores progress too, even a pull that the broker
+	// answers with an offset reset.
 	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
@@ -169,7 +175,9 @@ func (q *groupQueue) finalize() (locked bool) {
 	return !q.lost
 }
 
-// releasableLocked reports whether the caller must release the queue now. It returns true at most once for a queue.
+// releasableLocked reports whether the caller must call Consumer.release now. That is the case once the queue is
+// dropped (no longer consumed) and, in an orderly consumer, no handler of the queue is running. It returns true at most
+// once for a queue.
 func (q *groupQueue) releasableLocked() bool {
 	if !q.dropped || q.released || (q.c.cfg.orderly && q.running > 0) {
 		return false
@@ -190,7 +198,8 @@ func (q *groupQueue) begin() bool {
 	return true
 }
 
-// end records that a handler has returned. It returns true if the caller must release the queue.
+// end records that a handler has returned. It returns true if an orderly consumer is giving up the queue and was
+// waiting only for this handler. The caller must then call Consumer.release.
 func (q *groupQueue) end() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -224,7 +233,7 @@ func (q *groupQueue) lockExpired() bool {
 	return time.Since(q.lockedAt) > lockExpiry
 }
 
-// pullLoop pulls messages until the queue is dropped.
+// pullLoop pulls messages until the consumer gives up the queue or is closed.
 func (q *groupQueue) pullLoop() {
 	defer q.stop()
 	if !q.waitForPreviousOwner() {
@@ -270,8 +279,8 @@ func (q *groupQueue) pullLoop() {
 }
 
 // waitForPreviousOwner gives the previous owner of the queue time to store its final progress, and then loads that
-// progress. This reduces the number of messages that are delivered twice. It returns false if the queue is dropped
-// in the meantime.
+// progress. Without the wait, this member could start at an older offset, and handle messages again that the previous
+// owner has finished. It returns false if this member gives up the queue in the meantime.
 func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	waiting := q.waiting
@@ -286,7 +295,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// q.waiting stays true, so that the release of the queue does not store the outdated progress.
+		// Leave q.waiting true, which keeps commit from storing anything. This member's progress may be outdated, and
+		// must not overwrite the progress of the previous owner.
 		return false
 	}
 	q.mu.Lock()
@@ -298,8 +308,9 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves the progress from offset 0 to oldest, the offset of the oldest message that the broker still has. It
-// returns false and changes nothing if the consumer group already has progress in the queue.
+// skipTo moves the progress from offset 0 to oldest, the offset of the oldest message that the broker still has. A new
+// consumer group needs this if it starts at offset 0 and the first messages of the queue have been deleted. It returns
+// false and changes nothing if the consumer group already has progress in the queue.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -317,8 +328,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Heartbeats go to the broker addresses in the most recently fetched route, which may belong to another
-		// topic. So refresh the route of this topic too.
+		// Heartbeats go to the broker addresses in the most recently fetched route. That route may belong to another
+		// topic and name another address, so the heartbeat could miss this broker. So refresh the route of this topic
+		// too.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -336,9 +348,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	}
 }
 
-// waitForRoom waits until a handler has finished and the queue is no longer full. It waits at most pullFullDelay,
-// because pulling can also continue after two events that send no signal: Consumer.Resume is called, or the
-// consumer's other queues hold fewer messages.
+// waitForRoom waits until handlers have finished so many messages that pulling may continue, see groupQueue.full. It
+// waits at most pullFullDelay, because pulling can also continue after two events that send no signal: Consumer.Resume
+// is called, or the consumer's other queues hold fewer messages.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -438,8 +450,8 @@ func (q *groupQueue) progress() int64 {
 }
 
 // commit stores the progress (the consumer offset) if it has changed. The parameter last is true when the consumer is
-// giving up the queue. In that case, commit also stores unchanged progress that came from an earlier consumer,
-// because the broker may have lost that progress in a crash.
+// giving up the queue. In that case, commit stores the progress even if it is unchanged, provided that the consumer
+// group had a stored offset when this member got the queue. The broker may have lost that offset in a crash since then.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -458,8 +470,9 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	return nil
 }
 
-// reset stores offset as the consumer group's progress and drops the queue. The next rebalance adds the queue again.
-// reset is called if the offset of a pull is outside the queue, or if the broker requests an offset reset.
+// reset stores offset as the consumer group's progress and gives up the queue. The next rebalance assigns the queue
+// again, and consumption then starts at that offset. reset is called if the offset of a pull is outside the queue, or
+// if the broker requests an offset reset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

@@ -28,8 +28,8 @@ func (c *Consumer) run(tasks []*task) {
 		return
 	}
 	exact := len(tasks) == 1
-	// The results are processed in a deferred function, because the handler may call runtime.Goexit, as
-	// testing.T.FailNow does.
+	// The handler may call runtime.Goexit, as testing.T.FailNow does, and then only deferred functions still run. So
+	// the results are processed in a deferred function.
 	defer func() {
 		switch {
 		case q.isFinal():
@@ -116,14 +116,16 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 		handled(err)
 		ended := time.Now()
 		s.rates.addCall(ended, len(batch), err, ended.Sub(began))
-		// The result of a canceled handler does not show whether the message was processed, so it is not traced.
+		// Do not record the result of a canceled handler in the message trace. Such a result does not show whether the
+		// message was processed.
 		if ctx.Err() == nil {
 			for i, e := range events {
 				c.tracer.handlerFinished(e, errorOf(err, i))
 			}
 		}
 	}()
-	// The deferred function sees this error only if the handler calls runtime.Goexit.
+	// The handler's result normally replaces this error. If the handler calls runtime.Goexit, it returns no result, and
+	// the deferred function reports errExited.
 	err = errExited
 	return batchResult(s.handler(traced, batch), len(batch))
 }
@@ -134,9 +136,9 @@ func (c *Consumer) canceled(result error) bool {
 	return errors.Is(result, ErrUnfinished) || c.handlerCtx.Err() != nil
 }
 
-// logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning, and
-// the others are logged at the debug level. A handler that only asks for a delay, without giving a reason, is also
-// logged at the debug level.
+// logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning, and the
+// others are logged at the debug level. If a handler only asks for a later retry and gives no reason, its error is
+// always logged at the debug level.
 func (c *Consumer) logFailed(t *task) {
 	// sendBack logs the failures of a concurrent broadcast consumer. Panics and unreadable messages have been
 	// logged already.
@@ -158,8 +160,8 @@ func (c *Consumer) logFailed(t *task) {
 		"id", t.m.ID, "attempt", t.m.Attempt, "err", t.result)
 }
 
-// finish processes the handler's results in a consumer that is not orderly. It marks successful messages as done,
-// and sends failed messages back to the broker.
+// finish processes the handler's results in a consumer that is not orderly. It marks successful messages as done, and
+// sends failed messages back to the broker, which delivers them again later.
 func (c *Consumer) finish(q *groupQueue, tasks []*task) {
 	var failed []*task
 	for _, t := range tasks {
@@ -200,11 +202,12 @@ func (t *task) failedOnce() {
 	t.m = &m
 }
 
-// finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages
-// after it are put back at the front of the queue.
+// finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages after
+// it are put back at the front of the consumer's local task queue, so that they are handled again in the same order.
 //
-// The parameter exact is false if the handler returned one error for a whole batch. The messages of that batch are
-// then handled again one by one, so that only the message that really fails can become a dead letter.
+// The parameter exact is false if the handler returned one error for a whole batch. It is then unknown which message
+// has failed. The messages of that batch are therefore handled again one by one, so that only the message that really
+// fails can become a dead letter.
 func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	for i, t := range tasks {
 		if t.result == nil {
@@ -246,14 +249,16 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	}
 }
 
-// isLastAttempt reports whether the consumer knows that a failed message becomes a dead letter. If MaxAttempts is not
-// set and the consumer is not orderly, the broker applies the consumer group's retry limit, which this function does
-// not know.
+// isLastAttempt reports whether a failed message is certain to become a dead letter: the handler has asked for that, or
+// the message has used up MaxAttempts. The message may become a dead letter even if the result is false. If MaxAttempts
+// is not set and the consumer is not orderly, the broker applies the consumer group's retry limit, which this function
+// does not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }
 
-// restoreTopic sets the topic of a retried message to its original topic.
+// restoreTopic sets the topic of a retried message to its original topic. Such a message arrives through the consumer
+// group's retry topic, but must go to the handler of the original topic.
 func restoreTopic(m *Received) {
 	if !protocol.IsRetryTopic(m.Topic) {
 		return

@@ -40,8 +40,9 @@ type outgoing struct {
 
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
-	// home is the broker group that receives all attempts to send the message. If home is empty, the message keys and
-	// the message id determine the broker group.
+	// home is the broker group that receives all attempts to send the message, because only the broker group that has
+	// stored a message can recognize its duplicate. If home is empty, the message keys and the message id determine the
+	// broker group.
 	home string
 	// places holds where each message is stored. It is set only if the broker's response reported duplicates.
 	places []protocol.SentPlace
@@ -53,8 +54,8 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 	return &req
 }
 
-// request returns the request that sends the message to q. Unlike the method command, it does not allocate. A request
-// from either method is valid only until one of the two methods is called again.
+// request returns the request that sends the message to q. Unlike the method command, it does not allocate. All
+// requests from these two methods share o.header, so a request is valid only until one of the methods is called again.
 func (o *outgoing) request(q Queue) remoting.Command {
 	o.header.QueueID = int32(q.ID)
 	o.header.BrokerName = readOnly(q.Broker)
@@ -98,8 +99,8 @@ func (c *producerConfig) checkMessage(m *Message) error {
 	if err := checkProperties(m); err != nil {
 		return err
 	}
-	// propertyBytes only estimates the size. If the estimate is too large, encode the properties to get their exact
-	// size.
+	// propertyBytes only estimates the size. If the estimate exceeds the limit, the properties may still fit. So encode
+	// the properties to get their exact size.
 	if propertyBytes(m) > maxPropertiesBytes {
 		if n := len(appendProperties(nil, m, message.NewUniqueID())); n > maxPropertiesBytes {
 			return illegal(m, "%d bytes of properties: at most %d are allowed", n, maxPropertiesBytes)
@@ -127,8 +128,8 @@ func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) 
 	return o, nil
 }
 
-// encode checks, compresses and encodes m into the empty o. It reuses the memory that o has for keys and
-// properties. Afterwards, o shares only the body with m.
+// encode checks, compresses and encodes m into the empty o. It reuses the memory that o has for keys and properties.
+// Afterwards, o may still refer to m.Body, but later changes to the other fields of m do not affect o.
 func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {
 	if err := c.checkMessage(m); err != nil {
 		return err

@@ -17,10 +17,10 @@ import (
 // A free worker prefers a task of a topic that has no worker. Its second choice is a task of a queue that has no
 // worker. Otherwise it serves the queue with the fewest workers.
 //
-// That order alone is not fair, because a handler cannot be interrupted. A queue with slow handlers would gain a
-// worker whenever the other queues have no task for a moment. In the end, the slow queue would have all workers.
-// Therefore some workers are reserved for topics and queues that have no worker, even while those topics and queues
-// have no tasks. See pool.reserved.
+// That order alone is not fair, because a handler cannot be interrupted. A queue with slow handlers would gain a worker
+// whenever the other queues have no task for a moment, and would keep that worker for a long time. In the end, the slow
+// queue would have all workers. Therefore some workers are reserved for topics and queues that have no worker, even
+// while those topics and queues have no tasks. See pool.reserved.
 //
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
@@ -37,15 +37,17 @@ type pool struct {
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
-	// idleQueues is the number of active queues that have no worker. idleTopics is the number of topics that have
-	// active queues but no worker. A queue is active if a worker may be reserved for it. Both counts include the
-	// queues and topics that are about to be added, see pool.expect.
+	// idleQueues and idleTopics determine how many free workers are kept in reserve, see pool.reserved. idleQueues is
+	// the number of active queues that no worker is serving. idleTopics is the number of topics that have active
+	// queues, but that no worker is serving. Every open queue is active, except a queue of a retry topic that has not
+	// had a message yet. Both counts include the queues and topics that are about to be added, see pool.expect.
 	idleQueues, idleTopics int
 }
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	active  int // number of active queues
+	// active is the number of the topic's queues for which a worker may be kept in reserve.
+	active  int
 	workers int
 }
 
@@ -55,11 +57,13 @@ type taskQueue struct {
 	topic   *poolTopic
 	tasks   []*task
 	workers int
-	turn    uint64 // the value of pool.turn when the queue last got a worker
-	active  bool   // whether a worker may be reserved for the queue
-	listed  bool   // whether the queue is in pool.waiting
-	paused  bool   // whether the first task has failed and waits for its retry
-	closed  bool
+	// turn is the value of pool.turn when the queue last got a worker. Among queues of equal priority, the queue with
+	// the lowest value has waited longest, and is served first.
+	turn   uint64
+	active bool // whether a worker may be reserved for the queue
+	listed bool // whether the queue is in pool.waiting
+	paused bool // whether the first task has failed and waits for its retry
+	closed bool
 }
 
 // ready reports whether a worker may take a task from l.
@@ -106,7 +110,8 @@ func (p *pool) work(l *taskQueue, run func([]*task)) {
 	}
 }
 
-// runNow calls f on an additional worker. It returns false if the pool is closed or not started.
+// runNow calls f on an additional goroutine, without waiting for a free worker. The method drain waits for that
+// goroutine as it does for the workers. It returns false if the pool is closed or not started.
 func (p *pool) runNow(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,9 +149,9 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 	return l
 }
 
-// expect reserves workers for the given numbers of topics and queues, which are about to be added. The reservation
-// ends when the caller calls the returned function. Without the reservation, the first queue that is added could get
-// all workers.
+// expect reserves workers for the given numbers of topics and queues, which are about to be added. The reservation ends
+// when the caller calls the returned function. Without the reservation, the pool would not know that more queues
+// follow, and could give all workers to the first queue that is added.
 func (p *pool) expect(topics, queues int) (done func()) {
 	add := func(sign int) {
 		p.mu.Lock()
@@ -320,9 +325,10 @@ func (l *taskQueue) rank() int {
 
 // reserved returns how many free workers the queue l must leave for other queues:
 //   - If the topic of l has no worker, nothing is reserved.
-//   - If the topic has a worker but l has none, one worker is reserved for each idle topic, up to an eighth of all
+//   - If the topic has a worker but l has none, one worker is reserved for each topic that no worker is serving, up to
+//     an eighth of all workers.
+//   - If l has a worker, one worker is reserved for each queue that no worker is serving, up to a quarter of all
 //     workers.
-//   - If l has a worker, one worker is reserved for each idle queue, up to a quarter of all workers.
 func (p *pool) reserved(l *taskQueue) int {
 	switch l.rank() {
 	case 0:

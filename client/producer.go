@@ -21,8 +21,9 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	// recent remembers queues that have just disappeared from a topic's route. So messages with the same sharding key
-	// still go to the same queue during a short outage of the broker.
+	// recent remembers queues that have just disappeared from a topic's route. A sharding key selects its queue from
+	// the list of all queues, so a shorter list would move keys to other queues. With the remembered queues, each key
+	// keeps its queue during a short outage of a broker.
 	recent *recentQueues
 	// homes chooses the broker group for each message of a topic with a deduplication window.
 	homes    route.Homes
@@ -69,9 +70,9 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	}
 	waiting := newReplies()
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
-	// Binary request headers are preferred, because JSON headers would take a fifth of the CPU time of a send. They
-	// can be used only if the producer names a template for auto-created topics: a binary header omits empty fields,
-	// and brokers require the template field.
+	// Binary request headers are preferred, because JSON headers would take a fifth of the CPU time of a send. They can
+	// be used only if the producer names a template topic, from which auto-created topics take their settings. Brokers
+	// require the header field for the template even if it is empty, and a binary header omits empty fields.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -154,14 +155,16 @@ func (p *Producer) closedError(m *Message) *Error {
 
 // Send sends a message and blocks until a broker has stored it. The broker's settings decide whether that includes
 // flushing to disk and replication. If a broker is unreachable or refuses the message temporarily, Send retries at
-// other brokers, see [SendRetries]. A message with a ShardingKey is sent only once, to the queue of its key.
+// other brokers, see [SendRetries]. A message with a ShardingKey never goes to another broker: it is sent to the queue
+// of its key, as with [Producer.SendTo].
 //
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
-// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group. The id or the keys of
-// the message determine that broker group, unless a queue was chosen for the message. While the broker group does not
-// respond or has no master, Send repeats the attempt until [SendTimeout] has passed. Each call of Send gives the
-// message a new id. So if the application itself sends a message again, brokers recognize the duplicate only if the
-// topic deduplicates by message key.
+// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group, because only the broker
+// group that has stored a message can recognize its duplicate. The id or the keys of the message determine that broker
+// group, unless a queue was chosen for the message. While the broker group does not respond or has no master, Send
+// repeats the attempt until [SendTimeout] has passed. Each call of Send gives the message a new id. So if the
+// application itself sends a message again, brokers recognize the duplicate only if the topic deduplicates by message
+// key.
 //
 // After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
@@ -313,9 +316,9 @@ func (p *Producer) sendByRoute(
 	return res, failed
 }
 
-// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until
-// the deadline. That keeps the order of messages, because the failed attempts have stored nothing. If no current or
-// recent route contains the broker, sendToQueue fails immediately.
+// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until the
+// deadline. That keeps the order of messages, because the failed attempts have stored nothing. If no current or recent
+// route contains the broker, there is no reason to expect it back, so sendToQueue fails immediately.
 func (p *Producer) sendToQueue(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -358,8 +361,8 @@ func (p *Producer) sendWithRetries(
 			last = err
 		}
 		if err.Result != nil {
-			// The message is stored, but not durably. With RetryNotDurable, the retries end as soon as a second
-			// broker has stored a copy.
+			// The message is stored, but not durably. Without RetryNotDurable, the send ends here. With it, the message
+			// is sent again, but only until a second copy is stored, even if that copy is not durable either.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}
@@ -397,9 +400,9 @@ func (p *Producer) sendWithRetries(
 	return SendResult{}, last
 }
 
-// tryDeadline returns the deadline of one attempt at the given broker. TryTimeout shortens the attempt only if there
-// is another broker left to try. Giving up early would not help if the message could only go to the same broker
-// again.
+// tryDeadline returns the deadline of one attempt at the given broker. The attempt ends after TryTimeout only if there
+// is another broker left to try. Otherwise it may last until the deadline of the whole send. Giving up early would not
+// help if the message could only go to the same broker again.
 func (p *Producer) tryDeadline(
 	now, deadline time.Time, r *route.Route, tried []string, broker string, retries int,
 ) time.Time {
@@ -491,8 +494,9 @@ func (p *Producer) sendOnce(
 // attempted records the outcome of an attempt to send to a broker, so that later messages avoid a broker that has
 // failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// By default, a failure is not recorded if the broker group already has a new master. If the application has set
-	// its own LatencyFaultTolerance, every attempt is reported to it.
+	// By default, a failure is not recorded if the broker group already has a new master. The failure was that of the
+	// old master, and is no reason to avoid the new master. If the application has set its own LatencyFaultTolerance,
+	// every attempt is reported to it.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {
@@ -530,8 +534,8 @@ func (p *Producer) master(r *route.Route, q Queue) (string, *Error) {
 	return b.Master(), nil
 }
 
-// masterOf returns the address of the master of the named broker group, from the route of the topic. It also works
-// if the topic is read-only.
+// masterOf returns the address of the master of the named broker group, from the route of the topic. Unlike the method
+// route, it does not require the topic to have a writable queue.
 func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, *Error) {
 	r, err := p.s.routes.GetOrTemplate(ctx, topic, p.cfg.template, int32(p.cfg.templateQueues), 0)
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 
 // Timeouts and delays of pull requests, as in RocketMQ's DefaultMQPushConsumerImpl.
 const (
-	// pullExtraTimeout is added to PullHold to get the timeout of a pull request.
+	// pullExtraTimeout is added to PullHold to get the timeout of a pull request. The broker may wait for new messages
+	// for the whole of PullHold, so the client has to wait longer than that.
 	pullExtraTimeout = 15 * time.Second
 	// pullErrorDelay is the pause after a failed pull.
 	pullErrorDelay = time.Second
@@ -61,7 +62,8 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large is the number of messages that this pull may ask for if there is a backlog. See pull_size.go.
+	// large is the number of messages that this pull may ask for if the queue has a backlog. If it exceeds the usual
+	// batch size, the request is called a large pull. See pull_size.go.
 	large int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -86,8 +88,8 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if failed != nil {
 		return nil, failed
 	}
-	// The next pull goes to the master, unless this pull succeeds and the caller sets the broker that the response
-	// suggests.
+	// If this pull fails, the next pull goes to the master. If it succeeds, the caller overwrites r.brokerID with the
+	// broker that the response suggests.
 	r.brokerID = protocol.MasterID
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}

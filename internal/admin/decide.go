@@ -54,11 +54,12 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 // That is called deciding the change. It sends the request to one broker after another, until a broker reports the
 // decision. If the parameter all is true, the change is also decided for broker groups that are not registered now.
 //
-// If the controllers do not answer, Decide returns an error only if the parameter required is true. Any other error
-// means that a broker has refused the change.
+// If the controllers do not answer and the parameter required is true, Decide returns an error. If required is false,
+// the change stays undecided, and the caller must send it to each broker itself. Any other error means that a broker
+// has refused the change.
 //
-// The caller must have listed the brokers through this Conn before, because that shows whether the cluster has
-// shared metadata.
+// The caller must have listed the brokers through this Conn before. The Conn learns from that list whether the cluster
+// has shared metadata, and without this knowledge Decide does nothing.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -115,7 +116,8 @@ func (a *Conn) Decide(
 	return d, nil
 }
 
-// isNoLongerMaster reports whether the broker b may have refused req because it has become a slave.
+// isNoLongerMaster reports whether the broker b may have refused req because it has become a slave. That cannot be the
+// reason for a change of settings, which slaves accept too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -200,9 +202,10 @@ func (a *Conn) Confirm(
 
 // isApplying reports whether err comes from a master that is still applying a decided change.
 //
-// A timeout counts as such an error if the master answers other requests. A master with a slow disk may not respond
-// to the change in time, while it still serves clients. If the tool reported a deletion as done at that point, the
-// deletion would later remove the messages that clients have sent since.
+// A timeout counts as such an error if the master answers other requests. A master with a slow disk may not respond to
+// the change in time, while it still serves clients. The tool must keep waiting for such a master. Suppose that it
+// reported the deletion of a topic as done, and clients then sent new messages to that topic. The master would apply
+// the deletion afterwards, and so remove the new messages.
 func (a *Conn) isApplying(ctx context.Context, b *Broker, err error) bool {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return IsCode(err, protocol.SystemBusy)

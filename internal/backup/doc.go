@@ -7,7 +7,8 @@
 // The package uses these terms:
 //   - A manifest lists the objects that belong to one backup. It is written last, so a backup exists only once its
 //     manifest exists.
-//   - A chunk is an object that holds one range of a broker group's log. Several backups can share a chunk.
+//   - A chunk is an object that holds one range of a broker group's log. Several backups can share a chunk, so a range
+//     that an earlier backup has copied need not be copied again.
 //
 // The process that calls Create reads the data from the masters (see package broker/snapshot) and writes it to the
 // archive. That process is either a command, or a server that makes scheduled backups (see package schedule).

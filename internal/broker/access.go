@@ -3,8 +3,9 @@
 
 package broker
 
-// This file tells access control where each request names its topics and consumer groups. If a request is not listed
-// here, its caller must be allowed the request's action on all topics or all consumer groups.
+// This file tells access control where each request names its topics and consumer groups. For a request that is not
+// listed here, access control cannot tell which names it concerns. So its caller must be allowed the request's action
+// on all topics or all consumer groups.
 
 import (
 	"bytes"
@@ -125,7 +126,8 @@ func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(n
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
 // both requires that the caller is allowed the actions on the topic and also on the consumer group. Use it only for
-// requests that return no messages.
+// requests that return no messages. The reason is that several consumer groups can share a retry topic, and this check
+// requires no rights to the other groups, whose messages the caller must not see. See auth.Check.AsMember.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -174,8 +176,9 @@ func needSend(
 	}
 }
 
-// needAck requires that the caller is allowed the actions on the consumer group and on the topic of a message that
-// was received with POP. If the request names a POP retry topic, the original topic is checked instead.
+// needAck requires that the caller is allowed the actions on the consumer group and on the topic of a message that was
+// received with POP. If the request names a POP retry topic, the rights are checked on the topic to which the message
+// was first sent, and not on the retry topic.
 func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 	topic, _ := req.Fields.Get("topic")
 	group, _ := req.Fields.Get("consumerGroup")

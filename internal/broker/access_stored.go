@@ -110,10 +110,11 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// A message body can be made to look like a record that extends over the following messages, which may belong to
-	// other topics. So a request that returns or copies a record must point at a real record: one that has an entry
-	// in its queue. This also holds for unrestricted callers, because the gRPC endpoint calls as a server on behalf
-	// of its clients.
+	// A client could send a message whose body looks like the start of a long record, and then ask for the offset of
+	// that body. The fake record would extend over the following messages in the log, which may belong to other topics.
+	// So a request that returns or copies a record must point at a real record: one that has an entry in its queue.
+	// This also holds for unrestricted callers, because the gRPC endpoint passes on its clients' requests with the
+	// unrestricted rights of a server.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -126,8 +127,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// Records before the offset logBegin come from the tiered store, which never mistakes a message body for a
-	// record.
+	// Records before the offset logBegin come from the tiered store, which never mistakes a message body for a record.
+	// So they need no check for a queue entry.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -141,12 +142,13 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		return k.End()
 	case err != nil && guard.May(caller, c.actions, auth.Topic, ""):
 		return nil // the caller may use all topics, so let the handler report the exact error
-	// Do not return err, whose text may name the archive or another topic.
+	// Do not return err. Its text may name the archive, or a topic that the caller is not allowed to see.
 	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage):
 		return protocol.Errorf(protocol.SystemError,
 			"cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
-	// Do not run the handler: by the time it reads, a message of any topic could be at this offset.
+	// There is no real record at this offset, so no topic could be checked. Do not run the handler: by the time it
+	// reads, a new message of any topic could be at this offset, and the caller would get it unchecked.
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
@@ -169,8 +171,9 @@ func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc
 	}
 }
 
-// mayCheck reports whether a producer may receive transaction checks for a topic. The test is needed because a check
-// contains the half message, and any user can join any producer group.
+// mayCheck reports whether a producer may receive transaction checks for a topic. A transaction check contains the
+// uncommitted (half) message, and any user can join any producer group. Without this test, a user could join a group to
+// read the messages of other users' topics.
 func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	p, remote := producer.(connPeer)
 	return !remote || b.gate.Guard.MayReceive(p.Conn, auth.Pub, topic)

@@ -76,8 +76,9 @@ type Deps struct {
 	Clock store.Clock
 	// FS is the file system of the data directory. If it is nil, the broker uses vfs.OS.
 	FS vfs.FS
-	// Boot describes the current boot of the machine. The broker needs it for leases, and to notice a power loss. If it
-	// is nil, the broker asks the operating system.
+	// Boot describes the current boot of the machine. The broker needs it to time leases, and to notice that the
+	// machine has restarted, which may have lost writes that were not synced. If it is nil, the broker asks the
+	// operating system.
 	Boot *environ.Boot
 	// Slaves is the listener that accepts the connections of slaves while this broker is the master. Run serves and
 	// closes it. If it is nil, the broker cannot have slaves.
@@ -113,8 +114,8 @@ type Deps struct {
 	Users *auth.Directory
 	// Archive stores the messages of tiered topics. If it is nil, the broker opens the archive at tieredStoreURL.
 	Archive *archive.Archive
-	// Mirror is the state of mirroring at this site. It is nil if the broker group was never mirrored. Mirroring
-	// requires controllers.
+	// Mirror holds the state that this cluster needs as a mirror, a copy of another cluster. It is nil if the broker
+	// group was never mirrored. Mirroring requires controllers.
 	Mirror *mirror.Site
 	// Routes holds additional request handlers of the process, which the broker serves on its ports.
 	Routes []router.Route
@@ -147,7 +148,8 @@ type Broker struct {
 	cfg     *config.Live[Config]
 	log     *slog.Logger
 	metrics *metrics
-	ip      netip.Addr // the address that clients are told; it is also part of message ids
+	// ip is the address that the broker advertises to clients. It is also part of message ids.
+	ip netip.Addr
 
 	// The following parts keep files in the data directory. storage.go opens and closes them.
 	lock         io.Closer
@@ -183,7 +185,8 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers. Registrations use separate
 	// connections, because a registration with many topics takes a second. On a shared connection, a server that is
-	// both name server and controller would answer the broker's heartbeats only after the registration.
+	// both name server and controller would answer the broker's heartbeats only after the registration, and the
+	// heartbeats could time out.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -237,7 +240,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// Validate cannot check this, because a server of a cluster learns the controller addresses after its validation.
+	// Config.Validate cannot check this. It is also called earlier, when a server of a cluster has not learned the
+	// addresses of the controllers yet.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -273,7 +277,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	} {
 		if err := step(ctx, &d); err != nil {
 			if closeErr := b.close(); closeErr != nil {
-				// Only closeErr is wrapped, because err may just say that ctx has ended.
+				// Wrap only closeErr. If err only says that ctx has ended and were wrapped too, a caller could take the
+				// result for a normal cancellation, and miss the failure to close.
 				return nil, fmt.Errorf("%v; %w", err, closeErr)
 			}
 			return nil, err
@@ -299,8 +304,8 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 	return nil
 }
 
-// resizeStore adjusts the store to the broker's current share of memory. The share may have changed during the
-// recovery.
+// resizeStore adjusts the store to this broker's current share of the process's memory. The brokers of a process divide
+// that memory, so the share may have changed while the store was recovering its log.
 func (b *Broker) resizeStore(context.Context, *Deps) error {
 	b.shares.setStore(b.store)
 	return b.shares.configureStore()
@@ -312,8 +317,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Declare Go as the client's language. When a server shuts down, it asks Go clients to close their connections,
-	// see remoting.Server.Shutdown.
+	// Declare Go as the client's language, because a server that shuts down treats its clients by language. It asks Go
+	// clients to close their connections, see remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
@@ -481,8 +486,8 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 }
 
 const (
-	// maxEventLoops limits the number of event loops. More loops would only reduce the number of requests that each
-	// loop handles in one batch.
+	// maxEventLoops limits the number of event loops. An event loop is a goroutine that serves many connections, and
+	// handles their ready requests as one batch. With more loops, the batches would only get smaller.
 	maxEventLoops = 16
 	// eventLoopsFrom is the minimum number of connections for using event loops. With fewer connections, event loops
 	// are not faster than a goroutine for each connection.

@@ -26,11 +26,13 @@
 //     Flush, and a laterReply in Flush or Answer. Nothing may use the value afterwards, not even a log line.
 //   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
 //   - The function passed to nametable.Table.GetOrPut must not call methods of the same Table.
-//   - ConnClosed may be called before a client has joined its consumer group or producer group. So code that stores
-//     something for a connection must check Conn.Closed afterwards.
+//   - ConnClosed may be called before a client has joined its consumer group or producer group. ConnClosed then finds
+//     nothing to remove, and is not called again. So code that stores something for a connection must check Conn.Closed
+//     afterwards, and remove it again if the connection is closed.
 //   - store.Message.NoWait decides whether a send waits for the disk. The property WAIT does not: send-backs and
 //     delayed messages have WAIT=false, and still wait.
-//   - Read the settings with Live.Load at each use. Live.Configured returns the settings that the next start will use.
+//   - Read the settings with Live.Load at each use. They can change while the broker runs. Live.Configured also
+//     includes the changes that take effect only at the next start.
 //   - The second (fast) port is always the main port minus 2, because clients compute it that way. It accepts no pulls.
 //
 // # Lock order
@@ -71,13 +73,15 @@
 //     (nametable/table.go). Reason: lookups take no lock and allocate nothing.
 //   - The members of consumer groups, the settings and the topics are immutable snapshots (group.Consumers,
 //     config.Live, topic.Config). Reason: a request sees one state from beginning to end.
-//   - A pull that auto-creates a consumer group does not wait until the group is on disk (group.Table.Find). Reason:
-//     all such groups have the same settings, and offsets do not depend on the group's entry.
+//   - A pull that auto-creates a consumer group does not wait until the group is on disk (group.Table.Find). Reason: a
+//     crash that loses the group does no harm. The next pull creates it again with the same default settings, and its
+//     offsets are stored separately.
 //   - State files are opened only after the data directory is locked (storage.go). Reason: opening renames a damaged
 //     file, and without the lock that file could belong to a running broker.
 //   - A new generation of consumer offsets begins when the topic is created again, the offsets are reset, or the
-//     consumer group is deleted. Its number is a position in the log (offset/generation.go). Reason: the creation of a
-//     topic already has such a position, and positions keep growing across elections without a separate counter.
+//     consumer group is deleted. An offset that a slave passes on from an older generation is ignored. The number of a
+//     generation is a position in the log (offset/generation.go). Reason: the creation of a topic already has such a
+//     position, and positions keep growing across elections without a separate counter.
 //   - The broker registers with each name server on a separate goroutine (package registration). Changes during a
 //     registration are combined in the next registration, and after a broken connection everything is registered again.
 //     Reason: a slow name server does not delay the others, and a restarted name server has all routes immediately.

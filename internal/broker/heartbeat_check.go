@@ -18,8 +18,9 @@ import (
 const (
 	maxHeartbeatGroups = 10_000  // the most producer and consumer groups that one client may be in
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow 255 bytes, but derive a longer
-	// name from it for the producer that sends their message traces.
+	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow applications only 255 bytes.
+	// The limit is higher because a client builds a longer group name from the application's name, for the internal
+	// producer that sends message traces.
 	maxProducerGroup = 1 << 10
 	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions of one consumer group. The size includes an
 	// overhead for each topic and tag.
@@ -29,7 +30,8 @@ const (
 )
 
 // checkHeartbeat returns an error if a heartbeat has no client id, or if its contents are too large. The broker later
-// has to include these contents in responses, such as the list of a consumer group's members.
+// includes these contents in responses, such as the list of a consumer group's members. One oversized heartbeat could
+// make those responses too large for everybody.
 func checkHeartbeat(hb *protocol.HeartbeatData) error {
 	switch n := len(hb.ConsumerDataSet) + len(hb.ProducerDataSet); {
 	case hb.ClientID == "":
@@ -78,7 +80,7 @@ func subscriptionBytes(subs []*protocol.SubscriptionData) int {
 }
 
 // clientOf returns the client that sent a heartbeat. It replaces a negative version by 0, because Java tools use the
-// version as an array index.
+// version as an array index, and would fail on a negative index.
 func clientOf(x *remoting.Exchange, id string) group.Client {
 	language := x.Request.Language
 	if language == remoting.LanguageUnknown {

@@ -80,9 +80,9 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 	return p.b.popHere(ctx, req)
 }
 
-// popHere is like pop.Service.Pop, but also returns when the broker has stopped. That is necessary because a lease may
-// wait for the slaves until the store is closed. If ctx carries a budget.Reservation (a part of the memory budget),
-// popHere adds the size of the messages to that reservation.
+// popHere is like pop.Service.Pop, but also returns when the broker has stopped. A pop waits until the slaves have its
+// lease. If they do not answer, only the closing of the store ends that wait. If ctx carries a budget.Reservation (a
+// part of the memory budget), popHere adds the size of the messages to that reservation.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult
@@ -90,7 +90,8 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// The pop gets its own memory reservation, because the pop may still run after this call has returned.
+	// The pop gets its own memory reservation. It may still run after this call has returned, and the caller may have
+	// released its reservation by then.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}
@@ -135,7 +136,8 @@ func (p InProcess) Ack(_ context.Context, from netip.AddrPort, req *protocol.Ack
 	return p.b.Pop().Ack(p.b.background.Context(), req)
 }
 
-// ChangeInvisible changes the invisible time of a message.
+// ChangeInvisible changes the invisible time of a popped message: the time for which the message is hidden from other
+// consumers before it is delivered again.
 func (p InProcess) ChangeInvisible(
 	_ context.Context, from netip.AddrPort, req *protocol.ChangeInvisibleHeader,
 ) (protocol.ChangeInvisibleResponse, error) {

@@ -30,9 +30,10 @@ type lanes struct {
 	rebalance *router.Lane // runs queue assignments, which may ask a name server for a route
 }
 
-// heartbeatWorkers is the number of heartbeats that may wait for the disk at the same time. The number is large because
-// concurrent heartbeats share one fsync. With as few workers as RocketMQ has (heartbeatThreadPoolNums), 20,000 new
-// groups would need 10,000 fsync calls.
+// heartbeatWorkers is the number of heartbeats that may wait for the disk at the same time. A heartbeat waits for the
+// disk when it creates a consumer group. All heartbeats that wait together share one fsync, so more workers mean fewer
+// fsync calls. With as few workers as RocketMQ has (heartbeatThreadPoolNums), 20,000 new groups would need 10,000 fsync
+// calls.
 const heartbeatWorkers = 1024
 
 func newLanes(c *LaneConfig) *lanes {

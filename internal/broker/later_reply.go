@@ -77,7 +77,8 @@ func (r *laterReply) Answer(a *consume.Result) {
 }
 
 // flush writes a response that was queued with ReplyTo.Queue to its connection. If many is true, the caller has many
-// responses to write, so another goroutine does the write.
+// more responses to write. Another goroutine then does the write, so that the caller does not wait for a system call
+// for each response.
 func flush(reply remoting.ReplyTo, many bool) {
 	c := reply.Conn()
 	switch {

@@ -16,10 +16,12 @@
 //
 // The reasons for this design are:
 //   - If an inline handler would block, it returns router.ErrWouldBlock, and the request then runs on a lane
-//     (router.go). Reason: the common case, in which nothing blocks, has no extra cost.
-//   - The goroutines of a lane exist only while there is work. A lane limits its goroutines, and the number, total
-//     size and waiting time of its waiting requests (lane.go). Reason: this behaves like RocketMQ's thread pools,
-//     without idle threads. The size is limited because 10,000 requests may have 4 MiB each.
+//     (router.go). Reason: in the common case nothing blocks, and the request then does not have to be copied and
+//     passed to another goroutine.
+//   - The goroutines of a lane exist only while there is work. A lane limits its goroutines, and the number, total size
+//     and waiting time of its waiting requests (lane.go). Reason: this behaves like RocketMQ's thread pools, without
+//     idle threads. A limit on the number alone would not protect the memory: 10,000 waiting requests of 4 MiB each
+//     would take about 40 GiB.
 //   - If a handler panics, only its request fails (router.go, Router.call). Reason: one bad request must not stop
 //     the others.
 package router

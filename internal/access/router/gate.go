@@ -32,9 +32,9 @@ type ClusterKey interface {
 	Missing(addr netip.AddrPort, what string) error
 }
 
-// Gate decides whether a caller may make a request. A Router asks its Gate before it calls a handler. An endpoint
-// that calls a broker in the same process must also ask the Gate. The zero value has no cluster key and no access
-// control.
+// Gate decides whether a caller may make a request. A Router asks its Gate before it calls a handler. An endpoint that
+// calls a broker directly, in the same process, bypasses the Router and so must ask the Gate itself. The zero value has
+// no cluster key and no access control.
 type Gate struct {
 	Key   ClusterKey  // nil if the cluster has no key
 	Guard *auth.Guard // nil if access control is off
@@ -44,8 +44,9 @@ type Gate struct {
 	// Decorate, if set, wraps each route when a Router is created. The handlers that it adds run after the Gate has
 	// authorized the request, at the broker that serves the request.
 	Decorate func(Gate, Route) Route
-	// OpenQueries allows every caller to make requests whose action is Known, Get or List. It is meant for a
-	// process that does not know the users of the brokers.
+	// OpenQueries allows every caller to make requests whose action is Known, Get or List. It is meant for a process
+	// without a broker, such as a separate name server. That process may not know the users of the brokers, and would
+	// otherwise refuse their queries.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
@@ -85,8 +86,9 @@ func (g Gate) reported(c Caller, what string, err error) error {
 }
 
 // CheckSecretKeys returns an error unless the caller may read or change the secret keys of users. The check also
-// applies while access control is off or in log-only mode, because the keys remain valid when access control is
-// turned on later. The parameter local tells whether the caller runs on the machine of a server.
+// applies while access control is off or in log-only mode, because a key that somebody reads or sets now would give
+// that person access once access control is turned on. The parameter local tells whether the caller runs on the machine
+// of a server.
 func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -128,17 +130,19 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// A client certificate identifies the user only if the request names no user. Check.Certified tests that too, but
-	// testing it here avoids looking up the certificate's user.
+	// A client certificate identifies the user only if the request itself names no user. Check.Certified would ignore
+	// the certificate in the other case too. The condition is repeated here to save the lookup of the certificate's
+	// user.
 	if !c.HasKey && !carried && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
 		}
 	}
 	x.User = k.User()
-	// Some requests, such as long-polling pulls, stay in effect after this check. Remember their connection, so that
-	// it is closed if the user loses a right that the request needs. This is not needed for a request that was
-	// forwarded to a master, because the master holds such a request for only one second.
+	// Some requests, such as long-polling pulls, stay in effect after this check. Remember their connection, so that it
+	// is closed if the user loses a right that the request needs. This is not needed for a request that was forwarded
+	// to a master, because the master holds such a request for only one second, so it cannot outlast a lost right by
+	// more than that.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -163,12 +167,14 @@ const (
 )
 
 // flagCarried is a request flag. In a request with ForwardedMark, it shows that the forwarding server has set the
-// header fields that identify the original caller. The fields alone prove nothing: replicas of earlier releases
-// forward all fields that a client has sent, including forged ones, but they forward none of the client's flags.
+// header fields that identify the original caller. The fields alone prove nothing, because a client can forge them, and
+// replicas of earlier releases forward all fields that a client has sent. The flag can be trusted, because those
+// replicas forward none of the client's flags.
 const flagCarried = 1 << 16
 
-// Caller returns the caller of a request that has passed the Gate's access check. A request can name a caller other
-// than its sender only if the connection has the cluster key.
+// Caller returns the caller of a request that has passed the Gate's access check. A forwarded request names its
+// original caller in header fields. These fields are trusted only if the connection has the cluster key, which proves
+// that a server of the cluster has sent them.
 func (g Gate) Caller(x *remoting.Exchange) Caller {
 	c, _ := g.caller(x)
 	if x.User != "" {
@@ -242,8 +248,8 @@ func (c Caller) CarryIn(req *remoting.Command) {
 	req.Flag |= flagCarried
 }
 
-// WithoutSignature returns a copy of a request's fields without the access key, the signature and the security
-// token. The copy is safe to pass on. The original is not, because anybody who has the signature can replay the
+// WithoutSignature returns a copy of a request's fields without the access key, the signature and the security token.
+// The copy is safe to pass on to others. The original is not, because anybody who has the signature can replay the
 // request.
 func WithoutSignature(fields header.Fields) header.Fields {
 	return slices.DeleteFunc(slices.Clone(fields), func(f header.Field) bool {

@@ -98,9 +98,9 @@ func (l *Lane) Name() string {
 	return l.cfg.Name
 }
 
-// submit runs the route's handler with a copy of x, either now or when a worker is free. If the lane is full,
-// submit refuses the newest request of the connection that has the most waiting requests. If that request is x
-// itself, submit returns an error.
+// submit runs the route's handler with a copy of x, either now or when a worker is free. If the lane is full, submit
+// refuses the newest request of the connection that has the most waiting requests. So a client that floods the lane
+// does not lock out the others. If the refused request is x itself, submit returns an error.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -172,9 +172,9 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack grows the stack of a new goroutine in one step, to a size that is enough for a handler. That is cheap
-// at the start, when the stack has no frames to move. Letting the stack grow in several steps, deep inside a
-// handler, took 7% of the CPU time of pulls.
+// growStack grows the stack of a new goroutine in one step, to a size that is enough for a handler. Go grows a stack by
+// copying it, which is cheap at the start, when the stack is almost empty. Letting the stack grow in several steps,
+// deep inside a handler, took 7% of the CPU time of pulls.
 //
 //go:noinline
 func growStack(i int) byte {
@@ -201,8 +201,8 @@ func (l *Lane) next() (*job, bool) {
 	return nil, false
 }
 
-// setTimerLocked sets the timer for the oldest waiting request. The timer ensures that the request is refused after
-// MaxWait even if all workers are blocked.
+// setTimerLocked sets the timer for the oldest waiting request. Workers check the waiting times only between two
+// requests. The timer ensures that the request is refused after MaxWait even if all workers are blocked.
 func (l *Lane) setTimerLocked() {
 	if l.cfg.MaxWait == 0 || l.queue.n == 0 {
 		return

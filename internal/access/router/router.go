@@ -136,9 +136,9 @@ func (r *Router) refuse(x *remoting.Exchange, err error) {
 	x.ReplyTo().Queue(answerOf(err))
 }
 
-// handle calls the handler and sends its response. The parameter flush is true when a worker of a lane calls handle.
-// It is false when the goroutine that reads the connection calls handle, because that goroutine flushes the queued
-// responses itself.
+// handle calls the handler and sends its response. If flush is true, the response is written to the connection at once.
+// The workers of a lane pass true. The goroutine that reads the connection passes false, so the response is only
+// queued, and that goroutine later writes all queued responses together.
 func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	x.Memory = x.Conn.Account().Reservation()
 	defer x.Memory.Release()
@@ -179,8 +179,8 @@ func (r *Router) call(route *route, x *remoting.Exchange) (resp *remoting.Comman
 	return route.Handle(x)
 }
 
-// logError logs an error that a handler has returned. An invalid header field or a *protocol.Error is logged only
-// at the debug level.
+// logError logs an error that a handler has returned. An invalid header field or a *protocol.Error is an expected
+// answer to the client, and is logged only at the debug level. Other errors are logged as warnings.
 func (r *Router) logError(route *route, x *remoting.Exchange, err error) {
 	level := slog.LevelWarn
 	var field *header.FieldError
@@ -210,7 +210,7 @@ func answerOf(err error) *remoting.Command {
 func (r *Router) GoAway() { r.state.CompareAndSwap(open, shuttingDown) }
 
 // Close makes the router refuse further requests, and waits up to d until its lanes are idle. A lane that is shared
-// with another router may not become idle before both routers are closed.
+// with another router still gets requests from that router, so the lane may stay busy until both routers are closed.
 func (r *Router) Close(d time.Duration) {
 	r.state.Store(closed)
 	timer := time.NewTimer(d)
@@ -225,7 +225,8 @@ func (r *Router) Close(d time.Duration) {
 	}
 }
 
-// RefusalOf returns the response for an error. Its set of header fields is present but empty.
+// RefusalOf returns the response for an error. In JSON, the response has an empty extFields object, as RocketMQ's
+// response has for a request whose response normally has header fields.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

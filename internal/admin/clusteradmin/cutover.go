@@ -9,11 +9,12 @@ package clusteradmin
 //  1. Check that the mirror of each broker group can take over. This check is repeated before step 4.
 //  2. Forward: the mirror accepts clients, and forwards to the source the requests that only a master serves.
 //  3. Redirect: the name servers that the clients use return routes to the mirror.
-//  4. Fence: when all clients have the new routes, the source stops storing messages. Forwarded requests wait.
+//  4. Fence: when all clients have the new routes, the source stops storing messages. The requests that the mirror
+//     would forward now wait at the mirror.
 //  5. Lead: the mirror copies the rest of the log and elects a master, which serves the waiting requests.
 //
-// The servers record each completed step, and every step can safely be repeated. So the command itself keeps no
-// state.
+// The servers record each completed step, and every step can safely be repeated. So the command itself keeps no state,
+// and an interrupted cut-over continues when the command is run again.
 
 import (
 	"context"
@@ -43,14 +44,15 @@ type CutoverOptions struct {
 	// ClientNameServers lists the name servers that clients use. If it is nil, these are the name servers of the
 	// source, and the name servers with which the source's masters register.
 	ClientNameServers []string
-	// Settle is the time within which all clients refresh their routes.
+	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
+	// for all clients to refresh their routes.
 	Settle time.Duration
 	// Stopped lists the Java controllers and DLedger members that the operator declares as stopped. A refused
 	// connection normally shows that such a server has stopped. A machine that is off does not refuse connections, so
 	// its servers must be listed here.
 	Stopped []string
-	// Accepted lists the kinds of missing data that the operator accepts in the mirror. See
-	// protocol.AcceptableLacks.
+	// Accepted lists the kinds of differences between the mirror and the source that must not stop the cut-over,
+	// because the operator has accepted them with --accept-loss. See protocol.AcceptableLacks.
 	Accepted []string
 	// Allow is called with the data and features that would be lost if the source is a Java cluster. Allow returns an
 	// error to stop the cut-over.
@@ -64,8 +66,12 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	undoID    string // the id of the latest known call of Undo, see protocol.LeadMirrorHeader
-	token     int64  // the fencing token that Run sends
+	// undoID is the id of the latest call of Undo that this command knows of. Requests to the mirror carry it, so that
+	// the mirror can refuse them if the cut-over has been undone since. See protocol.LeadMirrorHeader.
+	undoID string
+	// token is the fencing token that Run sends to the source. Later commands have higher tokens, so the source can
+	// recognize the requests of an outdated command.
+	token int64
 
 	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
 	redirect protocol.Redirect
@@ -119,7 +125,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote all broker groups in parallel, because the operator may stop the Java servers in any order.
+	// Promote all broker groups in parallel. A promotion may wait until the operator has stopped the Java servers of
+	// its broker group, and the operator may stop them in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -251,7 +258,7 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
 	// Do not let a cancellation interrupt the next steps. Between the fence and the election, neither site stores
-	// messages.
+	// messages. If the command stopped there, all sends would fail until it is run again.
 	lasting := context.WithoutCancel(ctx)
 	switch {
 	case err != nil, g.State == protocol.MirrorPromoted:
@@ -288,14 +295,15 @@ func (c *Cutover) isJava(ctx context.Context, g protocol.MirrorGroup) bool {
 }
 
 // Undo moves the clients back to the source. That is no longer possible once the mirror of any broker group has been
-// promoted.
+// promoted, because that mirror may have stored messages that the source lacks.
 func (c *Cutover) Undo(ctx context.Context) error {
 	if i := slices.IndexFunc(c.Mirror.Groups, isPromoted); i >= 0 {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Another command may have fenced the source and be about to promote the mirror. The mirror's controllers
-	// accept either that promotion or this undo, but never both.
+	// Another command may have fenced the source and be about to promote the mirror. So register the undo with the
+	// mirror's controllers first. They accept whichever arrives first, that promotion or this undo, and refuse the
+	// other.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -315,7 +323,8 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
-	// The producers use the source again, so restore the source's limits for transaction checks.
+	// The cut-over has changed the limit on transaction checks at the source's Java brokers, so that they would not
+	// give up open transactions while the producers were away. The producers are back, so restore the limit.
 	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil {
 		return err
 	}
@@ -324,7 +333,7 @@ func (c *Cutover) Undo(ctx context.Context) error {
 
 // unfence lets the source store messages again, and stops redirecting its clients to the mirror. If another undo has
 // started after this one, unfence changes nothing and returns an error, because a new cut-over may have followed that
-// undo.
+// undo, and its fence must stay in place.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
 	// Retry for a while, because the server that responds may not know about this undo yet.

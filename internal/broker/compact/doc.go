@@ -10,7 +10,8 @@
 //   - The copy step appends messages to the segments of their queue, before retention removes them from the log
 //     (copy.go).
 //   - A merge rewrites the segments of a queue without the replaced messages and the tombstones (merge.go).
-//   - A gap is a range of queue offsets that is neither in the segments nor in the log. A new replica can have a gap.
+//   - A gap is a range of queue offsets that is neither in the segments nor in the log. A new replica can have a gap,
+//     because it cannot copy the part of the log that the master has already deleted.
 //   - A fetch reads a queue from the master. A replica fetches if it has a gap or a damaged segment (fetch.go).
 //
 // The segments and the log cover the offsets of a queue like this:
@@ -20,10 +21,11 @@
 //	log                                    |=====================|
 //
 // Each broker of a broker group compacts its own log. So compaction replicates no state, and a new master has nothing
-// to take over. The other brokers of the broker group may be Java brokers or earlier releases.
+// to take over. For the same reason, the other brokers of the broker group may be Java brokers or earlier releases.
 //
-// A message that is only in the log never replaces a message in a segment, because the election of a new master may
-// still remove the newer message from the log.
+// A newer message replaces an older message with the same key only after the newer message has been copied to a
+// segment. While it is only in the log, the election of a new master may still remove it, and the key would then have
+// no message left.
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //

@@ -22,8 +22,9 @@ import (
 // Request is a consumer's request for the messages of one queue.
 type Request struct {
 	protocol.PullRequest
-	Peer    Peer
-	Account *budget.Account // counts the messages' memory until the Reply has them; may be nil
+	Peer Peer
+	// Account is charged for the memory of the messages until they are passed to the Reply. It may be nil.
+	Account *budget.Account
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
 	// Inline means that the calling goroutine must not block. A pull that would block fails with ErrWouldBlock.
@@ -132,8 +133,8 @@ func (h *Reader) serve(p *pulling) error {
 		return err
 	}
 	// As in RocketMQ, the consumer offset in a pull request is stored even if the response tells the client to reset
-	// its offset. The client commits the new offset right afterwards. Clients must not commit for the system consumer
-	// group GroupSysTrans, whose offsets belong to the broker.
+	// its offset. That does no harm, because the client commits the new offset right afterwards. Clients must not
+	// commit for the system consumer group GroupSysTrans, whose offsets belong to the broker.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -158,8 +159,9 @@ func (h *Reader) serve(p *pulling) error {
 	h.recordBroadcast(p)
 	wait := p.req.SysFlag&protocol.PullSuspend != 0 && pullCode(p.result.Status, p.read.Offset) == protocol.PullNotFound
 	if err := h.d.Role.Isolation(); wait && err != nil {
-		// This master may have been replaced, so new messages arrive at another broker, if at all. Refuse the pull,
-		// because an error makes the consumer look for the master in its newest route.
+		// This master is cut off from the cluster and may have been replaced. New messages would then arrive at the new
+		// master, so a pull that is held here would wait in vain. Refuse the pull, because an error makes the consumer
+		// look for the master in its newest route.
 		p.refuse(&pullRefusal{Error: *err})
 		return nil
 	}
@@ -282,15 +284,17 @@ func (h *Reader) setNoMessage(p *pulling) {
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset keeps a consumer at its offset when moving it could be wrong. Normally, a read outside the queue makes
-// the consumer continue at another offset. But the consumer may have read from another broker, and this broker may
-// lack those messages or may not have made them readable yet. If that is possible, keepOffset changes the result to
-// that of a pull at the end of the queue.
+// keepOffset keeps a consumer at its offset when moving it could be wrong. Normally, the response to a pull outside the
+// queue tells the consumer to continue at another offset. But the consumer's offset may be valid: it may come from
+// another broker of the broker group, which has messages that are missing here or not readable yet. Moving the consumer
+// would then repeat or skip messages. If that is possible, keepOffset changes the result to "no new message", so that
+// the consumer asks for the same offset again.
 func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	// A slave may already have delivered a message that is stored here, but not readable yet.
+	// A message may be stored here but not readable yet, while a slave has already delivered it. The consumer's offset
+	// then lies beyond the readable end of the queue, and is still valid.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {

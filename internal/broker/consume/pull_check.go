@@ -69,8 +69,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 		p.read.Filter = &p.filter
 	}
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// In a retry topic, a consumer group sees only its own retried messages. Other readers, such as tools, see
-		// all messages.
+		// Several consumer groups can share a retry topic, and each of them must see only its own retried messages.
+		// Other readers, such as tools, see all messages.
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
@@ -159,8 +159,9 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on a connection counts as a member of a consumer group. If the group consists of
-// push consumers, every client counts. In a group of pull consumers, the connection must belong to a member.
+// isMember reports whether the client on a connection counts as a member of a consumer group. If the group has members
+// and they are push consumers, every client counts, even a client that has sent no heartbeat. In a group of pull
+// consumers, the connection must belong to a member.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -205,8 +206,8 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error
-	// Only the SQL92 expression of the consumer group is registered. This member has its own expression, so parse it
-	// here.
+	// The broker keeps a compiled SQL92 expression only for the subscription of the whole consumer group. This member
+	// subscribes with a different expression, so parse that expression here.
 	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) {
 		p.filter, err = h.d.Filters.Parse(group, topic, []byte(own.ExpressionType), []byte(own.SubString))
 	} else {
@@ -218,9 +219,10 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // filtersItself reports whether the client drops messages with unwanted tags itself. RocketMQ's clients do so, because
 // the broker compares only the hash codes of tags.
 //
-// Such a client gets all messages if the subscription version in its pull is newer than the version in its heartbeats.
-// That avoids the following stall, which affected one consumer in ten. A Java 5.x client rebalances one second after
-// its start, and gives its subscription a new version. It skips the heartbeat for the new version if another thread is
+// If the subscription version in a pull is newer than the version in the client's heartbeats, the broker does not know
+// the current filter, and normally refuses the pull. A client that filters by itself gets all messages instead. That
+// avoids the following stall, which affected one consumer in ten. A Java 5.x client rebalances one second after its
+// start, and gives its subscription a new version. It skips the heartbeat for the new version if another thread is
 // sending the first periodic heartbeat at that moment. The broker would then refuse all pulls until the next heartbeat,
 // 30 s later.
 func filtersItself(req *protocol.PullRequest) bool {

@@ -85,16 +85,17 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 // hold decides whether a pull is held instead of answered, and reports whether it has held the pull. The parameter
 // wait is true if the attempt found no message and the client wants to wait.
 //
-// A pull that was held before is held again in only two cases: its consumer group has reached its rate limit, or it
-// has an SQL92 expression that matched no message. In the second case the next attempt continues after the messages
-// that did not match. So the expression is evaluated once for each message, and never on the goroutine that reports
-// an arrival.
+// A pull that was held before is held again in only two cases: its consumer group has reached its rate limit, or it has
+// an SQL92 expression that matched no message. In the second case the next attempt continues after the messages that
+// did not match. So the expression is evaluated once for each message, and never on the goroutine that writes the log
+// and announces new messages.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		// The offset lies before the start of this slave's queue (see keepOffset), so a new message would not help.
+		// The offset lies before the start of this slave's queue (see keepOffset), so a new message at the end of the
+		// queue would not make the offset readable. Resume the pull only at its deadline.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
@@ -102,7 +103,8 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		// Answer soon, so that the client's offset advances past the skipped messages
+		// The expression has matched none of the new messages. Hold the pull again, but shorten its deadline, because
+		// the client's offset advances past these messages only with a response.
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
@@ -140,7 +142,8 @@ func (h *Reader) addPending(held *heldPull) error {
 	if _, end := h.d.Store.QueueRange(held.Topic, held.QueueID); end > offset && !quiet {
 		h.d.PendingPulls.Wake(&held.Pull)
 	}
-	// The connection may have closed, and its pulls may have been dropped, before this pull was added.
+	// If the connection has closed just before this pull was added, the cleanup of its pulls has missed this pull. So
+	// repeat the cleanup.
 	if conn.Closed() {
 		h.d.PendingPulls.DropConn(conn.ID())
 	}

@@ -8,11 +8,14 @@
 //
 //   - A fence keeps the master of the old site from storing any more messages. Package state stores and replicates the
 //     fence like the broker's other tables, so the fence survives elections and restarts.
-//   - The promotion is the point in the log at which a mirror began to accept messages itself. It lifts the fence that
-//     the mirror has copied from the old site.
-//   - The tail is the part of the old site's log after the point of the promotion. After a forced promotion, the mirror
-//     lacks the tail, and its new messages get the same queue offsets and physical offsets as the messages of the tail.
-//   - A stale request comes from a client that still uses an offset from the tail. See stale.go.
+//   - The promotion is the point in the log at which a mirror began to accept messages itself. The mirror copies all
+//     tables of the old site, including the fence. The promotion lifts that copy of the fence, so that the mirror can
+//     store messages.
+//   - The tail is the part of the old site's log after the point of the promotion. A forced promotion does not wait
+//     until the mirror has copied everything, so the mirror lacks the tail, and its new messages get the same queue
+//     offsets and physical offsets as the messages of the tail.
+//   - A stale request comes from a client that still uses an offset from the tail. At the mirror, that offset may
+//     belong to a different message. See stale.go.
 //
 // RocketMQ has no counterpart.
 package cutover

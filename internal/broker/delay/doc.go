@@ -4,8 +4,9 @@
 // Package delay delivers each message that has a delay level, as soon as its delay has passed.
 //
 // A delay level is a fixed delay. A message with a delay level waits in the topic SCHEDULE_TOPIC_XXXX, which has one
-// queue for each level. The messages of one level become due in the order in which they were stored. So the progress of
-// delivery is only one queue offset for each level. These offsets are stored in delayOffset.json.
+// queue for each level. The messages of one level become due in the order in which they were stored. So one queue
+// offset for each level is enough to record which messages have been delivered. These offsets are stored in
+// delayOffset.json.
 //
 // The corresponding class of RocketMQ is ScheduleMessageService.
 //
@@ -14,13 +15,13 @@
 // In the queues of SCHEDULE_TOPIC_XXXX, each entry holds the due time of its message in place of the hash of the tags.
 // The Scheduler runs one redelivery.Follower for each level, which reads the level's queue. A redelivery.Deliverer
 // appends the messages that are due to their real topic, and waits until they are on disk. Only then does the offset of
-// the level advance.
+// the level advance, so a crash can repeat a delivery but cannot lose one.
 //
 // Changing messageDelayLevel does not affect messages that are already waiting, because their due times are in their
 // queue entries.
 //
 // # Decisions
 //
-//   - Each delay level gets a goroutine when it is first used, so an idle broker has no such goroutine. The goroutine
-//     delivers up to 256 messages together, so that they share one sync of the log.
+//   - Each delay level gets a goroutine when it is first used, so a broker without delayed messages has no such
+//     goroutine. The goroutine delivers up to 256 messages together, so that they share one sync of the log.
 package delay

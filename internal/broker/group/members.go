@@ -29,8 +29,8 @@ type Membership struct {
 	From  protocol.ConsumeFromWhere
 	// Subscriptions holds all subscriptions of the client in this group. The caller must not modify them after Join.
 	Subscriptions []*protocol.SubscriptionData
-	// Unchanged means that the heartbeat contains no subscriptions, and that the known subscriptions stay valid
-	// (withoutSub in heartbeat V2).
+	// Unchanged is true if the client has left its subscriptions out of the heartbeat because they have not changed
+	// (withoutSub in heartbeat V2). The subscriptions that the broker already has then stay valid.
 	Unchanged bool
 	// Fingerprint is the client's hash of its subscriptions. It is 0 in heartbeat V1.
 	Fingerprint int32
@@ -101,7 +101,8 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		if !ok {
 			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// The connection may have been closed, and removed from all groups, just before it was added to this group.
+		// If the connection was closed just before it was added to this group, its cleanup has missed this group. So
+		// repeat the cleanup.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		}
@@ -205,8 +206,9 @@ const (
 	smallClient = 64 << 10
 )
 
-// Full reports whether a heartbeat must be refused because the groups and subscriptions of all clients need too much
-// memory. size is the size of the heartbeat in bytes.
+// Full reports whether a heartbeat must be refused because the groups and subscriptions of all clients need more memory
+// than MembersOptions.MaxSize. Even then, only clients that need more than smallClient bytes are refused, so that a few
+// large clients cannot lock out the others. size is the size of the heartbeat in bytes.
 func (m *Members) Full(conn Peer, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

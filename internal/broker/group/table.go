@@ -39,8 +39,9 @@ type Options struct {
 	Logger *slog.Logger
 	// AutoCreate reports whether a missing group is created at its first use (autoCreateSubscriptionGroup).
 	AutoCreate func() bool
-	// Limit returns a number of consumer groups (autoCreateSubscriptionGroupLimit). When the broker has that many
-	// groups, it stops auto-creating groups. If Limit is nil, there is no limit.
+	// Limit returns the number of consumer groups at which the broker stops auto-creating groups
+	// (autoCreateSubscriptionGroupLimit). Administrators can still create groups beyond it. If Limit is nil, there is
+	// no limit.
 	Limit func() int
 	// CreateSystem reports whether system groups are auto-created even if AutoCreate is off (enableCreateSysGroup).
 	CreateSystem func() bool
@@ -50,9 +51,9 @@ type Options struct {
 	// Now returns the current time. If it is nil, the table uses time.Now.
 	Now func() time.Time
 
-	// Record is called with each change, in the order of the changes, so that the slaves can pass the changes to Apply.
-	// Record must neither block nor call methods of the Table. Committed blocks until the slaves have all recorded
-	// changes. Both functions may be nil.
+	// Record is called with each change, in the order of the changes. It sends the change to the slaves, which pass it
+	// to the method Apply of their own Table. Record must neither block nor call methods of the Table. Committed blocks
+	// until the slaves have all recorded changes. Both functions may be nil.
 	Record    func(change []byte)
 	Committed func() error
 
@@ -157,8 +158,9 @@ func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
-	// Check the connection only after the lookup. Otherwise the client could disconnect and the group could be deleted
-	// between the two steps, and this request would create the group again.
+	// Check the connection only after the lookup. In the opposite order, the check could pass, then the client could
+	// disconnect and an operator could delete the group. The lookup would find no group, and this request would create
+	// it again.
 	if client.PeerClosed() {
 		return nil
 	}
@@ -216,7 +218,8 @@ func creatable(name string) bool {
 }
 
 // Update creates consumer groups or replaces their settings. The caller must have checked the names. If the error is a
-// *protocol.Error, nothing has changed. After any other error, the changes are in effect but may be lost in a crash.
+// *protocol.Error, nothing has changed. Any other error means that the changes could not be saved or replicated. They
+// are then in effect, but may be lost in a crash.
 func (t *Table) Update(list ...*Config) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(c *Config) bool { return t.isLMQ(c.GroupName) })
 	if len(list) == 0 {
@@ -269,7 +272,9 @@ func (t *Table) Delete(name string) (bool, error) {
 	t.mu.Lock()
 	if t.names.Get(name) == nil {
 		t.mu.Unlock()
-		return false, t.Flush() // the call may repeat a deletion that could not be written to disk
+		// An earlier call may have deleted the group in memory, but failed to write the deletion to disk. So write the
+		// table before reporting success.
+		return false, t.Flush()
 	}
 	n := t.deleteLocked(name)
 	t.mu.Unlock()

@@ -10,9 +10,10 @@
 //     round (see below).
 //   - A share is the part of the rate that one broker group may deliver.
 //
-// The brokers work in rounds. In each round, a broker asks the masters of the other broker groups for their demand.
-// All masters compute the shares by the same rule, so they need no coordinator, and nothing is stored. If a master
-// does not answer, its share stays reserved, because that master may still be using it.
+// The brokers work in rounds. In each round, a broker asks the masters of the other broker groups for their demand. All
+// masters compute the shares by the same rule, so they need no coordinator, and nothing is stored. If a master does not
+// answer, the others do not take over its share. That master may still be delivering messages, and the total would then
+// exceed the rate.
 //
 // RocketMQ has no counterpart.
 package grouprate

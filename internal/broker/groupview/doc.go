@@ -4,15 +4,15 @@
 // Package groupview answers questions about a consumer group, in the same terms for pull, POP, FIFO and lite
 // groups:
 //   - Which topics does the group consume?
-//   - Which messages are unread, and which are in flight?
+//   - Which messages are unread, and which are in flight (delivered, but not acknowledged yet)?
 //   - What has happened to a particular message?
 //   - What would a reset of the group's offsets do?
 //
 // Admin requests and metrics get this information only from this package.
 //
-// A lite group is a consumer group that is bound to a parent topic of lite topics. It counts as a consumer of all these
-// lite topics, even those to which no client currently subscribes. It does not count as a consumer of the parent
-// topic's own queues.
+// Lite topics are lightweight topics that exist within an ordinary topic, their parent topic. A lite group is a
+// consumer group that is bound to one parent topic. It counts as a consumer of all these lite topics, even those to
+// which no client currently subscribes. It does not count as a consumer of the parent topic's own queues.
 //
 // The package stores nothing. It reads the offset table, the leases of package pop, and the store.
 package groupview

@@ -8,16 +8,17 @@
 // # Terms
 //
 //   - An own setting is one that an operator has given to this broker, in any way. The master's value does not replace
-//     it. The only exception is a setting with the scope config.Index, which is switched on if the master has it on. A
-//     planned takeover reports own settings that differ from those of the master.
+//     it. The only exception is a setting with the scope config.Index, which is switched on if the master has it on,
+//     because the replica needs it to build its queues from the copied log. A planned takeover reports own settings
+//     that differ from those of the master.
 //   - An inherited setting is any other setting. It has the value that the last master had, or else the default.
-//   - A removed setting was an own setting at an earlier start. It is inherited as long as any broker of the broker
-//     group has it as an own setting, and then returns to its default. So a flag that is forgotten on one broker
-//     changes nothing, but a rolling restart can still remove a setting.
+//   - A removed setting was an own setting at an earlier start, but is no longer given. It is inherited as long as any
+//     broker of the broker group has it as an own setting. So if an operator forgets a flag on one broker, the value
+//     stays. Once all brokers have been restarted without the flag, the setting returns to its default.
 //
 // A replica reads the settings with GET_BROKER_CONFIG, which Java brokers and earlier releases serve, too. It reads
-// them before it copies the log, each time it has copied the master's tables (topics, offsets and so on), and whenever
-// the master announces a change with an optional state record.
+// them on three occasions: before it copies the log, after each copy of the master's tables (topics, offsets and so
+// on), and when a record in the master's log announces that a setting has changed.
 //
 // RocketMQ has no counterpart. Each of its brokers uses only its own file of settings.
 package inherit
