@@ -29,5 +29,5 @@
 // and a program that contains the server takes seconds to link. So these tests stay in one package, instead of next to
 // their commands.
 //
-// RocketMQ: mqnamesrv, mqbroker, mqadmin.
+// These commands replace RocketMQ's programs mqnamesrv, mqbroker and mqadmin.
 package cli

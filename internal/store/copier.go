@@ -111,7 +111,7 @@ func (c *Copier) appendAgain(from, end int64) error {
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the offset before parsing. parseCopies takes every record to be new. If it got the first record of a queue
+	// Check the offset before parsing. parseCopies assumes that each record is new. If it got the first record of a queue
 	// a second time, it would conclude that the master has created that queue again, and would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
