@@ -59,6 +59,7 @@ func TestOrderedConsumptionWithFailures(t *testing.T) {
 			}
 		}
 		c.peer = startPeer(t, s, l, c.client, "worker", topic, c.group, "orderly", c.fail, c.most)
+		c.peer.awaitReady() // Many JVMs that start at once miss their own timeout of 3 s for the first route.
 	}
 	for _, c := range scenarios {
 		t.Run(strings.ReplaceAll(c.client+" "+c.situation, ",", ""), func(t *testing.T) {
