@@ -8,9 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -200,31 +198,20 @@ func drill(w *world, rng *rand.Rand) {
 	w.swapSites()
 }
 
-// balanceToMirror passes connections to the name servers and gRPC endpoints of the lost site on to the mirror, like a load balancer.
+// balanceToMirror passes the connections and the HTTP requests for the lost site on to the mirror, like a load balancer.
 func (w *world) balanceToMirror() (stop func()) {
 	var balancers []*virtual.Process
-	pipe := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
+	w.balanceTo(w.standby)
 	for i, s := range w.servers() {
 		balancer, target := w.network.Process(s.Host), w.standby[i%len(w.standby)].Host
 		balancers = append(balancers, balancer)
 		context.AfterFunc(w.ctx, balancer.Kill)
 		for _, port := range []string{":9876", ":8081", listenerPort} {
-			l, err := balancer.Listen(w.ctx, "tcp", s.Host+port)
-			w.must(err)
-			go func() {
-				for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-					if out, err := balancer.Dial(w.ctx, target+port); err == nil {
-						go pipe(in, out)
-						go pipe(out, in)
-					}
-				}
-			}()
+			w.forward(balancer, port, func() string { return target })
 		}
 	}
 	return func() {
+		w.balanceTo(nil)
 		for _, b := range balancers {
 			b.Kill()
 		}

@@ -78,9 +78,9 @@ type httpEndpoints struct {
 
 // choose returns the endpoint of a random server that runs, as a load balancer does. It returns nil if no server runs.
 func (all *httpEndpoints) choose(rng *rand.Rand) *httpEndpoint {
-	w := all.w
+	w, servers := all.w, all.w.balancedServers()
 	var running []*virtual.Process
-	for _, s := range w.servers() {
+	for _, s := range servers {
 		if process := s.sockets.Load(); process != nil && !process.Dead() {
 			running = append(running, process)
 		}
@@ -88,7 +88,11 @@ func (all *httpEndpoints) choose(rng *rand.Rand) *httpEndpoint {
 	if len(running) == 0 {
 		return nil
 	}
-	process, addrs := pick(rng, running), w.nameServers()
+	process := pick(rng, running)
+	var addrs []string
+	for _, s := range servers {
+		addrs = append(addrs, s.Host+":9876")
+	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byProcess[process] == nil {

@@ -71,6 +71,7 @@ type world struct {
 	mu       sync.Mutex
 	members  []*server
 	standby  []*server // of the site that clients do not use
+	balanced []*server // if set, the load balancer sends clients to these servers, and not to the members
 	machines int       // how many were ever added
 }
 
