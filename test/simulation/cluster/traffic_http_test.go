@@ -26,7 +26,9 @@ var _ = register(
 	// With the feature http, each server opens its HTTP port.
 	feature{name: "http", configure: func(s *server, c *node.Config) { c.HTTP = s.Host + httpPort }},
 	feature{name: "http-consumers", share: 0.2, start: httpTraffic, configure: func(s *server, c *node.Config) {
-		s.sockets.Store(c.Env.Network.(*virtual.Process))
+		if process, ok := c.Env.Network.(*virtual.Process); ok { // a command that only reads the settings has no network
+			s.sockets.Store(process)
+		}
 	}},
 )
 
