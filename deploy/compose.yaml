@@ -19,6 +19,13 @@ services:
       - 127.0.0.1:10911:10911
       - 127.0.0.1:8080:8080
       - 127.0.0.1:8081:8081
+    # Other services can wait for this check: depends_on: {goddard: {condition: service_healthy}}
+    healthcheck:
+      test: [CMD, /goddard, health]
+      interval: 5s
+      timeout: 5s
+      retries: 3
+      start_period: 5m # the recovery after a crash may take long
     stop_grace_period: 60s
     restart: unless-stopped
 

@@ -47,6 +47,7 @@ func TestAuditLogLeavesOutPeriodicRequests(t *testing.T) {
 	rare := []int32{
 		protocol.ActAsMaster, protocol.BeginBackup, protocol.ReadBackup, protocol.CleanBrokerData, protocol.ControllerFinishUpgrade,
 		protocol.ControllerElectMaster, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement, protocol.SetFence, protocol.SetRedirect,
+		protocol.ControllerAnnounceStop,
 		protocol.ReadForMirror, // only the part with the secret keys is recorded, once a minute
 	}
 	for _, r := range slices.Concat(serverRoutes(t)) {

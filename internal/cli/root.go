@@ -116,6 +116,7 @@ func newRoot() (root *cobra.Command, began *bool) {
 		servercmd.NewProxy(),
 		servercmd.NewConsole(),
 		servercmd.NewDoctor(),
+		servercmd.NewHealth(),
 	)
 	addTo(root, groupMessages,
 		messagecmd.NewProduce(),

@@ -14,10 +14,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// queries serves the requests that only read the view. Its handlers do not use the goroutine of consensus.
+// queries serves the requests that do not change the view. Its handlers do not use the goroutine of consensus.
 type queries struct {
 	view  *view
 	links *links
+	stop  stopNotice
 }
 
 // replicaInfo serves 1004.

@@ -22,6 +22,7 @@ func (qs *queries) clusterState(*remoting.Exchange) (*remoting.Command, error) {
 	qs.view.mu.Lock()
 	s := qs.clusterStateLocked(time.Now())
 	qs.view.mu.Unlock()
+	s.Stop = qs.stop.stageAt(time.Now())
 	return &remoting.Command{Body: javajson.Marshal(s, javajson.Standard)}, nil
 }
 

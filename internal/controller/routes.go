@@ -59,6 +59,12 @@ func (c *Controller) Routes() []router.Route {
 			Handle: c.queries.clusterState,
 		},
 		{
+			Code:   protocol.ControllerAnnounceStop,
+			Name:   "CONTROLLER_ANNOUNCE_STOP",
+			Access: internal,
+			Handle: c.queries.announceStop,
+		},
+		{
 			Code:   protocol.ControllerGetSyncStateData,
 			Name:   "CONTROLLER_GET_SYNC_STATE_DATA",
 			Access: query,

@@ -242,6 +242,7 @@ var requestNames = map[int32]string{
 	GetTopicDefinition:                   "GET_TOPIC_DEFINITION",
 	ControllerRemoveServer:               "CONTROLLER_REMOVE_SERVER",
 	ControllerGetClusterState:            "CONTROLLER_GET_CLUSTER_STATE",
+	ControllerAnnounceStop:               "CONTROLLER_ANNOUNCE_STOP",
 	ControllerGetPlacement:               "CONTROLLER_GET_PLACEMENT",
 	ControllerChangePlacement:            "CONTROLLER_CHANGE_PLACEMENT",
 }

@@ -195,6 +195,7 @@ const (
 	ControllerChangePlacement            int32 = 900151 // sent from admin to controller (Goddard only)
 	ControllerChangeMetadata             int32 = 900110 // sent from controller to controller (Goddard only)
 	ControllerGetClusterState            int32 = 900200 // sent from admin to controller (Goddard only)
+	ControllerAnnounceStop               int32 = 900201 // sent from admin to controller (Goddard only)
 	GetSharedSettings                    int32 = 900111 // sent from admin to broker (Goddard only)
 	ApplyDefinitions                     int32 = 900112 // sent from admin to broker (Goddard only)
 	GetMessageState                      int32 = 900800 // sent from admin to broker (Goddard only)

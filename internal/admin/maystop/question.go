@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package maystop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// pollInterval is the shortest time between two checks. A random part separates callers that have collided.
+	pollInterval = time.Second
+	// patience is how long a waiting caller tolerates errors, or a cluster in which all servers wait to stop.
+	patience = 30 * time.Second
+	// withdrawTimeout limits the attempt to withdraw an announcement after the caller has given up.
+	withdrawTimeout = 2 * time.Second
+)
+
+// ErrAllStop is returned with Question.UnlessAllStop when the whole cluster is being shut down.
+var ErrAllStop = errors.New("all running servers wait to stop, so the whole cluster is being shut down")
+
+// Question asks whether a server may stop.
+type Question struct {
+	Conn   *admin.Conn
+	Server string // the address of the server's controller
+
+	Reserve       bool // After a "yes", other callers count the server as stopped.
+	Wait          bool // Ask repeats the check until the answer is "yes", or only permanent obstacles remain.
+	UnlessAllStop bool // The wait ends with ErrAllStop if every running server waits in this way.
+
+	// MaxWait ends the wait with the last answer. Zero means no limit.
+	MaxWait time.Duration
+
+	// Waiting is called with each answer after which Ask waits. It may be nil.
+	Waiting func(*Answer)
+
+	announced bool // The server may hold an announcement of this question.
+}
+
+// Ask returns the answer. With Wait, it blocks until the answer is final or ctx ends.
+func (q *Question) Ask(ctx context.Context) (*Answer, error) {
+	ask := q.askOnce
+	if q.Wait {
+		ask = q.await
+	}
+	answer, err := ask(ctx)
+	if q.announced && (err != nil || !answer.Reserved) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+		defer cancel()
+		_ = q.announce(ctx, "") // If this fails, the announcement expires.
+	}
+	return answer, err
+}
+
+func (q *Question) await(ctx context.Context) (*Answer, error) {
+	began := time.Now()
+	lastHope := began // the last time at which waiting made sense
+	for {
+		answer, err := q.askOnce(ctx)
+		switch {
+		case q.MaxWait > 0 && time.Since(began) >= q.MaxWait:
+			return answer, err
+		case admin.IsCode(err, protocol.NoPermission), errors.Is(err, errCannotReserve):
+			return nil, err
+		case err != nil:
+		case answer.isFinal():
+			return answer, nil
+		default:
+			err = q.keepWaiting(ctx, answer)
+		}
+		if err == nil {
+			lastHope = time.Now()
+		} else if time.Since(lastHope) > patience {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(pollInterval + rand.N(pollInterval)):
+		}
+	}
+}
+
+// keepWaiting reports an answer to the caller, and the wait to the other callers. It returns an error if waiting seems
+// to be pointless.
+func (q *Question) keepWaiting(ctx context.Context, answer *Answer) error {
+	if q.Waiting != nil {
+		q.Waiting(answer)
+	}
+	if !q.UnlessAllStop {
+		return nil
+	}
+	if answer.stage != protocol.StopWaiting {
+		return q.announce(ctx, protocol.StopWaiting)
+	}
+	if answer.allStop {
+		return ErrAllStop
+	}
+	return nil
+}
+
+// askOnce checks the cluster. If a reservation is wanted, it reserves the stop and checks again, see the package
+// comment.
+func (q *Question) askOnce(ctx context.Context) (*Answer, error) {
+	answer, err := check(ctx, q.Conn, q.Server)
+	if err != nil || !q.Reserve || !answer.MayStop || answer.down {
+		return answer, err
+	}
+	if err := q.announce(ctx, protocol.StopReserved); err != nil {
+		return nil, err
+	}
+	answer, err = check(ctx, q.Conn, q.Server)
+	if err != nil || !answer.MayStop {
+		return answer, errors.Join(err, q.announce(ctx, ""))
+	}
+	answer.Reserved = true
+	return answer, nil
+}
+
+var errCannotReserve = errors.New("a server of version 1.0 cannot reserve its stop: ask without a reservation")
+
+// announce stores a stage of the stop at the server.
+func (q *Question) announce(ctx context.Context, stage string) error {
+	q.announced = true
+	req := &remoting.Command{
+		Code:   protocol.ControllerAnnounceStop,
+		Header: header.Of(&protocol.AnnounceStopRequest{Stage: stage}),
+	}
+	_, err := q.Conn.Ask(ctx, q.Server, req)
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+		return errCannotReserve
+	}
+	if err != nil {
+		return fmt.Errorf("announce the stop of %s: %w", q.Server, err)
+	}
+	q.announced = stage != ""
+	return nil
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clustercmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/maystop"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+)
+
+func newClusterMayStop() *cobra.Command {
+	var f command.ClusterFlags
+	var q maystop.Question
+	cmd := &cobra.Command{
+		Use:   "may-stop [HOST[:PORT]]",
+		Short: "Check whether a server may stop now without stopping a broker group",
+		Long: "Check whether a server may stop now. HOST is as in 'goddard cluster describe'. Its default is the\n" +
+			"variable GODDARD_ADVERTISE, which names the server of a container.\n\n" +
+			"The exit code is 0 if the server may stop, and 1 if it may not, or if the command cannot find out.\n\n" +
+			"A server may stop if the controllers keep their majority, and if all other replicas of its broker\n" +
+			"groups are in sync and enough to accept messages. The command does not stop the server.\n\n" +
+			"If several scripts may stop servers at the same time, each must use --reserve. The command then\n" +
+			"counts a reserved server as stopped, until that server restarts or 5 minutes have passed.\n\n" +
+			"The check needs the right Get on the cluster. --reserve and --unless-all-stop need the same rights\n" +
+			"as 'goddard cluster remove'.",
+		Example: "  goddard cluster may-stop mq2\n" +
+			"  goddard cluster may-stop mq2 --wait --reserve && systemctl restart goddard",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			host := os.Getenv("GODDARD_ADVERTISE")
+			if len(args) > 0 {
+				host = args[0]
+			}
+			switch {
+			case host == "":
+				return command.Usagef("name the server, as in 'goddard cluster describe'")
+			case (q.UnlessAllStop || q.MaxWait != 0) && !q.Wait:
+				return command.Usagef("--unless-all-stop and --max-wait need --wait")
+			case q.MaxWait < 0:
+				return command.Usagef("--max-wait must not be negative")
+			}
+			conn, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			q.Conn = conn
+			q.Waiting = reportWaiting(cmd)
+			q.Server, err = findServer(cmd.Context(), conn, host)
+			if errors.Is(err, clusteradmin.ErrNoController) {
+				return fmt.Errorf("%w. No other server would take over from a master that stops", err)
+			}
+			if err != nil {
+				return f.Explain(err)
+			}
+			answer, err := q.Ask(cmd.Context())
+			if err != nil {
+				return f.Explain(err)
+			}
+			return printMayStop(cmd, f.Output.Value, answer)
+		},
+	}
+	f.AddForControllers(cmd)
+	cmd.Flags().BoolVar(&q.Wait, "wait", false, "wait until the server may stop; fail if waiting cannot help")
+	cmd.Flags().DurationVar(&q.MaxWait, "max-wait", 0, "longest time for --wait; 0 means no limit")
+	cmd.Flags().BoolVar(&q.Reserve, "reserve", false, "if the server may stop, make other checks count it as stopped")
+	cmd.Flags().BoolVar(&q.UnlessAllStop, "unless-all-stop", false,
+		"end --wait with an error when all running servers have waited with this flag for 30 s")
+	return cmd
+}
+
+// reportWaiting returns a function that prints the obstacles of an answer whenever they have changed.
+func reportWaiting(cmd *cobra.Command) func(*maystop.Answer) {
+	printed := ""
+	return func(answer *maystop.Answer) {
+		if text := obstacleLines(answer); text != printed {
+			cmd.PrintErrf("%s has to wait:%s\n", answer.Server, text)
+			printed = text
+		}
+	}
+}
+
+func obstacleLines(answer *maystop.Answer) string {
+	var lines strings.Builder
+	for _, o := range answer.Obstacles {
+		lines.WriteString("\n  " + o.Text)
+	}
+	return lines.String()
+}
+
+// printMayStop prints an answer. It returns an error if the server may not stop.
+func printMayStop(cmd *cobra.Command, format string, answer *maystop.Answer) error {
+	var err error
+	if format == "json" {
+		err = render.PrintJSON(cmd.OutOrStdout(), answer)
+	} else if answer.MayStop {
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), answer.Server, "may stop")
+	}
+	if err == nil && !answer.MayStop {
+		return fmt.Errorf("%s may not stop now:%s", answer.Server, obstacleLines(answer))
+	}
+	return err
+}

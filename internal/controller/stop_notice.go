@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package controller
+
+import (
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// stopNoticeLifetime ends the announcement of a stop that never happens, which would block the stops of other servers.
+const stopNoticeLifetime = 5 * time.Minute
+
+// stopNotice holds what 'goddard cluster may-stop' has announced about this server. The notice is only in memory, so it
+// ends with the process. The controller does not act on it, see package maystop.
+type stopNotice struct {
+	mu      vsync.Mutex
+	stage   string
+	expires time.Time
+}
+
+// set replaces the notice.
+func (n *stopNotice) set(stage string, now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stage = stage
+	n.expires = now.Add(stopNoticeLifetime)
+}
+
+// stageAt returns protocol.ClusterState.Stop.
+func (n *stopNotice) stageAt(now time.Time) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if now.After(n.expires) {
+		return ""
+	}
+	return n.stage
+}
+
+// announceStop serves 900201.
+func (qs *queries) announceStop(x *remoting.Exchange) (*remoting.Command, error) {
+	var q protocol.AnnounceStopRequest
+	if err := header.Decode(x.Request.Fields, &q); err != nil {
+		return nil, err
+	}
+	if q.Stage != "" && q.Stage != protocol.StopWaiting && q.Stage != protocol.StopReserved {
+		return nil, protocol.Errorf(protocol.ControllerInvalidRequest,
+			"the stage of a stop must be %s, %s or empty", protocol.StopWaiting, protocol.StopReserved)
+	}
+	qs.stop.set(q.Stage, time.Now())
+	return &remoting.Command{}, nil
+}
