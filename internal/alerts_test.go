@@ -55,3 +55,25 @@ func TestAlertsKeepClustersApart(t *testing.T) {
 		}
 	}
 }
+
+func TestDashboardHasTheTestedQueries(t *testing.T) {
+	t.Parallel()
+	dashboard, err := os.ReadFile("../deploy/grafana/goddard.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := os.ReadFile("../deploy/grafana/goddard_test.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	expanded := strings.NewReplacer(`\"`, `"`, "$cluster", ".*", "$broker", ".*", "$job", ".*").Replace(string(dashboard))
+	queries := regexp.MustCompile(`- expr: (?:&\w+ )?(.+)`).FindAllStringSubmatch(string(tests), -1)
+	if len(queries) == 0 {
+		t.Fatal("goddard_test.yml has no queries")
+	}
+	for _, query := range queries {
+		if !strings.Contains(expanded, `"expr": "`+query[1]+`"`) {
+			t.Errorf("the dashboard lacks the query %s", query[1])
+		}
+	}
+}

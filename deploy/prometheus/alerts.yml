@@ -35,7 +35,12 @@ groups:
 
       - alert: GoddardServerDown
         # A target counts as Goddard's if the name of its job says so, or for a week after it has answered.
-        expr: up{job=~"(?i).*goddard.*"} == 0 or (up == 0 and on (job, namespace, instance) last_over_time(goddard_build_info[7d]))
+        # A pod returns with a new address, which has never answered. So pods are also recognized by name and by label.
+        expr: >
+          up{job=~"(?i).*goddard.*"} == 0 or
+          (up == 0 and on (job, namespace, instance) last_over_time(goddard_build_info[7d])) or
+          (up == 0 and on (job, namespace, pod) last_over_time(goddard_build_info{pod!=""}[7d])) or
+          up{app_kubernetes_io_name="goddard"} == 0
         for: 2m
         keep_firing_for: 3m
         labels: {severity: critical}

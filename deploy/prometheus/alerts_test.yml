@@ -32,6 +32,41 @@ tests:
             exp_annotations: {summary: Server b does not respond, description: Start it. goddard cluster describe says what its absence means for the cluster., runbook_url: "https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers"}
       - {eval_time: 3h, alertname: GoddardNoServers, exp_alerts: []}
 
+  - name: a pod returns at a new address and never starts, as does a pod of another program
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pods", namespace="n", pod="mq-0", instance="old"}', values: 1x5 stale}
+      - {series: 'goddard_build_info{job="pods", namespace="n", pod="mq-0", instance="old"}', values: 1x5 stale}
+      - {series: 'up{job="pods", namespace="n", pod="mq-0", instance="new"}', values: _x6 0x30}
+      - {series: 'up{job="pods", namespace="n", pod="shop-0", instance="shop"}', values: 0x36}
+      - {series: 'up{job="pods", namespace="other", pod="mq-0", instance="other"}', values: 0x36}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardServerDown", alertstate="firing", severity="critical", job="pods", namespace="n", pod="mq-0", instance="new"}', value: 1}
+
+  - name: a pod with the label of the chart has never started
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pods", app_kubernetes_io_name="goddard", instance="a"}', values: 0x30}
+      - {series: 'up{job="pods", app_kubernetes_io_name="shop", instance="b"}', values: 0x30}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardServerDown", alertstate="firing", severity="critical", job="pods", app_kubernetes_io_name="goddard", instance="a"}', value: 1}
+
+  - name: a pod returns without an address, so that only the controllers miss it
+    interval: 1m
+    input_series:
+      - {series: 'goddard_controller_group_brokers{job="pods", cluster="C", node_id="g", state="down"}', values: 0x5 1x30}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardReplicaBehind", alertstate="firing", severity="warning", job="pods", cluster="C", node_id="g"}', value: 1}
+
   - name: service discovery has removed all servers
     interval: 1m
     input_series:
