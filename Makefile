@@ -5,7 +5,7 @@
 GO ?= go
 PROMTOOL ?= promtool
 WEED ?= $(CURDIR)/bin/seaweedfs/bin/weed
-HELM ?= $(CURDIR)/bin/helm/bin/helm
+KUBERNETES ?= $(CURDIR)/bin/kubernetes/bin
 SITE_TOOLS ?= $(CURDIR)/bin/mdbook/bin
 FUZZTIME ?= 10s
 SOAKTIME ?= 150s
@@ -40,13 +40,14 @@ test-long: ## run what is too long for CI: all random cases, soak and overload, 
 	$(MAKE) simulation
 	$(MAKE) conformance
 	$(MAKE) interop
+	$(MAKE) chart
 
 test-packages: ## test what make packages builds: Debian versions, dependencies and scripts, and the SBOM
 	cd tools/package && $(GO) vet . && $(GO) test .
 
-test-alerts: ## test the alert rules; needs promtool of Prometheus 2.42 or later
+test-alerts: ## test the alert rules and queries of the dashboard; needs promtool of Prometheus 2.42 or later
 	$(PROMTOOL) check rules deploy/prometheus/alerts.yml
-	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml
+	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml deploy/grafana/goddard_test.yml
 
 # The end-to-end tests are left out, because their servers are built without the race detector.
 RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m
@@ -95,8 +96,8 @@ e2e: build ## run the end-to-end tests against bin/goddard
 RELEASE_BUILD := dd5b92c5
 OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
 
-$(CURDIR)/bin/goddard-$(RELEASE_BUILD):
-	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $(RELEASE_BUILD) | tar -x -C "$$dir" && $(GO) build -C "$$dir" -o $@ ./cmd/goddard
+$(CURDIR)/bin/goddard-%:
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $* | tar -x -C "$$dir" && CGO_ENABLED=0 $(GO) build -C "$$dir" -o $@ ./cmd/goddard
 
 upgrade: build $(OLD) ## upgrade from the last release and go back, under load; OLD=its program, by default built from git
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) E2E_OLD_BINARY=$(abspath $(OLDEST)) $(GO) test -tags testall -count=1 -run '^Test(WayBack|RollingUpgrade)' -v ./test/e2e
@@ -146,13 +147,24 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/seaweedfs --channel conda-forge seaweedfs=4.18
 
-chart: build $(HELM) ## start servers from what the Helm chart renders; needs micromamba, or HELM=absolute path of the program
-	$(HELM) lint --quiet deploy/helm/goddard
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(HELM) $(GO) test -tags testall -count=1 -run '^TestChart' ./test/e2e
+# The commit with the chart of the last release.
+RELEASE_CHART := f3ec6b09
+# The static program that the pods of that chart run. Only make test-long takes the time to build the released program.
+CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(CURDIR)/bin/goddard-$(RELEASE_CHART))
 
-$(CURDIR)/bin/helm/bin/helm:
-	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install Helm and set HELM=absolute path of the program" >&2; exit 1; }
-	micromamba create --yes --quiet --prefix $(CURDIR)/bin/helm --channel conda-forge kubernetes-helm
+chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
+	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(KUBERNETES)/helm $(GO) test -tags testall -count=1 -run '^TestChart' ./test/e2e
+	rm -rf bin/chart && mkdir bin/chart
+	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/image -image-of $(CURDIR)/bin/goddard
+	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(or $(CHART_OLD),bin/goddard))
+	git archive $(RELEASE_CHART):deploy/helm | tar -x -C bin/chart
+	E2E_KUBERNETES=$(KUBERNETES) E2E_IMAGE=$(CURDIR)/bin/chart/image E2E_RELEASE_IMAGE=$(CURDIR)/bin/chart/release-image \
+		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 5 -timeout 20m -v ./test/kubernetes
+
+$(CURDIR)/bin/kubernetes/bin/helm:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or set KUBERNETES=absolute path of a folder that has helm, kubectl, etcd, kube-apiserver and kube-controller-manager" >&2; exit 1; }
+	micromamba create --yes --quiet --prefix $(CURDIR)/bin/kubernetes --channel conda-forge kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 
 site: $(SITE_TOOLS)/mdbook ## build the manual as a web site in bin/site/book, and check its links; needs micromamba, or SITE_TOOLS
 	cd tools && $(GO) vet ./site && $(GO) test ./site

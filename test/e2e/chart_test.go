@@ -46,13 +46,19 @@ type probeSpec struct {
 type podSpec struct {
 	Spread             []map[string]any `yaml:"topologySpreadConstraints"`
 	ServiceAccountName string           `yaml:"serviceAccountName"`
+	GraceSeconds       int              `yaml:"terminationGracePeriodSeconds"`
 	Containers         []struct {
+		Image     string
+		Lifecycle any
 		Args      []string
 		Readiness probeSpec `yaml:"readinessProbe"`
 		Startup   probeSpec `yaml:"startupProbe"`
 		Env       []struct {
 			Name, Value string
-			From        any `yaml:"valueFrom"`
+			From        struct {
+				Field     any                  `yaml:"fieldRef"`
+				ConfigMap struct{ Key string } `yaml:"configMapKeyRef"`
+			} `yaml:"valueFrom"`
 		}
 		EnvFrom []struct {
 			Secret struct{ Name string } `yaml:"secretRef"`
@@ -72,8 +78,8 @@ type podSpec struct {
 	}
 }
 
-// renderChart returns the objects of the release mq by kind, and by KIND/NAME.
-func renderChart(t *testing.T, values string, flags ...string) (map[string]manifest, error) {
+// renderText returns the manifests of the release mq.
+func renderText(t *testing.T, values string, flags ...string) ([]byte, error) {
 	helm := os.Getenv("E2E_HELM")
 	if helm == "" {
 		t.Skip("needs helm: run make chart")
@@ -84,6 +90,15 @@ func renderChart(t *testing.T, values string, flags ...string) (map[string]manif
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, &stderr)
+	}
+	return out, nil
+}
+
+// renderChart returns the objects of the release mq by kind, and by KIND/NAME.
+func renderChart(t *testing.T, values string, flags ...string) (map[string]manifest, error) {
+	out, err := renderText(t, values, flags...)
+	if err != nil {
+		return nil, err
 	}
 	objects := map[string]manifest{}
 	for d := yaml.NewDecoder(bytes.NewReader(out)); ; {
@@ -158,7 +173,10 @@ func installChart(t *testing.T, values string, flags ...string) (pods []*process
 			}
 		}
 		for _, v := range container.Env {
-			if v.From != nil {
+			switch {
+			case v.From.ConfigMap.Key != "":
+				v.Value = objects["ConfigMap"].Data[v.From.ConfigMap.Key]
+			case v.From.Field != nil:
 				v.Value = fmt.Sprint("mq-", i)
 			}
 			env = append(env, v.Name+"="+strings.NewReplacer(places...).Replace(v.Value))
@@ -181,7 +199,7 @@ func installChart(t *testing.T, values string, flags ...string) (pods []*process
 func TestChartWithDefaults(t *testing.T) {
 	t.Parallel()
 	// Values that are missing after helm upgrade --reuse-values.
-	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, mirror: null, s3: null, serviceAccount: null}")
+	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, mirror: null, s3: null, stopGuard: null, serviceAccount: null}")
 	inPod("goddard backup status", "no backups are scheduled")
 }
 
@@ -219,8 +237,10 @@ func TestChartGivesServingzToTheServiceOfAListener(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string][2]string{
 		"{}":                        {"/readyz", ""},
-		"listener: {enabled: true}": {"/servingz", "/readyz"},
-		"listener: {enabled: true, healthPath: /readyz}": {"/readyz", ""},
+		"listener: {enabled: true}": {"/servingz", ""},
+		"{listener: {enabled: true}, stopGuard: {enabled: false}}": {"/servingz", "/readyz"},
+		"{listener: {enabled: true}, image: {tag: 1.0.0}}":         {"/readyz", ""},
+		"listener: {enabled: true, healthPath: /readyz}":           {"/readyz", ""},
 	} {
 		objects, err := renderChart(t, values)
 		if err != nil {
@@ -272,6 +292,12 @@ func TestChartRefusesMistakes(t *testing.T) {
 		"listener: {enabled: true, service: {type: LoadBalancer}}": "needs listener.advertise",
 		"listener: {enabled: true, healthPath: /healthz}":          "must be /servingz or /readyz",
 		"listener: {enabled: true, port: 9876}":                    "use 9876 themselves",
+		"listener: {enabled: true, port: 10921}":                   "use 10921 themselves",
+		"listener: {enabled: true, port: 9856, groupPorts: 3}":     "use 9876 themselves",
+		"listener: {enabled: true, port: 65530, groupPorts: 1}":    "65540 is above 65535",
+
+		"image: {tag: 1.10}": "Put the tag in quotes",
+		"image: {tag: 2.0}":  "Put the tag in quotes",
 
 		"auth: on":                               "needs firstKey",
 		"{auth: log, firstKey: {secretName: k}}": "needs clusterKey",

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -54,9 +55,14 @@ func main() {
 	flag.StringVar(&r.out, "out", "dist", "directory for the result; it must not exist")
 	flag.StringVar(&r.version, "version", "", "version, such as v1.2.3 (default: from "+versionFile+")")
 	archs := flag.String("arch", "amd64,arm64", "processors")
+	program := flag.String("image-of", "", "absolute path of a static program; builds only its image, for this processor")
 	flag.Parse()
 	err := r.prepare(*root)
-	if err == nil {
+	switch {
+	case err != nil:
+	case *program != "":
+		_, err = r.image(runtime.GOARCH, *program)
+	default:
 		err = r.build(strings.Split(*archs, ","))
 	}
 	if err != nil {

@@ -1,10 +1,10 @@
 image:
   repository: goddard
-  tag: "" # default: appVersion
+  tag: "" # in quotes. Default: appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/start/install.md has the steps to change the number.
+# Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/operate/kubernetes.md has the steps to change the number.
 replicas: 3
 
 # Servers that store each broker group, see docs/operate/placement.md. 0: all. It applies when the cluster is created: an upgrade changes nothing.
@@ -13,6 +13,12 @@ groupReplicas: 3
 rackField: spec.nodeName
 # Spreads the pods evenly over zones. ScheduleAnyway: if possible. DoNotSchedule: a pod waits otherwise. "": zones do not matter.
 zoneSpread: ScheduleAnyway
+
+# Keeps rollouts, node drains and scale-downs from stopping a server that the cluster needs. See docs/operate/kubernetes.md.
+stopGuard:
+  enabled: true # a pod that is deleted keeps running until "goddard cluster may-stop" agrees
+  maxWaitSeconds: 86400 # after this time, the pod stops anyway
+  checkUpgrade: true # helm upgrade fails if it would stop a server while another pod is not ready
 
 storage: 50Gi # of each server. docs/operate/kubernetes.md has the steps to grow it
 storageClass: "" # default: that of the Kubernetes cluster
@@ -33,8 +39,7 @@ listener:
   port: 9880
   groupPorts: 0 # further ports for old clients and mqadmin, one for each broker group: port + 10, + 20 and so on
   # The readiness probe, which decides which pods get clients. /servingz keeps consumers and commands working when all disks are full.
-  # /readyz also makes a node drain wait for a replica that lags. Images before 1.1 need /readyz.
-  healthPath: /servingz
+  healthPath: "" # /servingz or /readyz. Default: /servingz, but /readyz if image.tag names version 1.0
   service:
     type: ClusterIP # NodePort and LoadBalancer need advertise. Turn on auth and tls first
     nodePort: 0

@@ -154,8 +154,20 @@ mirror-cert: {{ quote . }}
 
 {{- define "goddard.listenerPort" -}}
 {{- $port := int (.Values.listener.port | default 9880) }}
-{{- if has $port (list 8080 8081 9876 10909 10911 10912) }}
-{{- fail (printf "listener.port: the servers use %d themselves" $port) }}
+{{- $taken := list 8080 8081 9876 }}
+{{- range $group := until (int .Values.replicas) }}
+{{- range list 10909 10911 10912 }}
+{{- $taken = append $taken (int (add . (mul 10 $group))) }}
+{{- end }}
+{{- end }}
+{{- range $i := until (int (add1 (.Values.listener.groupPorts | default 0))) }}
+{{- $used := int (add $port (mul 10 $i)) }}
+{{- $name := eq $i 0 | ternary "listener.port" "listener.port with listener.groupPorts" }}
+{{- if has $used $taken }}
+{{- fail (printf "%s: the servers use %d themselves. Choose another listener.port" $name $used) }}
+{{- else if gt $used 65535 }}
+{{- fail (printf "%s: %d is above 65535. Choose a lower listener.port" $name $used) }}
+{{- end }}
 {{- end }}
 {{- $port }}
 {{- end }}
@@ -169,10 +181,30 @@ mirror-cert: {{ quote . }}
 {{- define "goddard.readinessPath" -}}
 {{- $path := "/readyz" }}
 {{- if (.Values.listener).enabled }}
-{{- $path = .Values.listener.healthPath | default "/servingz" }}
+{{- $path = .Values.listener.healthPath | default (empty (include "goddard.isVersion10" .) | ternary "/servingz" "/readyz") }}
 {{- end }}
 {{- if not (has $path (list "/readyz" "/servingz")) }}
 {{- fail "listener.healthPath must be /servingz or /readyz" }}
 {{- end }}
 {{- $path }}
+{{- end }}
+
+{{/*
+image.tag as text, or "". YAML reads 1.10 as the number 1.1, and 2.0 as 2, before the chart sees the value. So the only
+numbers that are accepted are whole ones that are too large for a major version, such as build numbers.
+*/}}
+{{- define "goddard.tag" -}}
+{{- $tag := .Values.image.tag }}
+{{- if not (kindIs "float64" $tag) }}
+{{- $tag | default "" }}
+{{- else if and (eq $tag (floor $tag)) (ge $tag 10.0) }}
+{{- int64 $tag }}
+{{- else }}
+{{- fail (printf "image.tag was read as the number %v, which may lack zeros at its end. Put the tag in quotes" $tag) }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if image.tag names version 1.0, which has neither /servingz nor the command "cluster may-stop". */}}
+{{- define "goddard.isVersion10" -}}
+{{- if regexMatch `^v?1\.0($|\.)` (include "goddard.tag" .) }}true{{ end }}
 {{- end }}

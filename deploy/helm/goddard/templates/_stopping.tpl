@@ -1,0 +1,96 @@
+{{/*
+These templates keep Kubernetes from stopping a server that the cluster needs, see docs/operate/kubernetes.md.
+After helm upgrade --reuse-values, the values under stopGuard may be missing.
+*/}}
+
+{{/* Not empty if the pods get the preStop hook. */}}
+{{- define "goddard.hasStopGuard" -}}
+{{- $enabled := ne (toString (.Values.stopGuard).enabled) "false" }}
+{{- if and $enabled (gt (int .Values.replicas) 1) (not (include "goddard.isVersion10" .)) }}true{{ end }}
+{{- end }}
+
+{{/* The longest time for which the hook waits. */}}
+{{- define "goddard.maxWaitSeconds" -}}
+{{- (.Values.stopGuard).maxWaitSeconds | default 86400 | int }}
+{{- end }}
+
+{{/* The time from SIGTERM to SIGKILL: the longer of the server's two waits, and 29 s to finish requests and save. */}}
+{{- define "goddard.stopSeconds" -}}
+{{- $config := .Values.config | default dict }}
+{{- max 31 (int $config.drainTimeSeconds) (add1 (int $config.shutdownWaitTimeSeconds)) | add 29 }}
+{{- end }}
+
+{{/* Not empty if a rollout would stop a pod of a cluster that has no hook. The pods of chart 1.0.0 have none. */}}
+{{- define "goddard.stopsUnguarded" -}}
+{{- if le (int .Values.replicas) 1 }}
+{{- else if not (include "goddard.hasStopGuard" .) }}true
+{{- else if and .Release.IsUpgrade (ne (toString (.Values.stopGuard).checkUpgrade) "false") }}
+{{- range $i := until (int .Values.replicas) }}
+{{- with lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $.Release.Name $i) }}
+{{- range .spec.containers }}
+{{- if and (eq .name "goddard") (not (.lifecycle).preStop) }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if a pod is ready, and is not being deleted. The argument is the pod, or an empty map. */}}
+{{- define "goddard.isReady" -}}
+{{- if not (.metadata).deletionTimestamp }}
+{{- range (.status).conditions }}
+{{- if and (eq .type "Ready") (eq .status "True") }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Fails an upgrade that would stop a server too many. The argument is a list of the context and the checksum of the new
+pod template.
+
+A StatefulSet with podManagementPolicy Parallel restarts its last pod without a look at the other pods, and ignores the
+disruption budget. OrderedReady is no way out: the first pod becomes ready only when a majority of the pods runs.
+*/}}
+{{- define "goddard.checkUpgrade" -}}
+{{- $checksum := last . }}
+{{- $root := first . }}
+{{- $name := $root.Release.Name }}
+{{- if and $root.Release.IsUpgrade (ne (toString ($root.Values.stopGuard).checkUpgrade) "false") }}
+{{- with lookup "apps/v1" "StatefulSet" $root.Release.Namespace $name }}
+{{- $before := int .spec.replicas }}
+{{- $after := int $root.Values.replicas }}
+{{- $staying := list }}
+{{- $down := list }}
+{{- $leaving := list }}
+{{- range $i := until $before }}
+{{- $pod := printf "%s-%d" $name $i }}
+{{- $ready := include "goddard.isReady" (lookup "v1" "Pod" $root.Release.Namespace $pod) }}
+{{- if lt $i $after }}
+{{- $staying = append $staying $pod }}
+{{- if not $ready }}{{ $down = append $down $pod }}{{ end }}
+{{- else if $ready }}
+{{- $leaving = append $leaving $pod }}
+{{- end }}
+{{- end }}
+{{- $override := "To upgrade anyway, set stopGuard.checkUpgrade=false. See docs/operate/kubernetes.md" }}
+
+{{- /* Without a placement, "cluster remove" needs a stopped server. So one pod may go before its removal. */}}
+{{- $placed := and (int $root.Values.groupReplicas) (not ($root.Values.mirror).nameServers) }}
+{{- $mayLeave := and (not $placed) (not $down) (eq (sub $before $after) 1) (ge $after 2) }}
+{{- if and $leaving $staying (not $mayLeave) }}
+{{- $remedy := "Remove each of them with 'goddard cluster remove' first" }}
+{{- if not $placed }}
+{{- $remedy = "Lower replicas by one while all pods are ready, and then run 'goddard cluster remove'" }}
+{{- end }}
+{{- fail (printf "replicas=%d would stop servers that are still in the cluster: %s. %s. %s" $after (join ", " $leaving) $remedy $override) }}
+{{- end }}
+
+{{- /* A rollout begins with the last pod. If that pod is down already, the rollout stops no running server for now. */}}
+{{- $restarts := ne $checksum (dig "metadata" "annotations" "checksum/pod" "" .) }}
+{{- $onlyLast := and (eq (len $down) 1) (eq (last $down) (last $staying)) }}
+{{- if and $restarts $down (not $onlyLast) (lt (len $down) (len $staying)) }}
+{{- fail (printf "this upgrade restarts the pods, but these are not ready: %s. Another stop could end the quorum. Wait until they are ready. %s" (join ", " $down) $override) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
