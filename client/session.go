@@ -45,7 +45,7 @@ type session struct {
 
 	heartbeatNow chan struct{} // requests a heartbeat
 	deposed      chan string   // the address of a broker that has forwarded a request to its master
-	peers        sync.Map      // addresses to which there has been a connection
+	peers        sync.Map      // maps each address to the id of the last connection that was used for it
 	refreshes    limiter       // of routes, by topic
 	warnings     limiter       // by address
 
@@ -89,7 +89,6 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	rc.Logger = cfg.logger
 	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), deposed: make(chan string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	rc.ConnOpened = s.connected
 	rc.Silent = s.findSuccessor
 	if r.producer == "" { // pulls often wait for messages
 		rc.SilentAfter = silentPulls
@@ -279,6 +278,7 @@ func (s *session) noteForwarded(addr string, resp *remoting.Command) {
 // conn returns the connection to addr and blocks while it is opened.
 func (s *session) conn(ctx context.Context, deadline time.Time, addr string) (*remoting.Conn, error) {
 	if conn := s.conns.Current(addr); conn != nil {
+		s.noteConnection(addr, conn)
 		return conn, nil
 	}
 	if !deadline.IsZero() {
@@ -287,6 +287,9 @@ func (s *session) conn(ctx context.Context, deadline time.Time, addr string) (*r
 		defer cancel()
 	}
 	conn, err := s.conns.Conn(ctx, addr)
+	if err == nil {
+		s.noteConnection(addr, conn)
+	}
 	if err != nil {
 		return nil, dialFailure{err, ctx.Err() != nil}
 	}
@@ -448,10 +451,15 @@ func hasMaster(brokers []route.Broker, addr string) bool {
 // reconnectDelay is the time from a new connection to its heartbeat. It limits their number if a server closes every connection at once.
 const reconnectDelay = time.Second
 
-// connected requests a heartbeat if a connection replaces an earlier one. The broker may have restarted, or forget the client when the old
+// noteConnection requests a heartbeat if a connection replaces an earlier one. The broker may have restarted, or forget the client when the old
 // connection ends. Without a heartbeat, other members would take over its queues while it still consumes them.
-func (s *session) connected(conn *remoting.Conn) {
-	if _, again := s.peers.LoadOrStore(conn.RemoteAddr(), true); again {
+//
+// addr is the address in the route. It can be the name of a load balancer, which resolves to another IP address each time.
+func (s *session) noteConnection(addr string, conn *remoting.Conn) {
+	if last, _ := s.peers.Load(addr); last == conn.ID() {
+		return
+	}
+	if last, again := s.peers.Swap(addr, conn.ID()); again && last != conn.ID() {
 		time.AfterFunc(reconnectDelay, s.requestHeartbeat)
 	}
 }

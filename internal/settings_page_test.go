@@ -33,7 +33,12 @@ func TestSettingsPage(t *testing.T) {
 	for _, role := range []struct {
 		name   string
 		config any
-	}{{"Broker", cfg.Broker}, {"Name server", cfg.NameServer}, {node.RoleProxy, node.DefaultProxySettings()}} {
+	}{
+		{"Broker", cfg.Broker},
+		{"Name server", cfg.NameServer},
+		{node.RoleProxy, node.DefaultProxySettings()},
+		{"Planned stops", node.DefaultDrainSettings()},
+	} {
 		entries := config.Reference(role.config)
 		slices.SortFunc(entries, func(a, b config.Entry) int { return cmp.Compare(strings.ToLower(a.Key), strings.ToLower(b.Key)) })
 		rows := map[config.Change]string{}

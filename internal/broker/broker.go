@@ -180,6 +180,7 @@ type Broker struct {
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
 	pendingPulls *longpoll.PendingPulls
+	longPolls    *longPolls
 	rates        *grouprate.Limiter
 	pop          *pop.Service
 
@@ -296,6 +297,7 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 		MaxSize:  func() int { return b.shares.part.Table(maxMembersSize) },
 	})
 	b.locks = group.NewLocks(func() time.Duration { return b.cfg.Load().Groups.LockLife })
+	b.longPolls = newLongPolls(b)
 	b.pendingPulls = longpoll.New(longpoll.Config{
 		Capacity:    func() int { return b.cfg.Load().Lanes.PullCapacity },
 		Workers:     b.cfg.Load().Lanes.PullWorkers,
@@ -363,18 +365,19 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 				return nil
 			})
 		},
-		Key:         d.Key,
-		Slaves:      d.Slaves,
-		Client:      b.client,
-		Registrar:   b.registrar,
-		State:       b.state,
-		Background:  b.background,
-		Isolated:    b.pendingPulls.WakeAll,
-		Reopened:    d.reopened,
-		Inherit:     b.inherited.Fetch,
-		ClockOffset: d.ClockOffset,
-		Tier:        b.tier.Use,
-		Mirror:      b.mirror,
+		Key:          d.Key,
+		Slaves:       d.Slaves,
+		Client:       b.client,
+		Registrar:    b.registrar,
+		State:        b.state,
+		Background:   b.background,
+		Isolated:     b.pendingPulls.WakeAll,
+		Subscription: b.subscriptionOf,
+		Reopened:     d.reopened,
+		Inherit:      b.inherited.Fetch,
+		ClockOffset:  d.ClockOffset,
+		Tier:         b.tier.Use,
+		Mirror:       b.mirror,
 	}, forStore)
 	return err
 }
@@ -505,7 +508,7 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c.EventLoopsFrom = eventLoopsFrom
 	c.ConnClosed = func(conn *remoting.Conn, _ error) {
 		b.pendingPulls.DropConn(conn.ID())
-		b.members.Disconnect(connPeer{conn})
+		b.longPolls.disconnect(conn)
 		b.relays.disconnect(conn, b.members)
 	}
 	// Config.Validate has already checked the addresses, so there is no error.

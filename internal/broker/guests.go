@@ -43,7 +43,7 @@ func (g Guests) Disconnect(conn *remoting.Conn) {
 	if conn.Closed() {
 		g.b.pendingPulls.DropConn(conn.ID())
 	}
-	g.b.members.Disconnect(connPeer{conn})
+	g.b.longPolls.disconnect(conn)
 }
 
 // Serving ends when the broker begins to stop, or to open again.

@@ -43,9 +43,16 @@ type handlers struct {
 func (b *Broker) newHandlers(d *Deps) *handlers {
 	send := &sendHandler{gate: b.gate, sender: b.sender}
 	return &handlers{
-		send:  send,
-		back:  &sendBackHandler{sender: b.sender},
-		reply: &replyHandler{clock: d.Clock, cfg: b.cfg, sender: b.sender, producers: b.members},
+		send: send,
+		back: &sendBackHandler{sender: b.sender},
+		reply: &replyHandler{
+			clock:      d.Clock,
+			cfg:        b.cfg,
+			role:       b.role,
+			background: b.background,
+			sender:     b.sender,
+			producers:  b.members,
+		},
 		pull:  b.newPullHandler(),
 		rates: b.rates,
 		query: &queryHandler{

@@ -163,6 +163,7 @@ func (h *heartbeatHandler) leave(x *remoting.Exchange) (*remoting.Command, error
 	}
 	if req.ConsumerGroup != "" {
 		h.members.Leave(connPeer{x.Conn}, req.ConsumerGroup)
+		h.members.LeaveClosed(req.ClientID, req.ConsumerGroup)
 	}
 	return okEmpty, nil
 }

@@ -47,10 +47,11 @@ type liteHandler struct {
 	background  *background.Group
 	nameServers *route.NameServers
 	broker      string
+	longPolls   *longPolls
 }
 
 func (b *Broker) newLiteHandler() *liteHandler {
-	return &liteHandler{b.lite, b.background, b.nameServers, b.cfg.Load().Identity.Name}
+	return &liteHandler{b.lite, b.background, b.nameServers, b.cfg.Load().Identity.Name, b.longPolls}
 }
 
 func (b *Broker) liteRoutes() []router.Route {
@@ -93,7 +94,9 @@ func (h *liteHandler) hold(x *remoting.Exchange, answer func(context.Context) *r
 	reply := x.ReplyTo().Held()
 	memory := x.Conn.Account().Reservation()
 	ctx, cancel := context.WithCancel(budget.NewContext(x.Context(), &memory))
+	remove := h.longPolls.addLite(x.Conn, cancel)
 	go func() {
+		defer remove()
 		defer memory.Release()
 		defer h.background.Done()
 		defer cancel()

@@ -14,6 +14,7 @@ package broker
 // Not supported: cold-data control, static topics, filter servers.
 
 import (
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -95,6 +96,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}
+	if x.Request.Remark == router.ForwardedMark {
+		req.SuspendTimeout = min(req.SuspendTimeout, forwardedPollTime)
+	}
 	reply := newLaterReply(x, inline)
 	if err := h.reader.Pull(&req, reply); err != nil {
 		reply.release()
@@ -122,4 +126,16 @@ func (b *Broker) isMemberID(group, client string) bool {
 	}
 	_, found := c.Find(client)
 	return found
+}
+
+// subscriptionOf implements role.Deps.Subscription.
+func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
+	consumers := b.members.Consumers(group)
+	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {
+		return nil
+	}
+	if own, differ := consumers.OwnSubscription(conn, topic); differ {
+		return own
+	}
+	return consumers.Subscriptions[topic]
 }

@@ -15,11 +15,14 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/fairshare"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -30,13 +33,23 @@ import (
 // pushReplyTimeout is how long a client may take to confirm a reply that was pushed to it.
 const pushReplyTimeout = 10 * time.Second
 
+const (
+	// requesterWait is how long a reply waits for a client that is moving from a stopping server to another one. The
+	// sender of the reply gives up after 3 s.
+	requesterWait = 2 * time.Second
+	// requesterInterval is the time between two checks of whether that client has arrived.
+	requesterInterval = 50 * time.Millisecond
+)
+
 // replyHandler serves SEND_REPLY_MESSAGE and SEND_REPLY_MESSAGE_V2 on the reply lane.
 type replyHandler struct {
-	clock     store.Clock
-	cfg       *config.Live[Config]
-	sender    *produce.Sender
-	producers *group.Members
-	pushing   fairshare.Share // counts the unconfirmed pushes for each connection that sends replies
+	clock      store.Clock
+	cfg        *config.Live[Config]
+	role       *role.Role
+	background *background.Group
+	sender     *produce.Sender
+	producers  *group.Members
+	pushing    fairshare.Share // counts the unconfirmed pushes for each connection that sends replies
 }
 
 // serve checks a reply, and then pushes and stores it. The sender gets its response when the receiving client has
@@ -47,7 +60,13 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := decodeSend(&req, x, false); err != nil {
 		return nil, err
 	}
-	m, result, err := h.sender.PrepareReply(&req)
+	requester, _ := message.FindProperty(req.Properties, message.PropReplyTo)
+	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
+		return nil, h.serveAfterMove(x, slices.Clone(requester))
+	}
+	// A stopping master does not forward a reply, because the new master may not know the waiting client yet.
+	pushOnly := h.role.HandedOver()
+	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -61,12 +80,44 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	r := &reply{handler: h, to: x.ReplyTo(), sender: x.Conn.ID(), result: result}
 	r.unfinished.Store(2)
 	h.push(r, &m, &req.SendRequest)
-	if cfg.Send.StoreReplies {
+	if cfg.Send.StoreReplies && !pushOnly {
 		h.sender.StoreReply(&m, &result.Header, r.finish)
 	} else {
 		r.finish()
 	}
 	return nil, nil
+}
+
+// serveAfterMove serves a reply when its requester has connected through another server, or after requesterWait. It
+// does not block.
+func (h *replyHandler) serveAfterMove(x *remoting.Exchange, requester []byte) error {
+	memory, ok := x.ReserveCopy()
+	if !ok {
+		return router.ErrNoMemory
+	}
+	if !h.background.Begin() {
+		memory.Release()
+		return router.StopRefusal(x.Request.Version)
+	}
+	kept := x.Clone()
+	go func() {
+		defer h.background.Done()
+		defer memory.Release()
+		for h.producers.ProducerMoves(requester) && time.Since(kept.Arrived) < requesterWait {
+			if !sleep.For(h.background.Ending(), requesterInterval) {
+				kept.ReplyTo().Send(router.RefusalOf(router.StopRefusal(kept.Request.Version)))
+				return
+			}
+		}
+		resp, err := h.serve(kept)
+		if err != nil {
+			resp = router.RefusalOf(err)
+		}
+		if resp != nil {
+			kept.ReplyTo().Send(resp)
+		}
+	}()
+	return nil
 }
 
 var errTooManyPushed = &protocol.Error{

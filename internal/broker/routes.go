@@ -147,6 +147,12 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Lane:   l.heartbeat,
 		},
 		{
+			Code:   protocol.EndLongPolls,
+			Name:   "end long polls",
+			Access: router.Open.On(router.Cluster), // it affects only the requests of its own connection
+			Handle: b.longPolls.serveEnd,
+		},
+		{
 			Code:   protocol.UnregisterClient,
 			Name:   "unregister client",
 			Access: router.Sub.On(router.Group),
@@ -167,19 +173,19 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		{
 			Code:   protocol.QueryConsumerOffset,
 			Name:   "query offset",
-			Access: router.Sub.On(router.Topic | router.Group),
+			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Handle: h.offsets.query,
 		},
 		{
 			Code:   protocol.UpdateConsumerOffset,
 			Name:   "update offset",
-			Access: router.Sub.On(router.Topic | router.Group),
+			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Handle: h.offsets.update,
 		},
 		{
 			Code:   protocol.GetMaxOffset,
 			Name:   "max offset",
-			Access: router.Sub.On(router.Topic),
+			Access: router.Sub.On(router.Topic).AtCurrentCopy(),
 			Handle: h.offsets.bounds,
 		},
 		{
@@ -203,7 +209,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		{
 			Code:   protocol.SearchOffsetByTimestamp,
 			Name:   "offset by time",
-			Access: router.Sub.On(router.Topic),
+			Access: router.Sub.On(router.Topic).AtCurrentCopy(),
 			Handle: h.offsets.search,
 			Lane:   l.offset,
 		},
@@ -230,7 +236,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		router.Route{
 			Code:   protocol.PullMessage,
 			Name:   "pull",
-			Access: router.Sub.On(router.Topic | router.Group),
+			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Inline: h.pull.serveInline,
 			Handle: h.pull.serveOnLane,
 			Lane:   l.pull,
@@ -248,7 +254,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		router.Route{
 			Code:   protocol.LitePullMessage,
 			Name:   "lite pull",
-			Access: router.Sub.On(router.Topic | router.Group),
+			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Inline: h.pull.serveInline,
 			Handle: h.pull.serveOnLane,
 			Lane:   l.pull,

@@ -5,6 +5,7 @@ package broker
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -83,9 +84,13 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 
 func (b *Broker) shutdown(ctx context.Context) error {
 	b.background.End()
-	b.pendingPulls.Close()
-	b.Pop().EndPolls()
+	b.longPolls.endAll()
+	draining, drained := context.WithCancel(ctx)
+	var ending sync.WaitGroup
+	ending.Go(func() { b.role.EndForwardedPolls(draining) })
 	b.ports.drain(ctx)
+	drained()
+	ending.Wait()
 	// Stop the background tasks only after the requests in progress have finished. A request that waits for slaves or
 	// for another master cannot finish without these tasks.
 	b.background.Stop()

@@ -77,6 +77,7 @@ func assemble(cfg Config, s *storage) *Controller {
 	}
 	c.heartbeats = &heartbeats{view: v, consensus: c.consensus, elections: c.elections}
 	health := &healthGuard{log: log, view: v, consensus: c.consensus, outbox: c.outbox, reported: map[string]bool{}}
+	c.health = health
 	c.upgrades = &upgrades{log: log, view: v, proposer: c.proposer, membership: c.membership, formats: map[uint64]int{}}
 	c.placer = &placer{
 		log:       log,

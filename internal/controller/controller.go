@@ -41,6 +41,7 @@ type Controller struct {
 	outbox    *outbox
 	inbox     *inbox
 	stalls    *stallDetector
+	health    *healthGuard
 
 	// These parts decide which servers belong to the cluster, and find their addresses.
 	joiner     *joiner
@@ -210,9 +211,6 @@ func (c *Controller) Unready() []string {
 	}
 	return nil
 }
-
-// Leave does nothing, because brokers and controllers notice at once that this server has stopped.
-func (c *Controller) Leave() {}
 
 // Shutdown does nothing, because Run stops when its context ends.
 func (c *Controller) Shutdown(context.Context) error { return nil }

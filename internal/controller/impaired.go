@@ -121,6 +121,17 @@ func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
 	if !unfit || now.Sub(hg.transferred) < transferPause {
 		return trust
 	}
+	if next := hg.successorLocked(now); next != 0 {
+		hg.transferred = now
+		hg.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to",
+			hg.outbox.addrOf(next), events.Leader.Attr())
+		hg.consensus.node.TransferLeader(next)
+	}
+	return trust
+}
+
+// successorLocked returns the id of the voter to which this leader can pass the lead, or 0 if there is none.
+func (hg *healthGuard) successorLocked(now time.Time) uint64 {
 	var next, longest uint64
 	others := 0
 	hg.consensus.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
@@ -131,24 +142,23 @@ func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
 			next, longest = id, p.Match
 		}
 	})
-	// otherwise the election, and each event after it, would wait for this server anyway
-	if next != 0 && others > len(hg.view.voters)/2 {
-		hg.transferred = now
-		hg.log.Info("this server works worse than the others, and passes on the lead of the controllers", "to",
-			hg.outbox.addrOf(next), events.Leader.Attr())
-		hg.consensus.node.TransferLeader(next)
+	if others <= len(hg.view.voters)/2 {
+		return 0 // the election, and each event after it, would wait for this server anyway
 	}
-	return trust
+	return next
 }
 
-// takesLeadLocked reports whether a server is healthy, and none of its brokers is of a release that ignores a transfer
-// of the lead.
+// takesLeadLocked reports whether a server is healthy, and none of its brokers is stopping or is of a release that
+// ignores a transfer of the lead.
 func (hg *healthGuard) takesLeadLocked(now time.Time, server string) bool {
 	record := hg.view.live.verdict[server]
 	return !record.Impaired && !record.Disabled() && !slices.ContainsFunc(hg.view.state.Groups, func(g *Group) bool {
 		return slices.ContainsFunc(g.Replicas, func(r *Replica) bool {
-			return r.Server == server && hg.view.live.runs(now, g, r) &&
-				!hg.view.live.contactOf(now, g, r).Health.Measured
+			if r.Server != server || !hg.view.live.runs(now, g, r) {
+				return false
+			}
+			contact := hg.view.live.contactOf(now, g, r)
+			return contact.stopped || !contact.Health.Measured
 		})
 	})
 }

@@ -181,6 +181,14 @@ func (l *Liveness) Ended(now time.Time, group string, id, registration int64) {
 // Stops records that a broker has announced that it is shutting down.
 func (l *Liveness) Stops(now time.Time, g *Group, r *Replica) { l.contactOf(now, g, r).stopped = true }
 
+// stopRank returns 1 if the broker has announced that it is shutting down, and otherwise 0.
+func (c *contact) stopRank() int {
+	if c.stopped {
+		return 1
+	}
+	return 0
+}
+
 // contactOf returns what is known about the present process of a broker. If that process has not been heard of, its
 // heartbeat timeout begins now.
 func (l *Liveness) contactOf(now time.Time, g *Group, r *Replica) *contact {
@@ -426,10 +434,11 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 //
 //  1. A heartbeat of the broker has arrived.
 //  2. The broker has the best health and the longest log, see compareCandidates.
-//  3. The broker has the lowest priority value.
-//  4. The placement prefers the broker.
-//  5. The broker's server has the fewest masters.
-//  6. The broker has the lowest id.
+//  3. The broker has not announced that it stops.
+//  4. The broker has the lowest priority value.
+//  5. The placement prefers the broker.
+//  6. The broker's server has the fewest masters.
+//  7. The broker has the lowest id.
 func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) *Replica {
 	from = slices.DeleteFunc(slices.Clone(from), func(r *Replica) bool { return r.ID == except })
 	if len(from) == 0 {
@@ -445,6 +454,7 @@ func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) 
 		}
 		return cmp.Or(
 			l.compareCandidates(now, g, a, b),
+			cmp.Compare(x.stopRank(), y.stopRank()),
 			cmp.Compare(x.Priority, y.Priority),
 			cmp.Compare(l.preference(g, a), l.preference(g, b)),
 			cmp.Compare(l.masters[serverOf(a)], l.masters[serverOf(b)]),

@@ -83,6 +83,9 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 		return false
 	}
 	old, next := l.contactOf(now, g, master), l.contactOf(now, g, r)
+	if next.stopped {
+		return false // its server has few masters only because it is draining
+	}
 	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || l.handicapOf(now, g, r) != healthy || l.preferable(now, g, master, r) {
 		return false
 	}

@@ -23,10 +23,16 @@ const (
 	pushTimeout  = time.Minute // for the client's response to a request of a broker
 	// closeGrace is how long a former master may still answer. Its long polls then fail, and clients repeat them.
 	closeGrace = 500 * time.Millisecond
+	// forwardGrace replaces closeGrace if the former master responds. That broker may have forwarded requests to the new
+	// master, and their responses may contain leased messages.
+	forwardGrace = 3 * time.Second
 )
 
 // barrier is a request that servers refuse at once. Its response proves that the server has read all earlier requests.
 var barrier = &remoting.Command{Code: protocol.OpenTunnel}
+
+// endLongPolls makes a former master answer the long polls of a connection, so that the client repeats them at once.
+var endLongPolls = &remoting.Command{Code: protocol.EndLongPolls}
 
 // dial opens the connection, and declares whose requests it carries.
 func (p *peer) dial() error {
@@ -132,6 +138,11 @@ func (p *peer) closeRelay() {
 	if p.session.conn.Closed() {
 		p.relay.Go(barrier, dialTimeout, func(*remoting.Command, error) { _ = p.relay.Close() })
 	} else if !p.relay.Closed() {
-		time.AfterFunc(closeGrace, func() { _ = p.relay.Close() })
+		closing := time.AfterFunc(closeGrace, func() { _ = p.relay.Close() })
+		p.relay.Go(endLongPolls, closeGrace, func(resp *remoting.Command, err error) {
+			if errorOf(resp, err) == nil {
+				closing.Reset(forwardGrace)
+			}
+		})
 	}
 }

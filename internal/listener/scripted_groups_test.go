@@ -306,7 +306,7 @@ func TestNewMasterGetsOnlyAnAcceptedHeartbeat(t *testing.T) {
 			next := &scriptedBroker{}
 			s.setMaster("broker-a", next)
 			time.Sleep(5 * time.Second)
-			if old.requests() != beat || next.requests() != row.want {
+			if old.requests() != beat+" END_LONG_POLLS" || next.requests() != row.want {
 				t.Errorf("the old master has received %q, and the new master %q", old.requests(), next.requests())
 			}
 		})

@@ -5,11 +5,9 @@ package listener
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -163,25 +161,4 @@ func (s *Server) eachSession(visit func(*session)) {
 			visit(value.(*session))
 		}
 	}
-}
-
-// stopGrace is how long a server that stops waits for relayed requests. Those that are left are mostly long polls.
-const stopGrace = 250 * time.Millisecond
-
-// Shutdown closes the ports, and answers the requests in progress until ctx ends. The brokers of the process must stop at the same time, so
-// that they answer their long polls.
-func (s *Server) Shutdown(ctx context.Context) error {
-	closeRelays := func() {
-		s.stopRelaying()
-		_ = s.relays.Close()
-	}
-	defer closeRelays()
-	defer time.AfterFunc(stopGrace, closeRelays).Stop()
-	errs := make([]error, len(s.ports))
-	var stopping sync.WaitGroup
-	for i, p := range s.ports {
-		stopping.Go(func() { errs[i] = p.conns.Shutdown(ctx) })
-	}
-	stopping.Wait()
-	return errors.Join(errs...)
 }

@@ -54,13 +54,7 @@ func (n *node) startBrokers(ctx context.Context) error {
 		own := n.cfg.NameServer.Listen
 		cfg.Names.Addrs = []string{reachable(own.Bind, own.Port)}
 	}
-	n.stops = append(n.stops, func() error { // all are stopped at the same time: each master needs some time to resign
-		parts := n.withBrokers
-		for _, b := range n.brokers {
-			parts = append(parts, b.part)
-		}
-		return n.stopParts(parts...)
-	})
+	n.stops = append(n.stops, n.stopBrokers)
 	first := true
 	if n.assigned() {
 		a, ok := n.waitForAssignment(ctx)
@@ -90,6 +84,21 @@ func (n *node) startBrokers(ctx context.Context) error {
 		b.WaitRegistered(listed)
 	}
 	return nil
+}
+
+// stopBrokers stops all brokers at the same time, because each master needs some time to resign.
+func (n *node) stopBrokers() error {
+	var parts []*part
+	for _, b := range n.brokers {
+		parts = append(parts, b.part)
+	}
+	n.leaveParts(parts)
+	// When the brokers have stopped, the masters on other servers ask the controllers' leader to remove them from the
+	// in-sync sets. Sends wait for that, so the lead should be at another server by then.
+	if n.controller != nil {
+		n.controller.Leave()
+	}
+	return n.finishParts(parts)
 }
 
 // startBroker opens the store and serves. After a crash, opening reads the end of the commit log.

@@ -6,6 +6,7 @@ package node
 import (
 	"log/slog"
 	"path/filepath"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -33,6 +34,9 @@ type Config struct {
 	Proxy      *ProxyConfig       // the gRPC endpoint; nil: none
 	// Listeners are further ports for clients. They need a name server, a broker or the gRPC endpoint in the process.
 	Listeners []ListenerConfig
+	// DrainTime is how long the process keeps serving after a planned stop has begun and its health checks fail. See
+	// DrainSettings.
+	DrainTime time.Duration
 	// ControllerDir is where a single server stores the state of its controller when another server joins it. "": none can join.
 	ControllerDir string
 	// MetadataDir is where the process keeps its metadata.Store. "": in memory.

@@ -28,7 +28,9 @@
 //     orchestrator must be able to tell a slow server from a dead one.
 //   - A stop during recovery cancels the recovery (broker.New). Reason: recovery can take minutes, and an orchestrator
 //     would kill the process before that. Nothing is lost, because the next start repeats the recovery.
-//   - A stop waits 700 ms for requests in progress, and a second signal ends the process immediately (node.go,
+//   - A planned stop drains only if there is something to wait for: a load balancer, or clients with old routes
+//     (drain.go). Reason: a single server has no other server to which its clients could move.
+//   - After that, a stop waits 700 ms for requests in progress. A second signal ends the process immediately (node.go,
 //     cli/signals.go). Reason: the process should end within a second, and acknowledged messages are on disk anyway.
 //   - Between two garbage collections, a small heap may grow by 200 %, and a large heap by at least 25 %. The memory
 //     limit is 80 % of the container's limit (memory.go). Reason: little of the broker's data is on the heap, so

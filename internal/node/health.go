@@ -61,6 +61,9 @@ func (h *health) remove(role string) {
 
 // reasons returns the reasons of all roles as "role: reason"; none if the node is ready.
 func (h *health) reasons() []string {
+	if h.stopping.Load() {
+		return []string{"stopping"}
+	}
 	if err := h.disk.hangs(unreadyAfterHang); err != nil {
 		return []string{err.Error()} // the checks of the roles could wait for the disk
 	}

@@ -102,7 +102,7 @@ func (n *node) newListeners(context.Context) (err error) {
 	return err
 }
 
-// startListeners serves the listeners. If the process has brokers, the listeners stop together with them.
+// startListeners serves the listeners. They are stopped before the brokers, which answer their last requests.
 func (n *node) startListeners(context.Context) error {
 	if len(n.ports.listeners) == 0 {
 		return nil
@@ -114,11 +114,7 @@ func (n *node) startListeners(context.Context) error {
 	if err := n.listeners.Start(nameServer); err != nil {
 		return err
 	}
-	if n.cfg.Broker == nil {
-		n.start(RoleListener, listenerRole{n.listeners})
-	} else {
-		n.withBrokers = append(n.withBrokers, n.run(RoleListener, listenerRole{n.listeners}))
-	}
+	n.startEntrance(RoleListener, listenerRole{n.listeners})
 	return nil
 }
 

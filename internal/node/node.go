@@ -58,10 +58,10 @@ const (
 	RoleProxy      = "gRPC endpoint"
 )
 
-// drainTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
+// finishTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
 // because they are answered at once. Requests that take longer are cut off. That loses no acknowledged message, because
 // such messages are already stored.
-const drainTime = 700 * time.Millisecond
+const finishTime = 700 * time.Millisecond
 
 // furtherRetry is how long a server waits before it tries again to start the broker of a further group. A further
 // group is any broker group on the server except the first one.
@@ -148,14 +148,14 @@ type node struct {
 
 	roles        map[string]role // the running roles, by name
 	brokers      []*brokerPart   // the running brokers; the broker of the first group uses the settings in cfg
-	withBrokers  []*part         // other parts that must stop at the same time as the brokers
+	entrances    []*part         // the gRPC endpoint and the listeners, which stop together; see stopEntrances
 	restored     string          // the name of the first group if it comes from a backup; see restoredGroup
 	brokerPort   int32           // the configured main port of the first broker
 	slavesPort   int32           // the configured replication port of the first broker
 	undeleted    faultlog.Fault  // limits the log lines about a store that cannot be deleted
 	removalTimer *time.Timer     // makes Run call wasRemoved again
 	stops        []func() error  // one function for each started part; stop calls them in reverse order
-	drain        time.Duration   // what is left of drainTime; all parts share that time during a stop
+	finish       time.Duration   // what is left of finishTime; all parts share that time during a stop
 	running      sync.WaitGroup  // counts the goroutines of all parts
 
 	mu     vsync.Mutex   // guards faults
@@ -171,9 +171,10 @@ const (
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 
-// Run starts the roles of cfg, and stops them when ctx ends or a role fails. It writes the numbers of the opened ports
-// into the configurations of the roles. Run returns after everything has stopped. The error is nil if ctx has ended and
-// all state was saved.
+// Run starts the roles of cfg, and stops them when ctx ends or a role fails. If ctx ends, the node first drains, so that
+// its clients can move to other servers (see drain.go). Run writes the numbers of the opened ports into the
+// configurations of the roles. It returns after everything has stopped. The error is nil if ctx has ended and all state
+// was saved.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if limit := vfs.OpenFileLimit(); limit < MinFiles {
 		return fmt.Errorf("this process may open %d files, and needs at least %d: %s",
@@ -251,6 +252,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	n.startAccess()
 	n.followChanges(ctx)
+	if ctx.Err() != nil {
+		n.drain()
+	}
 	return nil // the deferred call of stop returns the errors
 }
 
@@ -319,7 +323,7 @@ func newNode(cfg Config) *node {
 		grow:     make(chan protocol.ControllerJoinRequest, 1),
 		ownID:    rand.Int64N(1<<62) + 1,
 		roles:    map[string]role{},
-		drain:    drainTime,
+		finish:   finishTime,
 		failed:   make(chan struct{}),
 	}
 	if b := cfg.Broker; b != nil {
@@ -491,32 +495,50 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	return p
 }
 
-// stopParts stops several roles in parallel. All calls of stopParts share drainTime: the requests in progress get only
+// stopParts stops several roles in parallel. All calls of stopParts share finishTime: the requests in progress get only
 // the time that earlier calls have not used.
 func (n *node) stopParts(parts ...*part) error {
-	each := func(do func(i int, p *part)) {
-		var running sync.WaitGroup
-		for i, p := range parts {
-			running.Go(func() { do(i, p) })
-		}
-		running.Wait()
-	}
-	each(func(_ int, p *part) {
+	n.leaveParts(parts)
+	return n.finishParts(parts)
+}
+
+// leaveParts calls the Leave methods of several roles in parallel.
+func (n *node) leaveParts(parts []*part) {
+	eachPart(parts, func(_ int, p *part) {
 		n.health.set(p.name, "stopping")
 		p.Leave()
 	})
-	drain, cancel := context.WithTimeout(context.Background(), n.drain)
-	defer cancel()
+}
+
+// finishParts shuts down several roles in parallel, within what is left of finishTime.
+func (n *node) finishParts(parts []*part) error {
 	began := time.Now()
+	err := shutdownParts(parts, n.finish)
+	n.finish = max(n.finish-time.Since(began), 0)
+	return err
+}
+
+// shutdownParts shuts down several roles in parallel. Their requests in progress get the given time.
+func shutdownParts(parts []*part, timeout time.Duration) error {
+	finish, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	errs := make([]error, len(parts))
-	each(func(i int, p *part) {
+	eachPart(parts, func(i int, p *part) {
 		defer p.cancel()
-		if err := p.Shutdown(drain); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		if err := p.Shutdown(finish); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			errs[i] = fmt.Errorf("stop the %s: %w", p.name, err)
 		}
 	})
-	n.drain = max(n.drain-time.Since(began), 0)
 	return errors.Join(errs...)
+}
+
+// eachPart calls do for all parts in parallel, and waits for the calls.
+func eachPart(parts []*part, do func(i int, p *part)) {
+	var running sync.WaitGroup
+	for i, p := range parts {
+		running.Go(func() { do(i, p) })
+	}
+	running.Wait()
 }
 
 // serve calls a function on a new goroutine. If the function returns an error, the node stops.

@@ -187,7 +187,7 @@ func (n *node) stopBroker(b *brokerPart) {
 	delete(n.roles, b.part.name)
 	b.part.dropped.Store(true) // a broker with a full disk cannot save its state; that must not stop the server
 	b.Leave()
-	drain, cancel := context.WithTimeout(context.Background(), drainTime)
+	drain, cancel := context.WithTimeout(context.Background(), finishTime)
 	defer cancel()
 	if err := b.Shutdown(drain); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		n.log.Warn("a broker was not closed properly", "group", b.group, "err", err)

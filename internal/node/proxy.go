@@ -112,7 +112,7 @@ func (n *node) startProxy(context.Context) error {
 	if err := n.ports.grpcFault; err != nil {
 		n.log.Warn("the port for gRPC is not available; clients of RocketMQ 5 can use that of the name server. --grpc-listen chooses another address", "err", err)
 	}
-	n.start(RoleProxy, proxyRole{n.proxy}, n.ports.grpc)
+	n.startEntrance(RoleProxy, proxyRole{n.proxy}, n.ports.grpc)
 	n.health.set(RoleProxy)
 	return nil
 }

@@ -29,7 +29,7 @@ type cluster struct {
 	nameServers func() *route.NameServers
 	local       func(name string) Broker
 	localLimits func() (MessageLimits, bool)
-	stopping    context.Context
+	stopping    context.Context // see tasks.polling
 
 	routes     *cache[string, *topicRoute]
 	types      *cache[string, acceptedTypes]
@@ -50,7 +50,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 	wire := remoting.DefaultConfig()
 	wire.Logger, wire.Serializer = log, remoting.Binary
 	wire.Sign = router.Signer(d.Guard.Credentials())
-	c := &cluster{client: remoting.NewClient(requests, d.Dial, wire), local: d.Local, localLimits: d.LocalLimits, stopping: t.ctx}
+	c := &cluster{client: remoting.NewClient(requests, d.Dial, wire), local: d.Local, localLimits: d.LocalLimits, stopping: t.polling}
 	c.bulk.client = remoting.NewClient(nil, d.Dial, wire)
 	servers := route.NewNameServers(nameServers, route.AsServer(c.client), 2*lookupTimeout)
 	c.nameServers = func() *route.NameServers {

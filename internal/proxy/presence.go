@@ -57,7 +57,7 @@ const (
 
 func newPresence(c *cluster, all *sessions, log *slog.Logger) *presence {
 	return &presence{
-		id:       "grpc@" + rand.Text()[:12],
+		id:       protocol.ProxyClientPrefix + rand.Text()[:12],
 		cluster:  c,
 		sessions: all,
 		log:      log,

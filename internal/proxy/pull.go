@@ -163,7 +163,7 @@ func (s *service) pull(call context.Context, req *pb.PullMessageRequest, memory 
 	}
 	ctx, cancel := context.WithCancel(call)
 	defer cancel()
-	defer context.AfterFunc(s.tasks.ctx, cancel)()
+	defer context.AfterFunc(s.tasks.leaving, cancel)()
 	var resp *remoting.Command
 	err = s.withQueue(ctx, req.MessageQueue, func(b *remote) (err error) {
 		resp, err = pullWithin(ctx, b, *h, memory)

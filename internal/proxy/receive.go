@@ -209,7 +209,7 @@ func (s *service) take(ctx context.Context, r *receiving, memory *metered.Fetch)
 func (s *service) wait(call context.Context, r *receiving, memory *metered.Fetch) ([]popped, error) {
 	ctx, cancel := context.WithCancel(call)
 	defer cancel()
-	defer context.AfterFunc(s.tasks.ctx, cancel)()
+	defer context.AfterFunc(s.tasks.leaving, cancel)()
 	var b batch
 	for idle := false; ; {
 		if !idle {
@@ -230,7 +230,7 @@ func (s *service) wait(call context.Context, r *receiving, memory *metered.Fetch
 			return taken, nil
 		}
 		switch memory.Release(); {
-		case ctx.Err() != nil || s.tasks.ctx.Err() != nil:
+		case ctx.Err() != nil || s.tasks.leaving.Err() != nil:
 			return nil, errNoMessage
 		case err != nil:
 			return nil, err

@@ -37,7 +37,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 	defer w.signal() // another receive continues with what this one leaves
 	ctx, cancel := context.WithCancel(call)
 	defer cancel()
-	defer context.AfterFunc(s.tasks.ctx, cancel)()
+	defer context.AfterFunc(s.tasks.leaving, cancel)()
 
 	v := visit{began: time.Now(), repeats: r.pop.Order && r.pop.AttemptID != ""}
 	outcomes := make(chan popOutcome)
@@ -75,7 +75,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 			timer.Reset(min(time.Until(r.until), refreshAfter)) // the route may get another master or group
 			if from := awaited; from != nil {
 				timer.Reset(s.cfg.Timings.Stall)
-				if !s.tasks.start(func(context.Context) { s.popFrom(ctx, r, memory, route, w, from, outcomes) }) {
+				if !s.tasks.startLeasing(func(context.Context) { s.popFrom(ctx, r, memory, route, w, from, outcomes) }) {
 					memory.Release()
 				}
 			}

@@ -179,7 +179,7 @@ func (s *service) releaseAll(session *session) {
 	if len(all) == 0 {
 		return
 	}
-	s.tasks.start(func(ctx context.Context) {
+	s.tasks.startLeasing(func(ctx context.Context) {
 		var deliveries []delivery
 		for _, r := range all {
 			d, renewed := session.handles.take(r.text, delivery{})

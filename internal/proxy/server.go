@@ -88,7 +88,7 @@ func New(cfg Config, d Deps) (*Server, error) {
 	s.sessions.guard = d.Guard
 	s.cluster = newCluster(cfg.NameServers, d, s.tasks, brokerRequests{s.sessions, &s.questions}, log)
 	s.presence = newPresence(s.cluster, s.sessions, log)
-	calls := &calls{stopping: s.tasks.ctx, limit: cfg.Timings.Call, log: log, responses: s.responses}
+	calls := &calls{stopping: s.tasks.leaving, limit: cfg.Timings.Call, log: log, responses: s.responses}
 	if d.Metrics != nil {
 		if err := registerMetrics(d.Metrics, s, calls, d.Local != nil); err != nil {
 			return nil, errors.Join(err, s.cluster.close())
@@ -172,30 +172,5 @@ func (s *service) maintain(ctx context.Context) {
 		s.renewAll(ctx, now)
 		s.cluster.forgetUnused(now)
 		s.watches.forgetUnused(now)
-	}
-}
-
-// Shutdown ends the telemetry streams and the ReceiveMessage calls that wait for messages. It then answers the other
-// calls in progress, until ctx ends. Messages that were delivered but not acknowledged stay invisible, so that their
-// clients can acknowledge them at another server.
-//
-// If ctx ends first, Shutdown returns although some calls may still be waiting for a broker in this process. A second
-// call of Shutdown waits for them.
-func (s *Server) Shutdown(ctx context.Context) error {
-	stopped := make(chan error, 1)
-	go func() {
-		s.health.Shutdown()
-		s.service.tasks.stop()
-		s.grpc.GracefulStop()
-		s.handOver.Do(func() { s.service.handOver(ctx) })
-		_ = s.adopted.Close() // GracefulStop has closed it only if Run was called
-		stopped <- s.service.cluster.close()
-	}()
-	select {
-	case err := <-stopped:
-		return err
-	case <-ctx.Done():
-		go s.grpc.Stop() // on its own goroutine, because Stop may also wait for calls
-		return ctx.Err()
 	}
 }

@@ -41,7 +41,7 @@ func (s *service) Telemetry(stream grpc.BidiStreamingServer[pb.TelemetryCommand,
 		if err == nil {
 			err = s.serveCommand(ctx, from, out, command)
 		}
-		if s.tasks.ctx.Err() != nil { // the Rust client hangs after any status but OK
+		if s.tasks.leaving.Err() != nil { // the Rust client hangs after any status but OK
 			return nil
 		}
 		if err != nil {

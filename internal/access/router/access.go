@@ -74,6 +74,9 @@ const (
 	// SettledMaster is like Master. In addition, a new master delays the request until the last messages of the
 	// previous master are readable.
 	SettledMaster
+	// CurrentCopy means that masters and replicas serve the request, as long as they get new messages and offsets. A
+	// stopping broker that has handed over its master role gets neither, and forwards the request to the new master.
+	CurrentCopy
 )
 
 // Access declares what a request does and which brokers can serve it. Every route must have an Access. Create one
@@ -99,6 +102,15 @@ func (a Access) AtSettledMaster() Access {
 	a.ServedBy = SettledMaster
 	return a
 }
+
+// AtCurrentCopy returns a copy of a for a request that needs current messages or offsets. See CurrentCopy.
+func (a Access) AtCurrentCopy() Access {
+	a.ServedBy = CurrentCopy
+	return a
+}
+
+// NeedsMaster reports whether only a master can serve the request.
+func (a Access) NeedsMaster() bool { return a.ServedBy == Master || a.ServedBy == SettledMaster }
 
 var errUndeclared = errors.New(
 	"the request declares no action or no resource: set Access, for example to router.Get.On(router.Topic)")

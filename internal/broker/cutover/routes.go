@@ -46,7 +46,7 @@ func (t *Table) AddTo(routes []router.Route, admin *router.Lane) []router.Route 
 		if c := stale[r.Code]; c != nil {
 			c.addTo(r)
 		}
-		if r.Access.ServedBy != router.AnyServer && slices.Contains(changes, r.Access.Action) {
+		if r.Access.NeedsMaster() && slices.Contains(changes, r.Access.Action) {
 			check(t.checkFence).addTo(r)
 		}
 	}

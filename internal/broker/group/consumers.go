@@ -47,11 +47,17 @@ func (c *Consumers) ClientIDs() []string {
 
 // Find returns the member with a client id, on its newest connection.
 func (c *Consumers) Find(clientID string) (Client, bool) {
-	i, ok := slices.BinarySearchFunc(c.Members, clientID, func(m Client, id string) int { return cmp.Compare(m.ID, id) })
-	if !ok {
+	i := c.indexOf(clientID)
+	if i == len(c.Members) || c.Members[i].ID != clientID {
 		return Client{}, false
 	}
 	return c.Members[i], true
+}
+
+// indexOf returns the index of the first member whose client id is not smaller than clientID.
+func (c *Consumers) indexOf(clientID string) int {
+	i, _ := slices.BinarySearchFunc(c.Members, clientID, func(m Client, id string) int { return cmp.Compare(m.ID, id) })
+	return i
 }
 
 // consumerGroup is a group with members. It is removed from the table when the last one leaves.

@@ -68,6 +68,7 @@ type Members struct {
 	mu        vsync.Mutex
 	conns     map[Peer]*connGroups
 	producing map[string]Peer // the newest connection of each producer, by client id
+	moving    map[string]int  // counts the recent moves of each producer, by client id; see ProducerMoves
 	size      int             // the memory that all memberships need, in bytes
 }
 
@@ -88,6 +89,7 @@ func NewMembers(o MembersOptions) *Members {
 		notify:    notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
 		conns:     map[Peer]*connGroups{},
 		producing: map[string]Peer{},
+		moving:    map[string]int{},
 	}
 }
 
@@ -105,6 +107,8 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		// repeat the cleanup.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
+		} else {
+			m.LeaveClosed(c.ID, ms.Group)
 		}
 		return known
 	}
@@ -245,5 +249,23 @@ func (m *Members) note(conn Peer, f func(*connGroups)) {
 	f(groups)
 	if len(groups.consumers)+len(groups.producers) == 0 {
 		delete(m.conns, conn)
+	}
+}
+
+// Each calls visit for every member of a consumer group or producer group. A client in several groups is visited once
+// for each of them.
+func (m *Members) Each(visit func(Client)) {
+	m.consumers.Each(func(_ string, g *consumerGroup) bool {
+		if v := g.view.Load(); v != nil {
+			for _, c := range v.Members {
+				visit(c)
+			}
+		}
+		return true
+	})
+	for _, producers := range m.AllProducers() {
+		for _, p := range producers {
+			visit(p.Client)
+		}
 	}
 }

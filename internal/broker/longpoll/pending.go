@@ -198,6 +198,18 @@ func (l *PendingPulls) WakeAll() {
 	}
 }
 
+// WakeConn resumes all pulls of a connection.
+func (l *PendingPulls) WakeConn(connID uint64) {
+	for i := range l.shards {
+		s := &l.shards[i]
+		s.mu.Lock()
+		for s.conns[connID] != nil {
+			l.resumeLocked(s, s.conns[connID])
+		}
+		s.mu.Unlock()
+	}
+}
+
 // DropConn removes all held pulls of a closed connection. They are not resumed, and get no response.
 //
 // Another goroutine may call Hold for the same connection just after DropConn, and that pull would stay until its

@@ -203,3 +203,8 @@ func (s *Service) Wake(topic string) { s.polls.wake(topic, "") }
 // EndPolls answers all requests that are waiting for messages, and keeps later requests from waiting. The broker
 // calls it when it begins to stop.
 func (s *Service) EndPolls() { s.polls.close() }
+
+// EndPollsOf answers the waiting requests of the peers for which selected returns true. selected must not block.
+func (s *Service) EndPollsOf(selected func(Peer) bool) {
+	s.polls.cancelIf(func(p *poll) bool { return selected(p.peer) })
+}

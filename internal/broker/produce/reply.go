@@ -14,8 +14,10 @@ import (
 
 // PrepareReply checks the reply to a request message. It returns the message, which aliases req.Body, and the result for its sender. If
 // that has Header.Refused, there is no message. The error is that of Start. PrepareReply may block.
-func (h *Sender) PrepareReply(req *Request) (store.Message, *Result, error) {
-	if err := h.admit(); err != nil {
+//
+// pushOnly means that the caller will not store the reply. The broker then need not be able to store messages.
+func (h *Sender) PrepareReply(req *Request, pushOnly bool) (store.Message, *Result, error) {
+	if err := h.admit(); err != nil && !pushOnly {
 		return store.Message{}, nil, err
 	}
 	s := newSending(h, req)

@@ -106,7 +106,7 @@ type failover struct {
 	// numbers to the master. A follower that reports with a different number cannot join the in-sync set.
 	numbers map[int64]int64
 
-	// stops has the same value as the field leaving. The heartbeats read this copy, because they must not wait for mu.
+	// stops is true from the beginning of a planned stop. The heartbeats report it to the controllers.
 	stops atomic.Bool
 	// stopsSent counts the finished heartbeats that have told the controllers that this broker is about to stop. Before
 	// the broker stops, it waits briefly until this count reaches the number of controllers.

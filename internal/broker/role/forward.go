@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,8 +27,8 @@ type forwarder struct {
 	*Role
 	gate router.Gate
 
-	requests, bytes atomic.Int64 // that are being forwarded
-	dismissing      sync.Map     // set of *remoting.Conn, see dismissLater
+	bytes      atomic.Int64 // of the requests that are being forwarded
+	dismissing sync.Map     // set of *remoting.Conn, see dismissLater
 }
 
 // Forwarder returns what sends requests to the master while this broker cannot serve them.
@@ -36,12 +37,16 @@ func (r *Role) Forwarder(gate router.Gate) router.Forwarder { return &forwarder{
 // Serves reports whether the broker is the master and can serve a request now, and does not know that another one is or will be the master. A
 // new master would not find the last messages of the old one before they are readable.
 func (r *Role) Serves(by router.ServedBy) bool {
+	if by == router.CurrentCopy {
+		return !r.HandedOver()
+	}
 	s := r.status.Load()
 	return s.phase != following && s.refusal != ErrFollower && !(by == router.SettledMaster && r.mode.settling())
 }
 
 const (
 	maxForwarded      = 10_000          // requests that wait for the master
+	maxForwardedPulls = 8_000           // lower, so that waiting pulls leave room for sends
 	maxForwardedBytes = 64 << 20        // size of all of them, unless there is only one
 	forwardTimeout    = 3 * time.Second // how long a request waits for an election and the response. Clients wait for 3 s
 )
@@ -52,7 +57,7 @@ const ForwardedMark = router.ForwardedMark
 // Wrap returns a handler that calls handle if the broker is the master (router.Forwarder). onLane may block.
 func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
-		if !f.mode.forwards() {
+		if !f.mode.forwards() || (by == router.CurrentCopy && !f.HandedOver()) {
 			return handle(x)
 		}
 		if f.Serves(by) {
@@ -67,7 +72,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 			return nil, ErrFollower
 		}
 		size := int64(x.Request.Size())
-		if !f.begin(size) {
+		if !f.begin(by, size) {
 			return nil, ErrFollower
 		}
 		memory, ok := x.ReserveCopy()
@@ -88,18 +93,22 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 }
 
 // begin reports whether a request of a size can be forwarded now. If so, the caller must call end.
-func (f *forwarder) begin(size int64) bool {
-	n, bytes := f.requests.Add(1), f.bytes.Add(size)
-	if n <= maxForwarded && (n == 1 || bytes <= maxForwardedBytes) && f.d.Background.Begin() {
+func (f *forwarder) begin(by router.ServedBy, size int64) bool {
+	limit := int64(maxForwarded)
+	if by == router.CurrentCopy {
+		limit = maxForwardedPulls
+	}
+	n, bytes := f.forwarded.Add(1), f.bytes.Add(size)
+	if n <= limit && (n == 1 || bytes <= maxForwardedBytes) && f.d.Background.Begin() {
 		return true
 	}
-	f.requests.Add(-1)
+	f.forwarded.Add(-1)
 	f.bytes.Add(-size)
 	return false
 }
 
 func (f *forwarder) end(size int64) {
-	f.requests.Add(-1)
+	f.forwarded.Add(-1)
 	f.bytes.Add(-size)
 	f.d.Background.Done()
 }
@@ -119,9 +128,17 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 	if f.d.Config().Controller { // otherwise the master may be a Java broker
 		f.gate.Caller(x).CarryIn(req)
 	}
+	vouched := f.d.Config().Controller && f.d.Key != nil && x.User != ""
+	var pull *forwardedPull
+	if isPull(req.Code) {
+		if x.Conn.Backlogged() {
+			return router.RefusalOf(router.ErrNoMemory)
+		}
+		pull = newForwardedPull(x, req, vouched)
+	}
 	var read *forwardedRead
 	if returnsMessages(req.Code) {
-		read = newForwardedRead(x, f.d.Config().Controller && f.d.Key != nil && x.User != "")
+		read = newForwardedRead(x, vouched)
 		defer read.memory.Release()
 		if x.Conn.Backlogged() || !read.reserve(waiting, req, forwardedReadBytes) {
 			return router.RefusalOf(router.ErrNoMemory)
@@ -150,6 +167,9 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			}
 			continue
 		}
+		if pull.addSubscription(resp, f.d.Subscription) {
+			continue
+		}
 		if resp == nil || !f.mode.refused(x.Request.Code, resp) {
 			return resp
 		}
@@ -175,6 +195,22 @@ func (f *forwarder) call(ctx context.Context, addr string, x *remoting.Exchange,
 		f.dismissLater(x.Conn, addr)
 	}
 	return resp, err
+}
+
+// endPollsInterval is the time between two requests of EndForwardedPolls.
+const endPollsInterval = 50 * time.Millisecond
+
+// EndForwardedPolls makes the master answer the long polls that this broker has forwarded, until ctx ends. A broker
+// that stops calls it, so that it can pass on every response before it closes its connections.
+func (r *Role) EndForwardedPolls(ctx context.Context) {
+	for sleep.For(ctx, endPollsInterval) {
+		if r.forwarded.Load() == 0 {
+			continue
+		}
+		if conn := r.d.Client.Current(r.mode.forwardTo(true)); conn != nil {
+			_ = conn.Oneway(&remoting.Command{Code: protocol.EndLongPolls}) // if it fails, so do the long polls
+		}
+	}
 }
 
 func callOnce(ctx context.Context, client *remoting.Client, addr string, req *remoting.Command) (*remoting.Command, error) {

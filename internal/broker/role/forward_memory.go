@@ -41,9 +41,8 @@ type forwardedRead struct {
 // newForwardedRead returns a forwardedRead without memory. vouched means that the master does not check the signature of the client, which
 // covers all fields.
 func newForwardedRead(x *remoting.Exchange, vouched bool) *forwardedRead {
-	_, signed := x.Request.Fields.Get(protocol.FieldSignature)
 	r := &forwardedRead{
-		memory: x.Conn.Account().Reservation(), deadline: time.Now().Add(remoting.MemoryWait), most: math.MaxInt32, tell: vouched || !signed,
+		memory: x.Conn.Account().Reservation(), deadline: time.Now().Add(remoting.MemoryWait), most: math.MaxInt32, tell: mayChangeFields(x, vouched),
 	}
 	if own, err := strconv.ParseInt(x.Request.Fields.Text(maxBytesField), 10, 32); err == nil && own > 0 {
 		r.most = int(own)
@@ -60,8 +59,7 @@ func (r *forwardedRead) reserve(ctx context.Context, req *remoting.Command, byte
 		return false
 	}
 	if r.tell {
-		req.Fields = slices.DeleteFunc(slices.Clone(req.Fields), func(f header.Field) bool { return string(f.Key) == maxBytesField })
-		req.Fields.Add(maxBytesField, strconv.Itoa(bytes))
+		setField(req, maxBytesField, strconv.Itoa(bytes))
 	}
 	return true
 }
@@ -75,4 +73,17 @@ func (r *forwardedRead) needed(resp *remoting.Command) int {
 		return n
 	}
 	return 0
+}
+
+// mayChangeFields reports whether the master accepts a forwarded request whose fields differ from those of x. See
+// newForwardedRead for vouched.
+func mayChangeFields(x *remoting.Exchange, vouched bool) bool {
+	_, signed := x.Request.Fields.Get(protocol.FieldSignature)
+	return vouched || !signed
+}
+
+// setField adds or replaces a field of req. It does not modify the old slice of fields.
+func setField(req *remoting.Command, key, value string) {
+	req.Fields = slices.DeleteFunc(slices.Clone(req.Fields), func(f header.Field) bool { return string(f.Key) == key })
+	req.Fields.Add(key, value)
 }

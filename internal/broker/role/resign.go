@@ -28,9 +28,7 @@ const announceWait = 100 * time.Millisecond
 // leave hands over to another replica before this one stops. A slave announces its stop, too: if all servers are stopped together, it may
 // still be elected, and its end would then count as a failure.
 func (f *failover) leave() {
-	f.mu.Lock()
-	f.leaving = true
-	f.mu.Unlock()
+	f.setLeaving(true)
 	f.stops.Store(true)
 	background.Notify(f.ask)
 	end := time.Now().Add(announceWait)
@@ -38,6 +36,36 @@ func (f *failover) leave() {
 	for int(f.stopsSent.Load()) < len(f.d.Config().Controllers) && time.Now().Before(end) {
 		time.Sleep(time.Millisecond)
 	}
+}
+
+// beginDrain implements mode. Unlike leave, it lets a follower go on following the controllers' decisions, and lets a
+// master without a successor go on accepting messages.
+func (f *failover) beginDrain() (handedOver bool) {
+	f.stops.Store(true)
+	background.Notify(f.ask)
+	if !f.Leads() || !f.hasFollowerInSync() {
+		return false
+	}
+	f.setLeaving(true) // otherwise the news of the election would reopen the broker, and close its connections
+	if f.resign(resignWait, false) {
+		return true
+	}
+	f.setLeaving(false)
+	f.stay()
+	background.Notify(f.wake) // a decision may have arrived meanwhile
+	return false
+}
+
+func (f *failover) setLeaving(leaving bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.leaving = leaving
+}
+
+func (f *failover) hasFollowerInSync() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.replica.Decision().InSync) > 1
 }
 
 // stay reverts a failed resignation: the broker accepts messages again, unless it stops or has been replaced meanwhile.
@@ -58,10 +86,10 @@ func (f *failover) copied(accepted int64) bool {
 }
 
 // resign makes another replica the master. It waits up to a time until that has all messages. If it has not got them by then, a planned
-// switch is given up.
-func (f *failover) resign(wait time.Duration, planned bool) {
+// switch is given up. resign reports whether another replica was elected.
+func (f *failover) resign(wait time.Duration, planned bool) bool {
 	if !f.Leads() {
-		return
+		return false
 	}
 	f.close()
 	accepted := f.store.Accepted()
@@ -74,7 +102,7 @@ func (f *failover) resign(wait time.Duration, planned bool) {
 	if planned && !f.copied(accepted) {
 		f.log.Info("this broker remains the master for now: the others do not have all messages")
 		f.stay()
-		return
+		return false
 	}
 	f.mu.Lock()
 	f.replica.Resign()
@@ -91,12 +119,13 @@ func (f *failover) resign(wait time.Duration, planned bool) {
 	}
 	if err != nil && stops { // if others were to become the master, the controllers log an error
 		f.log.Info("no other broker becomes the master", "err", err)
-		return
+		return false
 	}
 	if err != nil {
 		f.unelected.Failed(f.log, slog.LevelWarn, "the controllers have not elected another master", "err", err)
 		f.stay()
-		return
+		return false
 	}
 	f.log.Info("another broker has become the master")
+	return true
 }

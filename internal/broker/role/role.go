@@ -76,6 +76,9 @@ type Deps struct {
 	Background *background.Group
 	// Isolated is called repeatedly while Role.Isolation returns an error.
 	Isolated func()
+	// Subscription returns the subscription with which the client on a connection reads a topic, or nil if the broker
+	// knows none, or if the consumer group must not read the topic.
+	Subscription func(conn uint64, group, topic string) *protocol.SubscriptionData
 	// Reopened is the error that Role.Run returned to have the broker closed and opened again. It is nil when the
 	// process opens the broker for the first time.
 	Reopened *ReopenError
@@ -101,6 +104,13 @@ type member struct {
 
 	// mirroring is true while the broker is a mirror that has never registered with the controllers.
 	mirroring atomic.Bool
+	// handedOver is true after Role.HandOver has succeeded.
+	handedOver atomic.Bool
+	// mastering ends when Role.HandOver has succeeded. That ends the tasks that write to the log.
+	mastering     context.Context
+	stopMastering context.CancelFunc
+	// forwarded counts the requests that wait for the master.
+	forwarded atomic.Int64
 
 	slave    slave
 	replicas replicas
@@ -146,6 +156,8 @@ type mode interface {
 	inSync(id, behind int64) bool
 	// unready returns the reason why the broker is not a full member of its broker group, or "" if it is a full member.
 	unready() string
+	// beginDrain implements Role.HandOver.
+	beginDrain() (handedOver bool)
 	// leave makes another broker the master before this broker stops.
 	leave()
 
@@ -156,6 +168,7 @@ type mode interface {
 // then passes to store.Open. If the broker has controllers, its identity must be that of a slave with the id UnknownID.
 func New(d Deps, forStore *store.Deps) (*Role, error) {
 	m := &member{d: d, log: d.Logger, state: d.State}
+	m.mastering, m.stopMastering = context.WithCancel(context.Background())
 	r := &Role{member: m, mode: newStatic(m)}
 	if d.Config().Controller {
 		r.mode = newFailover(m)
@@ -250,12 +263,19 @@ const settlePause = 10 * time.Millisecond
 
 // masterTasks returns the background tasks of a master.
 func (m *member) masterTasks(settling func() bool) []background.Task {
-	return append(m.state.Tasks(func(ctx context.Context) bool {
+	tasks := m.state.Tasks(func(ctx context.Context) bool {
 		for settling() && ctx.Err() == nil {
 			background.Wait(ctx, settlePause, nil)
 		}
 		return ctx.Err() == nil
-	}), m.serveSlaves)
+	})
+	untilHandover := func(ctx context.Context) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(m.mastering, cancel)()
+		return background.RunAll(ctx, tasks...)
+	}
+	return []background.Task{untilHandover, m.serveSlaves}
 }
 
 // slaveTasks returns the background tasks of a broker that copies a master.
@@ -308,6 +328,21 @@ func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 
 // Unready returns the reason why the broker is not a full member of its broker group, or "" if it is a full member.
 func (r *Role) Unready() string { return r.mode.unready() }
+
+// HandOver is called when the server begins a planned stop, but keeps serving for a while. It tells the controllers not
+// to choose this broker as a master. If this broker is the master, HandOver tries to make another broker the master,
+// and reports whether that has succeeded. From then on, this broker forwards the requests of its clients, including
+// pulls. Otherwise the broker works as before.
+func (r *Role) HandOver() bool {
+	if r.mode.beginDrain() {
+		r.handedOver.Store(true)
+		r.stopMastering()
+	}
+	return r.HandedOver()
+}
+
+// HandedOver reports whether HandOver has succeeded.
+func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 
 // Leave makes another broker of the group the master before this broker stops. Without controllers, it does nothing.
 func (r *Role) Leave() { r.mode.leave() }

@@ -171,6 +171,7 @@ var always = func() chan struct{} {
 func (s *static) admitted() <-chan struct{}   { return always }
 func (s *static) settling() bool              { return false }
 func (s *static) inSync(_, behind int64) bool { return behind <= s.d.Config().MaxGap }
+func (s *static) beginDrain() bool            { return false }
 func (s *static) leave()                      {}
 
 func (s *static) describe(b *registration.Broker) {

@@ -27,6 +27,7 @@ type extras struct {
 	controller controllerSettings
 	tls        tlsconfig.Settings
 	access     accessSettings
+	drain      *node.DrainSettings
 	proxy      *node.ProxySettings // nil: the process has no gRPC endpoint
 }
 
@@ -36,7 +37,8 @@ func (e *extras) targets(r roles) []config.Target {
 	e.controller = controllerSettings{Type: "DLedger", roles: r}
 	exporter, secure := config.Target{Config: &e.exporter, Extra: true}, config.Target{Config: &e.tls, Extra: true}
 	access := config.Target{Config: &e.access, Extra: true}
-	targets := []config.Target{exporter, secure, access}
+	e.drain = node.DefaultDrainSettings()
+	targets := []config.Target{exporter, secure, access, {Config: e.drain, Extra: true}}
 	if r.proxy {
 		e.proxy = node.DefaultProxySettings()
 		targets = append(targets, config.Target{Config: e.proxy, Extra: true})
@@ -45,6 +47,18 @@ func (e *extras) targets(r roles) []config.Target {
 		return targets
 	}
 	return append(targets, config.Target{Config: &e.controller, Extra: true})
+}
+
+// drainKey is the key of node.DrainSettings.Time.
+const drainKey = "drainTimeSeconds"
+
+// setDrainTime sets how long the process keeps serving at a planned stop. The listeners and the gRPC endpoint must be
+// configured already, because the default depends on them.
+func (s *settings) setDrainTime() {
+	source, _ := s.loaded.Source(config.Target{Config: s.extras.drain}, drainKey)
+	if source != config.FromDefault || s.node.UsuallyBalanced() {
+		s.node.DrainTime = s.extras.drain.Time
+	}
 }
 
 // exporterSettings are those of the port that metricsExporterType=PROM opens.

@@ -77,7 +77,11 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		return further.node, nil
 	}
 	if !r.hasData() {
-		return s, cmp.Or(f.loadProxy(s, flags, environ), f.setListeners(s))
+		if err := cmp.Or(f.loadProxy(s, flags, environ), f.setListeners(s)); err != nil {
+			return s, err
+		}
+		s.setDrainTime()
+		return s, nil
 	}
 	if f.data == "" {
 		return nil, errors.New("--data is empty: want a directory")
@@ -216,6 +220,7 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	if err := f.setListeners(s); err != nil {
 		return err
 	}
+	s.setDrainTime()
 	f.setAccess(s, environ)
 	return nil
 }

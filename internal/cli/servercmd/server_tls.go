@@ -59,6 +59,7 @@ func (f *serverFlags) loadExtras(s *settings, environ []string) (err error) {
 		own := strings.HasPrefix(set.Key, "tls.")
 		if !own && s.extras.proxy != nil {
 			_, own = config.Get(s.extras.proxy, set.Key)
+			own = own || set.Key == drainKey
 		}
 		return !own
 	})

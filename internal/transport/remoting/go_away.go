@@ -19,9 +19,15 @@ const (
 	goAwayVersion = 475
 )
 
+// PeerIsGoddard reports whether the peer is Goddard's SDK or another Goddard server.
+func (c *Conn) PeerIsGoddard() bool {
+	language, version := c.Peer()
+	return language == LanguageGo && version > goAwayVersion
+}
+
 // announceStop asks the peer to close the connection. If the peer would not understand that, the connection is drained.
 func (c *Conn) announceStop() {
-	if language, version := c.Peer(); language != LanguageGo || version <= goAwayVersion {
+	if !c.PeerIsGoddard() {
 		c.stopReading()
 		return
 	}

@@ -229,6 +229,7 @@ var requestNames = map[int32]string{
 	ListLiteTopics:                       "LIST_LITE_TOPICS",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",
 	ReadAuditLog:                         "READ_AUDIT_LOG",
+	EndLongPolls:                         "END_LONG_POLLS",
 	RelayConsumers:                       "RELAY_CONSUMERS",
 	CancelTimer:                          "CANCEL_TIMER",
 	QueryAllTopics:                       "QUERY_ALL_TOPICS",

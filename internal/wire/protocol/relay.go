@@ -3,6 +3,9 @@
 
 package protocol
 
+// ProxyClientPrefix begins the client id with which a gRPC endpoint itself joins producer groups.
+const ProxyClientPrefix = "grpc@"
+
 // RelayedConsumers is the body of RELAY_CONSUMERS (900020, Goddard only): the heartbeats of gRPC consumers, sent by their proxy.
 // They are members of their groups until they leave, their heartbeats stop, or the connection of the proxy ends.
 type RelayedConsumers struct {

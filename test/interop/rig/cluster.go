@@ -130,6 +130,8 @@ func StartGroups(t *testing.T, sets ...[]string) *Cluster {
 func server(bin, data string, join []string, name, broker string, set []string) *process {
 	p := &process{args: []string{bin, "server", "--data", data, "--join", strings.Join(join, ","),
 		"--nameserver-listen", name, "--broker-listen", broker, "--http-listen", "127.0.0.1:0", "--grpc-listen", "127.0.0.1:0"}}
+	// The tests examine what clients do when a master is gone, so a stopping master does not wait for their next route.
+	p.args = append(p.args, "--set", "shutdownWaitTimeSeconds=0")
 	for _, kv := range set {
 		p.args = append(p.args, "--set", kv)
 	}
