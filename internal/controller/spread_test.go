@@ -163,6 +163,30 @@ func TestServerThatStillCopiesGetsNoMaster(t *testing.T) {
 	}
 }
 
+func TestDrainingServerGetsNoMaster(t *testing.T) {
+	t.Parallel()
+	s := newSpreading(t, 3)
+	s.run(time.Second)
+	s.join()
+	s.down = 3
+	s.run(10 * time.Second)
+	s.down = 0
+	s.register(3)
+	s.join()
+	s.run(time.Second)
+	for _, g := range s.state.Groups {
+		s.live.Stops(s.now, g, g.Replica(3))
+	}
+	if n := s.run(2 * spreadWait); n > 0 {
+		t.Errorf("%d switches, masters: %v", n, s.masters())
+	}
+	s.down = 1
+	s.run(10 * time.Second)
+	if got := s.masters(); !slices.Equal(got, []int{0, 3, 0}) {
+		t.Errorf("masters after the failure of server 1: %v", got)
+	}
+}
+
 // A server whose disk is full hands over its groups, and gets one back when there is space again.
 func TestFullDiskHandsOver(t *testing.T) {
 	t.Parallel()

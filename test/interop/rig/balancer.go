@@ -31,6 +31,7 @@ func StartBehindBalancer(t *testing.T, flags ...string) (c *Cluster, addr string
 		bound := FreeAddr(t)
 		listeners = append(listeners, bound)
 		p.args = slices.Concat(p.args, flags, []string{"--cluster-key-file", key, "--listener", "outside=" + bound + "," + addr})
+		p.args = append(p.args, "--set", "drainTimeSeconds=0") // this balancer has no health check to wait for
 	}
 	var forwarding sync.WaitGroup
 	t.Cleanup(func() { // after the end of the servers, which ends the connections
