@@ -5,6 +5,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -96,6 +97,8 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	case !o.mayPullAgainLocked(g, m, d):
 	case o.faults.overlap(r.first.Add(-aftermath), saved):
 		return ruleNoCommit
+	case o.elections.overlap(r.first, saved) && slices.ContainsFunc(o.losses, func(l loss) bool { return l.rule == ruleMirror }):
+		return ruleForcedSite
 	case g.members > 1 && !g.ordered:
 		for _, list := range []periods{o.restarts, o.growths, o.faults, m.topic.changes} {
 			if list.overlap(r.first.Add(-rebalanceTime), saved) {

@@ -51,6 +51,7 @@ var (
 	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
 	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "what was done since the last commit")
 	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
+	ruleForcedSite   = newRule("election after a forced promotion", "operate/disaster-drill.md", "If a new master is elected during the 72 hours, the group again goes back to its committed offsets")
 	ruleReset        = newRule("reset", "develop/pop.md", "also acknowledged messages")
 	ruleResetTwice   = newRule("reset twice", "develop/pop.md", "the command repeats the reset")
 )
