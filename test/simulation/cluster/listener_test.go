@@ -4,8 +4,6 @@
 package cluster
 
 import (
-	"net"
-
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -18,12 +16,8 @@ var _ = register(feature{name: "listener", share: 0.25, configure: func(s *serve
 
 // clientAddrs returns the addresses that applications have as their name servers.
 func (w *world) clientAddrs() []string {
-	addrs := w.nameServers()
 	if w.has("listener") {
-		for i, addr := range addrs {
-			host, _, _ := net.SplitHostPort(addr)
-			addrs[i] = host + listenerPort
-		}
+		return withPort(w.servers(), listenerPort)
 	}
-	return addrs
+	return w.nameServers()
 }

@@ -206,7 +206,7 @@ func (w *world) balanceToMirror() (stop func()) {
 		balancer, target := w.network.Process(s.Host), w.standby[i%len(w.standby)].Host
 		balancers = append(balancers, balancer)
 		context.AfterFunc(w.ctx, balancer.Kill)
-		for _, port := range []string{":9876", ":8081", listenerPort} {
+		for _, port := range []string{":9876", grpcPort, listenerPort} {
 			w.forward(balancer, port, func() string { return target })
 		}
 	}

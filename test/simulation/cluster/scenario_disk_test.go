@@ -35,7 +35,7 @@ func TestDiskOfTheLeaderAndMasterHangs(t *testing.T) {
 		w.sleep(3 * time.Second)
 		repair, began := hungDisk(s, nil), time.Now()
 		w.sleep(12 * time.Second)
-		w.must(p.normal(began.Add(9*time.Second), began.Add(11*time.Second)))
+		w.must(p.meet(normalService, began.Add(9*time.Second), began.Add(11*time.Second)))
 		if w.controllerOf(s).IsLeader {
 			w.failf("%s still calls itself the leader", s)
 		}

@@ -74,3 +74,20 @@ func TestServiceOfAHealthyCluster(t *testing.T) {
 		w.judgeService(w.servers()[0], impairment{begin: func(*server, *rand.Rand) func() { return func() {} }}, nil, false)
 	})
 }
+
+func TestRollingRestart(t *testing.T) {
+	for _, c := range []struct {
+		shape string
+		way   wayIn
+	}{
+		{"one-group", ownPorts},
+		{"three-groups", throughBalancer},
+		{"two-replicas", throughListeners},
+	} {
+		t.Run(c.shape+"/"+string(c.way), func(t *testing.T) {
+			scenario(t, c.shape+",rolling-restart,latency", func(w *world) {
+				w.inject(func() { w.judgeRollingRestart(c.way, w.random(t.Name())) })
+			})
+		})
+	}
+}

@@ -77,11 +77,12 @@ func (w *world) servers() []*server {
 }
 
 // nameServers returns IP addresses, because the Go client would ask the real DNS for the names of name servers.
-func (w *world) nameServers() (addrs []string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, s := range w.members {
-		addrs = append(addrs, s.Host+":9876")
+func (w *world) nameServers() []string { return withPort(w.servers(), ":9876") }
+
+// withPort returns the IP address of each server, followed by a port.
+func withPort(servers []*server, port string) (addrs []string) {
+	for _, s := range servers {
+		addrs = append(addrs, s.Host+port)
 	}
 	return addrs
 }

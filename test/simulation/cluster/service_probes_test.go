@@ -31,8 +31,10 @@ type probes struct {
 	ctx      context.Context
 	cancel   func()
 	running  sync.WaitGroup
+	options  client.Option
 	producer *client.Producer
-	groups   int // broker groups
+	groups   int      // broker groups
+	readers  []string // the consumer groups that must get each probe
 
 	mu   sync.Mutex
 	sent []*probe // by the number in the body
@@ -50,27 +52,32 @@ func (w *world) startProbes(nameServers []string) *probes {
 	for _, t := range []topic{{name: probeTopic}, {name: loadTopic}} {
 		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
 	}
-	for _, name := range []string{probePuller, probePopper} {
-		w.eventually("create group "+name, func() error {
-			return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig(name)))
-		})
-	}
 	masters, err := w.admin().Masters(w.ctx, everywhere)
 	w.must(err)
 	p := &probes{w: w, groups: len(masters)}
 	p.ctx, p.cancel = context.WithCancel(w.ctx)
-	options := client.Options(w.clientOptionsFor(nameServers), client.RouteRefresh(30*time.Second))
-	p.producer, err = client.NewProducer(options)
+	p.options = client.Options(w.clientOptionsFor(nameServers), client.RouteRefresh(30*time.Second))
+	p.producer, err = client.NewProducer(p.options)
 	w.must(err)
 	context.AfterFunc(p.ctx, func() { _ = p.producer.Close() })
 	p.send()
 	for range 40 * p.groups {
 		p.sendLoad()
 	}
-	p.running.Go(func() { p.pull(options) })
-	p.running.Go(func() { p.pop(options) })
+	p.addReader(probePuller, func() { p.pull(probePuller) })
+	p.addReader(probePopper, p.pop)
 	p.every(pace/2, p.send)
 	return p
+}
+
+// addReader creates a consumer group that must get each probe, and runs its member.
+func (p *probes) addReader(name string, member func()) {
+	w := p.w
+	w.eventually("create group "+name, func() error {
+		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig(name)))
+	})
+	p.readers = append(p.readers, name)
+	p.running.Go(member)
 }
 
 func (p *probes) stop() {
@@ -97,16 +104,27 @@ func (p *probes) sendLoad() {
 	_, _ = p.producer.Send(p.ctx, &client.Message{Topic: loadTopic, Body: []byte("load"), Properties: padding})
 }
 
-func (p *probes) send() {
+func (p *probes) send() { p.sendWithKey("") }
+
+// sendWithKey sends a probe with a sharding key, so that the client cannot choose another queue. "" is no key.
+func (p *probes) sendWithKey(key string) {
+	p.measure(func(body []byte) (string, error) {
+		r, err := p.producer.Send(p.ctx, &client.Message{Topic: probeTopic, Body: body, ShardingKey: key})
+		return r.Queue.Broker, err
+	})
+}
+
+// measure records the sending of a new probe. send returns the broker group that has stored the probe, if it is known.
+func (p *probes) measure(send func(body []byte) (broker string, err error)) {
 	p.mu.Lock()
 	m, body := &probe{sent: time.Now(), delivered: map[string]time.Time{}}, fmt.Append(nil, len(p.sent))
 	p.sent = append(p.sent, m)
 	p.mu.Unlock()
-	r, err := p.producer.Send(p.ctx, &client.Message{Topic: probeTopic, Body: body})
+	broker, err := send(body)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m.err = err; err == nil {
-		m.acked, m.broker = time.Now(), r.Queue.Broker
+		m.acked, m.broker = time.Now(), broker
 	}
 }
 
@@ -120,21 +138,23 @@ func (p *probes) received(group string, body []byte) {
 	}
 }
 
-func (p *probes) pull(options client.Option) {
-	c, err := client.NewConsumer(probePuller, options, client.StartAt(client.Beginning()),
-		client.Subscribe(probeTopic, client.Tags("*"), func(_ context.Context, r *client.Received) error {
-			p.received(probePuller, r.Body)
-			return nil
-		}))
+func (p *probes) pull(group string, options ...client.ConsumerOption) {
+	handle := func(_ context.Context, r *client.Received) error {
+		p.received(group, r.Body)
+		return nil
+	}
+	options = append(options, p.options, client.StartAt(client.Beginning()))
+	options = append(options, client.Subscribe(probeTopic, client.Tags("*"), handle))
+	c, err := client.NewConsumer(group, options...)
 	p.w.must(err)
 	defer func() { _ = c.Close() }()
 	if err := c.Run(p.ctx); p.ctx.Err() == nil {
-		p.w.failf("%s has ended: %v", probePuller, err)
+		p.w.failf("%s has ended: %v", group, err)
 	}
 }
 
-func (p *probes) pop(options client.Option) {
-	c, err := client.NewSimpleConsumer(probePopper, probeTopic, options, client.StartAt(client.Beginning()))
+func (p *probes) pop() {
+	c, err := client.NewSimpleConsumer(probePopper, probeTopic, p.options, client.StartAt(client.Beginning()))
 	p.w.must(err)
 	defer func() { _ = c.Close() }()
 	for sleep.For(p.ctx, 10*latency) {
@@ -146,8 +166,11 @@ func (p *probes) pop(options client.Option) {
 	}
 }
 
-// normal returns an error unless all probes of a period were acknowledged and delivered in time, and each broker group has some.
-func (p *probes) normal(from, to time.Time) error {
+// serviceLevel holds the longest times from the start of a send to its acknowledgement, and to its delivery.
+type serviceLevel struct{ send, delivery time.Duration }
+
+// meet returns an error unless all probes of a period were acknowledged and delivered in time, and each broker group has some.
+func (p *probes) meet(level serviceLevel, from, to time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var problems []string
@@ -156,8 +179,10 @@ func (p *probes) normal(from, to time.Time) error {
 		if m.sent.Before(from) || m.sent.After(to) {
 			continue
 		}
-		brokers[m.broker] = true
-		if problem := m.problem(); problem != "" {
+		if m.broker != "" {
+			brokers[m.broker] = true
+		}
+		if problem := m.problem(level, p.readers); problem != "" {
 			problems = append(problems, fmt.Sprintf("the probe of %s %s", clock(m.sent), problem))
 		}
 	}
@@ -167,17 +192,17 @@ func (p *probes) normal(from, to time.Time) error {
 	return listed(problems)
 }
 
-func (m *probe) problem() string {
+func (m *probe) problem(level serviceLevel, readers []string) string {
 	if m.acked.IsZero() {
 		return fmt.Sprintf("was not acknowledged (error: %v)", m.err)
 	}
-	if took := m.acked.Sub(m.sent); took > normalSend {
+	if took := m.acked.Sub(m.sent); took > level.send {
 		return fmt.Sprintf("was acknowledged by %s after %s", m.broker, took)
 	}
-	for _, group := range []string{probePuller, probePopper} {
+	for _, group := range readers {
 		if at, found := m.delivered[group]; !found {
 			return fmt.Sprintf("in %s has not reached %s", m.broker, group)
-		} else if took := at.Sub(m.sent); took > normalDelivery {
+		} else if took := at.Sub(m.sent); took > level.delivery {
 			return fmt.Sprintf("in %s has reached %s after %s", m.broker, group, took)
 		}
 	}

@@ -13,11 +13,11 @@ import (
 
 // Rule: with one impaired server of three, service is normal again after recoveryTime.
 const (
-	recoveryTime   = 15 * time.Second
-	observedTime   = 8 * time.Second
-	normalSend     = 100 * time.Millisecond
-	normalDelivery = 500 * time.Millisecond // from the start of the send
+	recoveryTime = 15 * time.Second
+	observedTime = 8 * time.Second
 )
+
+var normalService = serviceLevel{send: 100 * time.Millisecond, delivery: 500 * time.Millisecond}
 
 var _ = register(feature{name: "impaired-server", share: 0.15, fits: threeCopies, disaster: func(w *world, rng *rand.Rand) {
 	if len(w.standby) == 0 { // with a mirror, clients may use a site with one server
@@ -48,7 +48,7 @@ func (w *world) judgeService(s *server, i impairment, rng *rand.Rand, dies bool)
 	w.sleep(recoveryTime)
 	from := time.Now()
 	w.sleep(observedTime + 2*time.Second)
-	if err := p.normal(from, from.Add(observedTime)); err != nil {
+	if err := p.meet(normalService, from, from.Add(observedTime)); err != nil {
 		w.must(fmt.Errorf("no normal service after %s: %w", recoveryTime, err))
 	}
 	p.stop()

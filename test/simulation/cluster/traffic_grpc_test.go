@@ -42,7 +42,10 @@ var _ = register(
 
 var liteSettings = map[string]string{"enableLmq": "true", "enableMultiDispatch": "true"}
 
-const liteTopics = 8
+const (
+	grpcPort   = ":8081"
+	liteTopics = 8
+)
 
 func (t *topic) lite() bool { return t.attributes["message.type"] == "LITE" }
 
@@ -58,7 +61,7 @@ func (w *world) liteTraffic(parent topic, handle handler) {
 func serveGRPC(s *server, c *node.Config) {
 	timings := proxy.DefaultConfig().Timings
 	timings.MinInvisible = invisibleTime
-	c.Proxy = &node.ProxyConfig{Listen: s.Host + ":8081", Timings: &timings}
+	c.Proxy = &node.ProxyConfig{Listen: s.Host + grpcPort, Timings: &timings}
 }
 
 // startAtFirst gives a new group offsets. Over gRPC it would begin at the end of each queue.
@@ -77,7 +80,7 @@ type grpcClient struct {
 func (w *world) dialGRPC(rng *rand.Rand) grpcClient { return w.dialGRPCAt(pick(rng, w.servers())) }
 
 func (w *world) dialGRPCAt(s *server) grpcClient {
-	conn, err := grpc.NewClient("passthrough:///"+s.Host+":8081",
+	conn, err := grpc.NewClient("passthrough:///"+s.Host+grpcPort,
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithContextDialer(w.process.Dial))
 	w.must(err)
 	return grpcClient{pb.NewMessagingServiceClient(conn), conn}
@@ -149,8 +152,8 @@ func (w *world) receiveGRPC(g *group, handle handler) {
 	})
 }
 
-// subscribe announces a consumer, and returns the queues of its topic.
-func (c *grpcClient) subscribe(ctx context.Context, g *group) ([]*pb.MessageQueue, error) {
+// announce opens the telemetry stream of a consumer, and sends its settings.
+func (c *grpcClient) announce(ctx context.Context, g *group) (pb.MessagingService_TelemetryClient, error) {
 	kind, topic := pb.ClientType_SIMPLE_CONSUMER, resource(g.topic.name)
 	if g.topic.lite() {
 		kind = pb.ClientType_LITE_PUSH_CONSUMER
@@ -162,7 +165,14 @@ func (c *grpcClient) subscribe(ctx context.Context, g *group) ([]*pb.MessageQueu
 	subscription := &pb.Subscription{Group: resource(g.name), Subscriptions: []*pb.SubscriptionEntry{{Topic: topic}}}
 	settings := &pb.Settings{ClientType: &kind, PubSub: &pb.Settings_Subscription{Subscription: subscription}}
 	_ = telemetry.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: settings}}) // Recv returns the error
-	if err = statusError(telemetry.Recv()); err == nil && g.topic.lite() {
+	return telemetry, statusError(telemetry.Recv())
+}
+
+// subscribe announces a consumer, and returns the queues of its topic.
+func (c *grpcClient) subscribe(ctx context.Context, g *group) ([]*pb.MessageQueue, error) {
+	topic := resource(g.topic.name)
+	_, err := c.announce(ctx, g)
+	if err == nil && g.topic.lite() {
 		request := &pb.SyncLiteSubscriptionRequest{Action: pb.LiteSubscriptionAction_COMPLETE_ADD, Topic: topic, Group: resource(g.name)}
 		for i := range liteTopics {
 			request.LiteTopicSet = append(request.LiteTopicSet, fmt.Sprint("key", i))

@@ -90,11 +90,7 @@ func (all *httpEndpoints) choose(rng *rand.Rand) *httpEndpoint {
 	if len(running) == 0 {
 		return nil
 	}
-	process := pick(rng, running)
-	var addrs []string
-	for _, s := range servers {
-		addrs = append(addrs, s.Host+":9876")
-	}
+	process, addrs := pick(rng, running), withPort(servers, ":9876")
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byProcess[process] == nil {
