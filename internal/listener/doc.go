@@ -29,5 +29,7 @@
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.
+//   - The store host of a message, and so its offset id, names the address that the listener's routes have for the
+//     message's broker group (store_host.go). The stored message keeps the broker's own address.
 //   - No lock is held during a call to a peer or to a connection.
 package listener

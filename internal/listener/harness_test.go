@@ -196,6 +196,10 @@ type wire struct {
 func (s *site) connect(addr string) *wire { return s.connectTLS(addr, nil) }
 
 func (s *site) connectTLS(addr string, config *tls.Config) *wire {
+	return s.connectWith(addr, config, remoting.DefaultConfig())
+}
+
+func (s *site) connectWith(addr string, config *tls.Config, cfg remoting.Config) *wire {
 	nc, err := s.dial(s.t.Context(), addr)
 	check(s.t, err)
 	if config != nil {
@@ -204,7 +208,7 @@ func (s *site) connectTLS(addr string, config *tls.Config) *wire {
 		nc = secured
 	}
 	w := &wire{t: s.t, pushed: make(chan *remoting.Command, 1000)}
-	conns := remoting.NewClient(w, func(context.Context, string) (net.Conn, error) { return nc, nil }, remoting.DefaultConfig())
+	conns := remoting.NewClient(w, func(context.Context, string) (net.Conn, error) { return nc, nil }, cfg)
 	s.t.Cleanup(func() { _ = conns.Close() })
 	w.Conn, err = conns.Conn(s.t.Context(), addr)
 	check(s.t, err)

@@ -44,6 +44,7 @@ const (
 
 // serve passes a request on, or keeps a copy until the link has a peer.
 func (l *link) serve(x *remoting.Exchange) {
+	x.Editor = l.editorFor(x.Request.Code)
 	p := l.peer.Load()
 	if !p.usable() {
 		w := waitingRequest{diverted(x, x.Divert), x.Conn.Account().Reservation()}
@@ -55,6 +56,7 @@ func (l *link) serve(x *remoting.Exchange) {
 			return
 		}
 		w.Request = *x.Request.Clone()
+		w.Editor = x.Editor
 		if p = l.connectFor(w); p == nil {
 			return
 		}

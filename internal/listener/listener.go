@@ -6,6 +6,7 @@ package listener
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -16,7 +17,8 @@ type Listener struct {
 	cfg        Config
 	sockets    []socket
 	ports      []int // bound port numbers by slot
-	advertised atomic.Pointer[string]
+	advertised atomic.Pointer[advertisement]
+	unresolved string // the last host name whose failed lookup was logged; Server.advertising guards it
 	sessions   atomic.Int32
 }
 
@@ -35,7 +37,7 @@ func Open(cfg Config, listen func(addr string) (net.Listener, error)) (*Listener
 		return nil, fmt.Errorf("the bind address %w", err)
 	}
 	l := &Listener{cfg: cfg}
-	l.advertised.Store(&cfg.Advertised)
+	l.advertised.Store(l.newAdvertisement(cfg.Advertised, true))
 	for slot := range cfg.GroupPorts + 1 {
 		ports := []int{first + slot*groupPortStep}
 		if first == 0 {
@@ -67,7 +69,14 @@ func (l *Listener) Close() {
 
 // Info describes the listener, without its group ports.
 func (l *Listener) Info() protocol.ListenerInfo {
-	return protocol.ListenerInfo{Name: l.cfg.Name, Bind: l.cfg.Bind, Advertised: *l.advertised.Load(), Connections: l.sessions.Load()}
+	advertised := l.advertised.Load()
+	return protocol.ListenerInfo{
+		Name:        l.cfg.Name,
+		Bind:        l.cfg.Bind,
+		Advertised:  advertised.addr,
+		Durable:     advertised.durable,
+		Connections: l.sessions.Load(),
+	}
 }
 
 // slotOf returns the slot of the port that routes name for a group.
@@ -80,9 +89,32 @@ func (l *Listener) slotOf(g *group) int {
 
 // address returns the advertised address of a slot, for a client whose connection has arrived at local.
 func (l *Listener) address(slot int, local string) string {
-	if host, port, err := l.cfg.split(*l.advertised.Load()); err == nil {
+	if host, port, err := l.cfg.split(l.advertised.Load().addr); err == nil {
 		return joinAddr(host, port+slot*groupPortStep)
 	}
 	host, _, _ := net.SplitHostPort(local)
 	return joinAddr(host, l.ports[slot])
+}
+
+// storeHost returns the same address as the method address, but always with an IP address. The result is invalid if
+// the advertised host name is not resolved.
+func (l *Listener) storeHost(slot int, local netip.Addr) netip.AddrPort {
+	a := l.advertised.Load()
+	if a.addr == "" {
+		return netip.AddrPortFrom(local, uint16(l.ports[slot]))
+	}
+	return netip.AddrPortFrom(a.ip, uint16(a.port+slot*groupPortStep))
+}
+
+// StoreHostAt returns the store host of the messages for a connection that has arrived at the address local. The
+// result is invalid if local is no port of the listener, or if the advertised host name is not resolved.
+func (l *Listener) StoreHostAt(local netip.AddrPort) netip.AddrPort {
+	for _, s := range l.sockets {
+		bound := s.Addr().(*net.TCPAddr).AddrPort()
+		ip := bound.Addr().Unmap()
+		if bound.Port() == local.Port() && (!ip.IsValid() || ip.IsUnspecified() || ip == local.Addr()) {
+			return l.storeHost(s.slot, local.Addr())
+		}
+	}
+	return netip.AddrPort{}
 }

@@ -4,6 +4,7 @@
 package listener
 
 import (
+	"net/netip"
 	"runtime"
 	"sync"
 
@@ -30,6 +31,7 @@ func newPort(s *Server, l *Listener, socket socket) *port {
 	p, wire := &port{socket: socket, server: s, listener: l}, s.d.Wire
 	wire.Logger, wire.AfterBatch, wire.ConnClosed = s.d.Logger, s.batch.flush, p.closed
 	wire.Sign = s.checks.note // sees the requests of all brokers to clients
+	wire.EditRequest = p.editPush
 	wire.EventLoops, wire.EventLoopsFrom = min(runtime.GOMAXPROCS(0), maxEventLoops), eventLoopsFrom
 	p.conns = remoting.NewServer(p, wire)
 	return p
@@ -38,12 +40,15 @@ func newPort(s *Server, l *Listener, socket socket) *port {
 // ServeCommand implements remoting.Handler. The first request creates the session: only then are the PROXY header and the certificates known.
 func (p *port) ServeCommand(x *remoting.Exchange) {
 	x.Observer, x.User = nil, "" // a router has set them for the previous request
+	x.Editor = nil
 	if known, ok := p.sessions.Load(x.Conn); ok {
 		known.(*session).serve(x)
 		return
 	}
 	x.Conn.SetOrigin(p.server.d.Gate.OriginOf(x.Conn))
 	s := &session{port: p, conn: x.Conn, links: map[string]*link{}}
+	local, _ := netip.ParseAddrPort(x.Conn.LocalAddr()) // invalid for a network without IP addresses
+	s.localIP = local.Addr()
 	p.sessions.Store(x.Conn, s)
 	p.listener.sessions.Add(1)
 	if x.Request.Code == protocol.OpenTunnel {

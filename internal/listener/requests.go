@@ -4,8 +4,6 @@
 package listener
 
 import (
-	"slices"
-
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -17,7 +15,13 @@ import (
 func (s *Server) Routes() []router.Route {
 	return []router.Route{
 		{Code: protocol.GetListeners, Name: "GET_LISTENERS", Access: router.Get.On(router.Cluster), Handle: s.list},
-		{Code: protocol.SetListener, Name: "SET_LISTENER", Access: router.Update.On(router.Cluster), Handle: s.set},
+		{
+			Code:   protocol.SetListener,
+			Name:   "SET_LISTENER",
+			Access: router.Update.On(router.Cluster),
+			Handle: s.set,
+			Lane:   s.setLane,
+		},
 	}
 }
 
@@ -41,15 +45,16 @@ func (s *Server) set(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &h); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(s.listeners, func(l *Listener) bool { return l.cfg.Name == h.Name })
-	if i < 0 {
+	l := s.listenerNamed(h.Name)
+	if l == nil {
 		return nil, protocol.Errorf(protocol.QueryNotFound, "this server has no listener %.64q: --listener creates one", h.Name)
 	}
-	l := s.listeners[i]
-	if err := l.cfg.CheckAdvertised(h.Advertised); err != nil {
+	if h.Reset {
+		h.Advertised = l.cfg.Advertised
+	} else if err := l.cfg.CheckAdvertised(h.Advertised); err != nil {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "%v", err)
 	}
-	l.advertised.Store(&h.Advertised)
+	s.advertise(l, h.Advertised)
 	s.d.Logger.Info("the advertised address of a listener has changed", "listener", h.Name, "advertised", h.Advertised, "by", x.Conn.RemoteAddr())
 	return s.list(x)
 }

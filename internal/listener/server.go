@@ -8,13 +8,17 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // NameServer is the name server of this process.
@@ -54,6 +58,11 @@ type Deps struct {
 	// Dial and Sign connect to another server and sign a request with the rights of this server.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	Sign func(*remoting.Command) *remoting.Command
+	// Lookup returns the IP addresses of a host name. If it is nil, advertised host names are not resolved.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// AddressFile is the file on FS that keeps the addresses from SET_LISTENER. If it is "", a restart discards them.
+	AddressFile string
+	FS          vfs.FS
 }
 
 // Server serves the listeners of a process.
@@ -70,6 +79,10 @@ type Server struct {
 	batch      batch
 	metrics    metrics
 
+	setLane      *router.Lane // serves SET_LISTENER, which waits for the disk and for DNS
+	advertising  vsync.Mutex  // is held while an advertised address is changed, saved or resolved
+	outdatedFile bool         // true if Deps.AddressFile had entries at the start that no longer apply
+
 	relaying     context.Context // ends when the server stops
 	stopRelaying context.CancelFunc
 }
@@ -78,6 +91,8 @@ type Server struct {
 func New(listeners []*Listener, d Deps) *Server {
 	s := &Server{d: d, listeners: listeners}
 	s.directory.update(View{})
+	s.setLane = router.NewLane(router.LaneConfig{Name: "listener", Workers: 1, Capacity: 100})
+	s.outdatedFile = s.loadAddresses()
 	return s
 }
 
@@ -85,6 +100,11 @@ func New(listeners []*Listener, d Deps) *Server {
 func (s *Server) Start(nameServer NameServer) error {
 	if err := s.metrics.register(s.d.Metrics, s.listeners); err != nil {
 		return fmt.Errorf("register the metrics of listeners: %w", err)
+	}
+	if s.outdatedFile { // Otherwise an outdated entry would apply again if the configuration is changed back.
+		s.advertising.Lock()
+		s.saveAddressesLocked()
+		s.advertising.Unlock()
 	}
 	s.nameServer, s.nameCodes = nameServer, nameServerCodes(nameServer)
 	s.own = router.New(router.Config{Logger: s.d.Logger, Role: "listener", Gate: s.d.Gate}, s.Routes())
@@ -111,6 +131,12 @@ func (s *Server) viewInterval() time.Duration {
 
 // Run accepts connections and follows the cluster. It returns when ctx ends or a port fails.
 func (s *Server) Run(ctx context.Context) error {
+	var resolving sync.WaitGroup
+	defer resolving.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	resolving.Go(func() { s.followHostNames(ctx) })
+
 	var unknown faultlog.Fault
 	refresh := func() {
 		if v, err := s.d.View(s.relaying); err == nil {

@@ -5,6 +5,7 @@ package listener
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 type session struct {
 	*port
 	conn     *remoting.Conn
+	localIP  netip.Addr           // the address at which the connection has arrived
 	tunnel   atomic.Pointer[peer] // nil: the session is no tunnel
 	presence presence
 
@@ -57,6 +59,8 @@ func (s *session) askBrokers(x *remoting.Exchange) error {
 		s.askMembersGroups(x, now, merge)
 	case len(groups) == 1:
 		s.link(groups[0].name).serve(x)
+	case req.Code == protocol.ViewMessageByID:
+		s.viewInGroups(x, s.groupsOfMember(now))
 	case slices.Contains(definitionRequests, req.Code):
 		s.askAll(x, groups, 0, allSucceed)
 	default:

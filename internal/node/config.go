@@ -37,6 +37,9 @@ type Config struct {
 	// DrainTime is how long the process keeps serving after a planned stop has begun and its health checks fail. See
 	// DrainSettings.
 	DrainTime time.Duration
+	// ListenerFile is where the process keeps the addresses from 'goddard listener set'. If it is "", a restart
+	// discards them.
+	ListenerFile string
 	// ControllerDir is where a single server stores the state of its controller when another server joins it. "": none can join.
 	ControllerDir string
 	// MetadataDir is where the process keeps its metadata.Store. "": in memory.

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -43,6 +44,17 @@ func (p *ports) openListeners(ctx context.Context, cfg *Config, optional bool) (
 		faults = append(faults, cmp.Or(fault, &ListenError{Role: RoleListener, Addr: c.Bind, Err: err}))
 	}
 	return faults
+}
+
+// storeHostAt returns the store host of the messages for a connection that has arrived at the address local. The result
+// is invalid if local does not belong to a listener.
+func (p *ports) storeHostAt(local netip.AddrPort) netip.AddrPort {
+	for _, l := range p.listeners {
+		if host := l.StoreHostAt(local); host.IsValid() {
+			return host
+		}
+	}
+	return netip.AddrPort{}
 }
 
 // adviceFor returns why an optional listener cannot have its address, and the remedy. The other ports have priority, because earlier releases
@@ -85,6 +97,7 @@ func (n *node) newListeners(context.Context) (err error) {
 	wire.ProxyProtocolFrom = n.cfg.balancers()
 	d := listener.Deps{
 		Logger: n.log, Metrics: n.registry, Gate: n.keyedGate(), Wire: wire, View: n.ownView, Local: n.local.guests, Dial: n.dialAsServer, Sign: n.signAsServer,
+		Lookup: n.key.Lookup, AddressFile: n.cfg.ListenerFile, FS: n.cfg.Env.PrivateFS(),
 		NameServers: func() []string {
 			if c := n.self.controller.Load(); c != nil {
 				return c.Info().NameServers

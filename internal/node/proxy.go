@@ -81,6 +81,8 @@ func (n *node) newProxy() (err error) {
 	}
 	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialAsServer, Guard: n.users.Guard()}
 	deps.Quotas, deps.Now, deps.Memory = n.quotas, n.now, n.cfg.Memory
+	deps.OwnNameServer = n.ownNameServer
+	deps.StoreHost = n.ports.storeHostAt
 	cfg.Balancers = n.cfg.balancers()
 	if c.Checks != nil {
 		cfg.Checks = *c.Checks
@@ -102,6 +104,16 @@ func (n *node) newProxy() (err error) {
 	}
 	n.stops = append(n.stops, func() error { return n.proxy.Shutdown(context.Background()) }) // after the brokers have stopped
 	return nil
+}
+
+// ownNameServer returns the address at which the cluster knows the name server of this process, or "".
+func (n *node) ownNameServer() string {
+	c := n.self.controller.Load()
+	if c == nil {
+		return ""
+	}
+	addr, _ := c.OwnAddr()
+	return addr
 }
 
 // startProxy serves gRPC clients. It is stopped before the brokers, which answer its last requests.

@@ -129,6 +129,19 @@ func (c *cache[K, V]) run(ctx context.Context, key K, r *request[V]) {
 	c.entries[key] = cached[V]{value: r.value, checked: time.Now()}
 }
 
+// expire makes the next call of get wait for a new value, for each value for which outdated returns true.
+func (c *cache[K, V]) expire(outdated func(V) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	limit := time.Now().Add(-recent)
+	for key, e := range c.entries {
+		if e.checked.After(limit) && outdated(e.value) {
+			e.checked = limit
+			c.entries[key] = e
+		}
+	}
+}
+
 func (c *cache[K, V]) forgetUnused(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -30,6 +30,7 @@ type cluster struct {
 	local       func(name string) Broker
 	localLimits func() (MessageLimits, bool)
 	stopping    context.Context // see tasks.polling
+	masters     masters
 
 	routes     *cache[string, *topicRoute]
 	types      *cache[string, acceptedTypes]
@@ -51,11 +52,16 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 	wire.Logger, wire.Serializer = log, remoting.Binary
 	wire.Sign = router.Signer(d.Guard.Credentials())
 	c := &cluster{client: remoting.NewClient(requests, d.Dial, wire), local: d.Local, localLimits: d.LocalLimits, stopping: t.polling}
+	c.masters.wake = make(chan struct{}, 1)
+	c.masters.byAddr = map[string]*masterCalls{}
 	c.bulk.client = remoting.NewClient(nil, d.Dial, wire)
 	servers := route.NewNameServers(nameServers, route.AsServer(c.client), 2*lookupTimeout)
 	c.nameServers = func() *route.NameServers {
 		if d.NameServers != nil {
 			servers.SetAddresses(d.NameServers())
+		}
+		if d.OwnNameServer != nil {
+			servers.Prefer(d.OwnNameServer())
 		}
 		return servers
 	}
@@ -91,7 +97,14 @@ func (c *cluster) fetchRoute(ctx context.Context, topic string) (*topicRoute, er
 	if err != nil {
 		return nil, err
 	}
-	r := newTopicRoute(data, c.remoteAt)
+	r := newTopicRoute(data, func(name, addr string) *remote {
+		master := c.remoteAt(name, addr)
+		if master != nil {
+			master.topic = topic
+			master.calls = c.masters.at(addr)
+		}
+		return master
+	})
 	if slices.ContainsFunc(data.QueueDatas, func(q protocol.QueueData) bool { return q.TopicSysFlag&protocol.RouteFlagDedup != 0 }) {
 		r.dedup = route.New(topic, data)
 	}

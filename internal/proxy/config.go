@@ -89,9 +89,15 @@ type Deps struct {
 	LocalLimits func() (MessageLimits, bool)
 	// NameServers returns the current addresses of the name servers, in place of Config.NameServers.
 	NameServers func() []string
-	Quotas      *quota.Limiter // nil: none
+	// OwnNameServer returns the address that the name server of this process has in NameServers, or "". That name server
+	// is asked first. Another one may be on a server that hangs, which would delay the news of a new master.
+	OwnNameServer func() string
+	Quotas        *quota.Limiter // nil: none
 	// TLS has the certificate, and decides which connections are accepted. nil: all, and a certificate is generated.
 	TLS *tlsconfig.Endpoint
+	// StoreHost returns the store host of the messages for a connection that has arrived at the address local. If the
+	// function is nil or its result is invalid, messages keep the address of their broker.
+	StoreHost func(local netip.AddrPort) netip.AddrPort
 	// Dial connects to a broker or a name server.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }

@@ -32,7 +32,9 @@ func endResponse(ctx context.Context, out *outlet.Response, messages int) {
 // incomingWithin is newIncoming, but first reserves the memory of a decompressed body. That memory is nil for other bodies.
 func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) (*incoming, *budget.Reservation, error) {
 	if r.SysFlag&message.FlagCompressed == 0 {
-		return newIncoming(topic, r), nil, nil
+		m := newIncoming(topic, r)
+		connectionOf(ctx).setStoreHost(&m.Message)
+		return m, nil, nil
 	}
 	memory := new(connectionOf(ctx).Reservation())
 	var plain []byte
@@ -45,5 +47,7 @@ func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) 
 		memory.Release()
 		return nil, nil, err
 	}
-	return incomingOf(topic, r, plain, damage == nil), memory, nil
+	m := incomingOf(topic, r, plain, damage == nil)
+	connectionOf(ctx).setStoreHost(&m.Message)
+	return m, memory, nil
 }

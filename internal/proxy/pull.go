@@ -165,7 +165,9 @@ func (s *service) pull(call context.Context, req *pb.PullMessageRequest, memory 
 	defer cancel()
 	defer context.AfterFunc(s.tasks.leaving, cancel)()
 	var resp *remoting.Command
+	until := time.Now().Add(millis(h.SuspendTimeout))
 	err = s.withQueue(ctx, req.MessageQueue, func(b *remote) (err error) {
+		h.SuspendTimeout = max(time.Until(until).Milliseconds(), 0) // a former master has used a part of the time
 		resp, err = pullWithin(ctx, b, *h, memory)
 		return err
 	})

@@ -6,6 +6,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"time"
@@ -24,6 +25,9 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
+	// topic and calls are set only for a master in a route. topic is the topic of that route.
+	topic string
+	calls *masterCalls
 }
 
 var _ Broker = (*remote)(nil)
@@ -41,8 +45,12 @@ func (r *remote) callWithin(
 	if err != nil {
 		return nil, err
 	}
+	began := r.calls.begin(r)
 	resp, err := conn.CallUntil(ctx, time.Now().Add(timeout), req)
+	abandoned := r.calls.end(began)
 	switch {
+	case err != nil && abandoned && !errors.Is(err, remoting.ErrNotSent):
+		return nil, fmt.Errorf("broker %s: %w", r.name, errFormerMaster)
 	case err != nil:
 		return nil, fmt.Errorf("broker %s: %w", r.name, err)
 	case resp.Code == protocol.Success:
@@ -108,6 +116,9 @@ func (r *remote) Send(
 	}
 	if resp != nil {
 		err = cmp.Or(err, h.Decode(resp.Fields))
+	}
+	if errors.Is(err, errFormerMaster) {
+		h.MaybeStored = true
 	}
 	return h, err
 }

@@ -157,6 +157,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer running.Wait()
 	running.Go(func() { s.service.presence.run(ctx, s.service.cfg.Timings.Announce) })
 	running.Go(func() { s.service.maintain(ctx) })
+	running.Go(func() { s.service.cluster.followMasters(ctx, s.log) })
 	running.Go(func() {
 		for sleep.For(ctx, s.service.cfg.Timings.Renewal/12) {
 			s.service.renewInherited(ctx)

@@ -27,7 +27,7 @@ func (s *service) Telemetry(stream grpc.BidiStreamingServer[pb.TelemetryCommand,
 	if err != nil {
 		return stream.Send(&pb.TelemetryCommand{Status: statusOf(err)})
 	}
-	out := &outbox{send: stream.Send}
+	out := &outbox{send: connectionOf(ctx).withStoreHost(stream.Send)}
 	defer s.presence.changed()
 	defer s.sessions.streamEnded(from.id, out)
 	defer out.close()

@@ -32,6 +32,7 @@ type transport struct {
 	open      *openConns
 	log       *slog.Logger
 	refused   *faultlog.Fault
+	storeHost func(local netip.AddrPort) netip.AddrPort // see Deps.StoreHost
 }
 
 var _ credentials.TransportCredentials = transport{}
@@ -51,6 +52,7 @@ func newTransport(balancers []netip.Prefix, d Deps, log *slog.Logger) (_ transpo
 		open:      newOpenConns(),
 		log:       log,
 		refused:   new(faultlog.Fault),
+		storeHost: d.StoreHost,
 	}, nil
 }
 
@@ -69,6 +71,10 @@ func (t transport) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo
 	info := &connection{
 		Conn:   t.memory.Accept(t.open.add(client)),
 		remote: admission.AddrPortOf(client.RemoteAddr()),
+	}
+	if adopted && t.storeHost != nil {
+		local := admission.AddrPortOf(client.LocalAddr())
+		info.storeHost = func() netip.AddrPort { return t.storeHost(local) }
 	}
 	var conn net.Conn
 	var err error
@@ -109,6 +115,8 @@ type connection struct {
 	*metered.Conn
 	remote netip.AddrPort // address of the client, also behind a load balancer that sends PROXY headers
 	user   string         // user that the client's certificate names, or ""
+	// storeHost returns the current result of Deps.StoreHost. It is nil at the endpoint's own port.
+	storeHost func() netip.AddrPort
 }
 
 // AuthType implements credentials.AuthInfo.

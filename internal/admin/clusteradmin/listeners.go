@@ -26,12 +26,23 @@ func Listeners(ctx context.Context, a *admin.Conn) ([]Listener, error) {
 	return askListeners(ctx, a, "list the listeners", "", &remoting.Command{Code: protocol.GetListeners})
 }
 
-// SetListener changes the advertised address of a listener until its server stops, and returns the changed listeners. server is one
+// SetListener changes the advertised address of a listener, and returns the changed listeners. server is one
 // Listener.Server, or "" for all servers that have a listener of the name.
 func SetListener(ctx context.Context, a *admin.Conn, server, name, advertised string) ([]Listener, error) {
-	all, err := askListeners(ctx, a, "change listener "+name, server, &remoting.Command{
-		Code: protocol.SetListener, Header: header.Of(&protocol.SetListenerHeader{Name: name, Advertised: advertised}),
-	})
+	return changeListener(ctx, a, server, &protocol.SetListenerHeader{Name: name, Advertised: advertised})
+}
+
+// ResetListener is like SetListener, but restores the advertised address from the configuration of each server.
+func ResetListener(ctx context.Context, a *admin.Conn, server, name string) ([]Listener, error) {
+	return changeListener(ctx, a, server, &protocol.SetListenerHeader{Name: name, Reset: true})
+}
+
+func changeListener(
+	ctx context.Context, a *admin.Conn, server string, h *protocol.SetListenerHeader,
+) ([]Listener, error) {
+	name := h.Name
+	req := &remoting.Command{Code: protocol.SetListener, Header: header.Of(h)}
+	all, err := askListeners(ctx, a, "change listener "+name, server, req)
 	changed := slices.DeleteFunc(all, func(l Listener) bool { return l.Name != name })
 	if err == nil && len(changed) == 0 {
 		err = admin.UnknownName("no listener is called %q: see 'goddard listener list', and --listener of 'goddard server'", name)

@@ -30,6 +30,7 @@ var ErrUnknownOffsetID = errors.New("not an offset id of this cluster")
 // ByOffsetID returns the message with an offset id, which contains a broker's address and a physical offset. It reads
 // from the broker of the target, if there is one, else from the address in the id, provided that it belongs to the
 // cluster. If not, it asks all groups: the broker may have failed, and the others of its group have the message at the same offset.
+// The id may also contain the address of a listener; see behindListener.
 func ByOffsetID(ctx context.Context, a *admin.Conn, t admin.Target, id string) (*Stored, error) {
 	host, physicalOffset, err := message.ParseOffsetID(id)
 	if err != nil {
@@ -37,7 +38,11 @@ func ByOffsetID(ctx context.Context, a *admin.Conn, t admin.Target, id string) (
 	}
 	b, err := brokerAt(ctx, a, t, host)
 	if port := id[len(id)-24:]; errors.Is(err, ErrUnknownOffsetID) && strings.HasPrefix(port, "0000") { // unique ids have a process id there
-		return inAnyLog(ctx, a, t, id, physicalOffset, err)
+		m, err := inAnyLog(ctx, a, t, id, physicalOffset, err)
+		if errors.Is(err, ErrUnknownOffsetID) {
+			return behindListener(ctx, a, t, host, physicalOffset, err)
+		}
+		return m, err
 	}
 	if err != nil {
 		return nil, err

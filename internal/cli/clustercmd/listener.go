@@ -6,6 +6,7 @@ package clustercmd
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ func NewListener() *cobra.Command {
 			"'goddard server --listener' creates a listener.",
 		Example: "  goddard listener list\n  goddard listener set outside localhost:32768 -n localhost:32768",
 	}
-	cmd.AddCommand(newListenerList(), newListenerSet())
+	cmd.AddCommand(newListenerList(), newListenerSet(), newListenerReset())
 	return cmd
 }
 
@@ -82,6 +83,9 @@ func newListenerList() *cobra.Command {
 	return cmd
 }
 
+// serverFlagHelp describes the flag --server of the commands that change a listener.
+const serverFlagHelp = "change only the server with this `HOST:PORT` in 'goddard listener list'"
+
 func newListenerSet() *cobra.Command {
 	var f listenerFlags
 	var server string
@@ -89,19 +93,54 @@ func newListenerSet() *cobra.Command {
 		Use:   "set NAME HOST:PORT",
 		Short: "Change the advertised address of a listener",
 		Long: "Change the address in the routes of a listener, at all servers that have the listener. The command\n" +
-			"also works through the listener itself while its address is wrong. A server that starts again\n" +
-			"advertises the address in its --listener.",
+			"also works through the listener itself while its address is wrong.\n\n" +
+			"Each server saves the address in its data directory, and keeps it after a restart. A server\n" +
+			"discards the saved address if it starts with another advertised address in its configuration.",
 		Example: "  goddard listener set outside localhost:32768 -n localhost:32768",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := new(node.ListenerConfig).CheckAdvertised(args[1]); err != nil {
 				return command.AsUsage(err)
 			}
 			return f.run(cmd, func(a *admin.Conn) ([]clusteradmin.Listener, error) {
-				return clusteradmin.SetListener(cmd.Context(), a, server, args[0], args[1])
+				changed, err := clusteradmin.SetListener(cmd.Context(), a, server, args[0], args[1])
+				warnOfUnsaved(cmd, changed)
+				return changed, err
 			})
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().StringVar(&server, "server", "", "change only the server with this `HOST:PORT` in 'goddard listener list'")
+	cmd.Flags().StringVar(&server, "server", "", serverFlagHelp)
 	return cmd
+}
+
+func newListenerReset() *cobra.Command {
+	var f listenerFlags
+	var server string
+	cmd := &cobra.Command{
+		Use:   "reset NAME",
+		Short: "Restore the configured address of a listener",
+		Long: "Discard the address from 'goddard listener set', at all servers that have the listener. Each\n" +
+			"server then advertises the address from its own configuration again.",
+		Example: "  goddard listener reset outside",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.run(cmd, func(a *admin.Conn) ([]clusteradmin.Listener, error) {
+				changed, err := clusteradmin.ResetListener(cmd.Context(), a, server, args[0])
+				warnOfUnsaved(cmd, changed)
+				return changed, err
+			})
+		},
+	}
+	f.addTo(cmd)
+	cmd.Flags().StringVar(&server, "server", "", serverFlagHelp)
+	return cmd
+}
+
+// warnOfUnsaved prints a warning for each server that will lose the change of its listener at a restart.
+func warnOfUnsaved(cmd *cobra.Command, changed []clusteradmin.Listener) {
+	for _, l := range changed {
+		if !l.Durable {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: a restart of %s undoes this change: the server has no data "+
+				"directory, cannot write to it, or runs version 1.0.0\n", l.Server)
+		}
+	}
 }

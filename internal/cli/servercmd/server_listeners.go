@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,9 @@ const (
 
 // setListeners adds the listeners of --listener and of rmq-proxy.json. A semicolon separates several in one value, as in GODDARD_LISTENER.
 func (f *serverFlags) setListeners(s *settings) error {
+	if events := s.node.EventsFile; events != "" { // processes that share a data directory have different file names
+		s.node.ListenerFile = filepath.Join(filepath.Dir(filepath.Dir(events)), "listeners", filepath.Base(events))
+	}
 	taken := map[string]bool{}
 	for text := range strings.SplitSeq(strings.Join(f.listeners, ";"), ";") {
 		if strings.TrimSpace(text) == "" {

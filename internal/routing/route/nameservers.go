@@ -197,6 +197,9 @@ func (n *NameServers) share(ctx context.Context, calls int) time.Duration {
 	return n.timeout
 }
 
+// Prefer makes the next call ask the name server at addr first. It has no effect if addr is not a known address.
+func (n *NameServers) Prefer(addr string) { n.setCurrent(addr) }
+
 // setCurrent makes addr the name server that is in use.
 func (n *NameServers) setCurrent(addr string) {
 	n.mu.Lock()

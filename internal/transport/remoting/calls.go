@@ -129,6 +129,9 @@ func (c *Conn) Oneway(req *Command) error {
 }
 
 func (c *Conn) signed(req *Command) *Command {
+	if c.cfg.EditRequest != nil {
+		req = c.cfg.EditRequest(c, req)
+	}
 	if c.cfg.Sign == nil {
 		return req
 	}

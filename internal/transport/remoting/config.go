@@ -51,6 +51,8 @@ type Config struct {
 	// Sign, if set, is called for each outgoing request, and returns the command to send instead. Sign must not change
 	// its argument.
 	Sign func(*Command) *Command
+	// EditRequest, if set, is like Sign for changes that depend on the connection. It is called before Sign.
+	EditRequest func(*Conn, *Command) *Command
 	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header; see ParseAddresses. If
 	// a connection from another address begins with such a header, the server closes it.
 	ProxyProtocolFrom []netip.Prefix

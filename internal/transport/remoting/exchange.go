@@ -28,6 +28,9 @@ type Exchange struct {
 	// Divert, if set, gets the response in place of the connection, and answers the request itself. It must not block, and must neither
 	// change nor keep the response.
 	Divert func(resp *Command)
+	// Editor, if set, changes the response before the connection or Divert gets it. The handler of the connection sets
+	// it for each request.
+	Editor Editor
 
 	response Command
 }
@@ -36,6 +39,13 @@ type Exchange struct {
 type Observer interface {
 	// Answered is called before a response is sent, by the goroutine that sends it. It must not block, and does not keep resp.
 	Answered(resp *Command, a Answer)
+}
+
+// Editor changes responses, also those that are sent after the handler has returned.
+type Editor interface {
+	// Edit returns the response to send in place of resp. It must not block, and must neither change nor keep resp. If
+	// release is not nil, it is called as soon as the edited response is no longer used.
+	Edit(resp *Command) (edited *Command, release func())
 }
 
 // Answer describes how a request was answered.
@@ -57,11 +67,20 @@ func (x *Exchange) clear() {
 	fields := x.Request.Fields
 	clear(fields[:cap(fields)])
 	x.Request, x.response, x.Observer, x.User = Command{Fields: fields[:0]}, Command{}, nil, ""
+	x.Editor = nil
 }
 
 // Clone returns a copy that stays valid after the handler returns.
 func (x *Exchange) Clone() *Exchange {
-	return &Exchange{Conn: x.Conn, Request: *x.Request.Clone(), Arrived: x.Arrived, Observer: x.Observer, User: x.User, Divert: x.Divert}
+	return &Exchange{
+		Conn:     x.Conn,
+		Request:  *x.Request.Clone(),
+		Arrived:  x.Arrived,
+		Observer: x.Observer,
+		User:     x.User,
+		Divert:   x.Divert,
+		Editor:   x.Editor,
+	}
 }
 
 // ReplyTo returns a value that can be used to answer x later.
@@ -75,6 +94,7 @@ func (x *Exchange) ReplyTo() ReplyTo {
 		arrived:  x.Arrived,
 		observer: x.Observer,
 		divert:   x.Divert,
+		editor:   x.Editor,
 	}
 }
 
@@ -89,6 +109,7 @@ type ReplyTo struct {
 	arrived  time.Time
 	observer Observer
 	divert   func(*Command)
+	editor   Editor
 }
 
 // Send encodes the response and flushes the connection. For oneway requests it does nothing, like RocketMQ. It ignores the
@@ -127,6 +148,13 @@ func (r ReplyTo) Skip() {
 func (r ReplyTo) answer(resp *Command, flush bool) {
 	if r.observer != nil {
 		r.observer.Answered(resp, Answer{Took: time.Since(r.arrived), Oneway: r.oneway, Held: r.held})
+	}
+	if r.editor != nil {
+		var release func()
+		resp, release = r.editor.Edit(resp)
+		if release != nil {
+			defer release()
+		}
 	}
 	if r.divert != nil {
 		r.divert(resp)

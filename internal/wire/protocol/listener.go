@@ -37,10 +37,12 @@ type OriginHeader struct {
 // EnforcesField is in the response to DECLARE_ORIGIN if the server enforces access control.
 const EnforcesField = "enforcesAccess"
 
-// SetListenerHeader is the header of SET_LISTENER, which changes the advertised address of a listener until its server stops.
+// SetListenerHeader is the header of SET_LISTENER, which changes the advertised address of a listener.
 type SetListenerHeader struct {
 	Name       string `header:"name,required"`
 	Advertised string `header:"advertised,required"`
+	// Reset restores the address from the server's configuration. Advertised is ignored then.
+	Reset bool `header:"reset,omitempty"`
 }
 
 // ListenerList describes the listeners of one server.
@@ -54,6 +56,7 @@ type ListenerInfo struct {
 	Advertised  string            `json:"advertised"` // "": the address at which a client has arrived
 	Bind        string            `json:"bind"`
 	Connections int32             `json:"connections"`
+	Durable     bool              `json:"durable"`          // the server advertises the same address after a restart
 	Groups      map[string]string `json:"groups,omitempty"` // advertised addresses of the broker groups that have their own port
 	Name        string            `json:"name"`
 }
