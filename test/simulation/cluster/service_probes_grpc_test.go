@@ -19,9 +19,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
-// The gRPC probes behave as Apache's clients do with their default settings.
+// The gRPC probes have the default timing of Apache's clients. They repeat no send, so that a retry hides no error.
 const (
-	grpcAttempts    = 3 // of a send, without a pause between them
 	grpcTimeout     = 3 * time.Second
 	grpcLongPolling = 20 * time.Second
 	grpcPause       = time.Second // before a receive or a telemetry stream is tried again
@@ -58,21 +57,15 @@ func (p *probes) openChannel(endpoints []string) *grpcClient {
 	return c
 }
 
-func (p *probes) sendGRPC(c *grpcClient, body []byte) (err error) {
+func (p *probes) sendGRPC(c *grpcClient, body []byte) error {
 	request := &pb.SendMessageRequest{Messages: []*pb.Message{{
 		Topic:            resource(probeTopic),
 		Body:             body,
 		SystemProperties: &pb.SystemProperties{MessageId: fmt.Sprintf("02%032X", body)},
 	}}}
-	for range grpcAttempts {
-		ctx, cancel := context.WithTimeout(asClient(p.ctx, "probe-sender"), grpcTimeout)
-		err = statusError(c.SendMessage(ctx, request))
-		cancel()
-		if err == nil {
-			break
-		}
-	}
-	return err
+	ctx, cancel := context.WithTimeout(asClient(p.ctx, "probe-sender"), grpcTimeout)
+	defer cancel()
+	return statusError(c.SendMessage(ctx, request))
 }
 
 // consumeGRPC receives from each queue of the route, and keeps a telemetry stream open, until the probes stop.
@@ -86,7 +79,8 @@ func (p *probes) consumeGRPC(c *grpcClient) {
 	for _, queue := range queues {
 		p.running.Go(func() {
 			for ctx.Err() == nil {
-				if p.receiveGRPC(ctx, c, queue) != nil {
+				if err := p.receiveGRPC(ctx, c, queue); err != nil {
+					p.failed("a gRPC receive", err)
 					sleep.For(ctx, grpcPause)
 				}
 			}
@@ -124,19 +118,21 @@ func (p *probes) receiveGRPC(ctx context.Context, c *grpcClient, queue *pb.Messa
 			return err
 		case part.GetMessage() != nil:
 			p.received(probeReceiver, part.GetMessage().Body)
-			p.running.Go(func() { acknowledgeProbe(ctx, c, part.GetMessage().SystemProperties) })
+			p.running.Go(func() {
+				p.failed("a gRPC ack", acknowledgeProbe(ctx, c, part.GetMessage().SystemProperties))
+			})
 		case part.GetStatus() != nil && part.GetStatus().Code != pb.Code_MESSAGE_NOT_FOUND:
 			refusal = statusError(part, nil)
 		}
 	}
 }
 
-func acknowledgeProbe(ctx context.Context, c *grpcClient, probe *pb.SystemProperties) {
+func acknowledgeProbe(ctx context.Context, c *grpcClient, probe *pb.SystemProperties) error {
 	ctx, cancel := context.WithTimeout(ctx, grpcTimeout)
 	defer cancel()
-	_, _ = c.AckMessage(ctx, &pb.AckMessageRequest{ // if this fails, the probe comes again, and only its first delivery counts
+	return statusError(c.AckMessage(ctx, &pb.AckMessageRequest{
 		Group:   resource(probeReceiver),
 		Topic:   resource(probeTopic),
 		Entries: []*pb.AckMessageEntry{{MessageId: probe.MessageId, ReceiptHandle: probe.GetReceiptHandle()}},
-	})
+	}))
 }

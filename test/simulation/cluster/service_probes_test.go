@@ -36,8 +36,25 @@ type probes struct {
 	groups   int      // broker groups
 	readers  []string // the consumer groups that must get each probe
 
-	mu   sync.Mutex
-	sent []*probe // by the number in the body
+	mu       sync.Mutex
+	sent     []*probe // by the number in the body
+	failures []failure
+}
+
+// failure is an error that a consumer has got.
+type failure struct {
+	at   time.Time
+	call string
+	err  error
+}
+
+// failed records the error of a consumer's call, unless it is nil.
+func (p *probes) failed(call string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil {
+		p.failures = append(p.failures, failure{time.Now(), call, err})
+	}
 }
 
 type probe struct {
@@ -169,7 +186,8 @@ func (p *probes) pop() {
 // serviceLevel holds the longest times from the start of a send to its acknowledgement, and to its delivery.
 type serviceLevel struct{ send, delivery time.Duration }
 
-// meet returns an error unless all probes of a period were acknowledged and delivered in time, and each broker group has some.
+// meet returns an error unless all probes of a period were acknowledged and delivered in time, each broker group has
+// some, and no failure was recorded in that period.
 func (p *probes) meet(level serviceLevel, from, to time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -184,6 +202,11 @@ func (p *probes) meet(level serviceLevel, from, to time.Time) error {
 		}
 		if problem := m.problem(level, p.readers); problem != "" {
 			problems = append(problems, fmt.Sprintf("the probe of %s %s", clock(m.sent), problem))
+		}
+	}
+	for _, f := range p.failures {
+		if !f.at.Before(from) && !f.at.After(to) {
+			problems = append(problems, fmt.Sprintf("%s has failed at %s: %v", f.call, clock(f.at), f.err))
 		}
 	}
 	if len(problems) == 0 && len(brokers) < p.groups {
