@@ -35,7 +35,7 @@ func HasSecret(kv KV) bool { return Shown(kv.Key, kv.Value) != kv.Value }
 // stored.
 func IsHidden(key, value string) bool {
 	// If Shown would hide other text in the place of the asterisks, then they stand for a secret.
-	other := strings.ReplaceAll(value, redact.Hidden, "x")
+	other := strings.ReplaceAll(value, redact.Hidden, "x0123456789abcdef") // long enough for a token in a path
 	if other == value {
 		return false
 	}

@@ -15,6 +15,7 @@ func TestSecretsInURLsAreHiddenAndNotStoredAgain(t *testing.T) {
 		{"metricsGrpcExporterTarget", "user:hunter 2@otel:4317", "***@otel:4317"},
 		{"metricsGrpcExporterTarget", "https://user:hunter?2@otel", "https://***"},
 		{"backupURL", "s3://b?region=eu&key=hunter2", "s3://b?region=eu&key=***"},
+		{"namesrvAddr", "http://list/hunter2hunter2hunter2/ns", "http://list/***/ns"},
 		{"namesrvAddr", "http://list/ns?token=hunter2", "http://list/ns?token=***"},
 		{"tls.server.keyPassword", "hunter2", "***"},
 	} {

@@ -15,27 +15,32 @@ import (
 func TestURL(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"https://user:secret@otel:4317/v1":       "https://***@otel:4317/v1",
-		"https://token@otel":                     "https://***@otel",
-		"user:secret@otel:4317":                  "***@otel:4317",
-		"user:a://secret@otel:4317":              "***@otel:4317",
-		"https://user:se/c r@et%@otel":           "https://***@otel",
-		"https://user:sec?ret@otel":              "https://***",
-		"http://list?user=a@b&token=secret":      "http://***",
-		"http://list/ns?token=secret&unit=a":     "http://list/ns?token=***&unit=***",
-		"http://list/ns?secret":                  "http://list/ns?***",
-		"http://list/ns?c2VjcmV0==":              "http://list/ns?***",
-		"http://list/ns#secret":                  "http://list/ns#***",
-		"s3://b/p?region=eu&secretKey=secret":    "s3://b/p?region=eu&secretKey=***",
-		"s3://b?endpoint=http://u:secret@s3":     "s3://***",
-		"s3://b?endpoint=http://u%3Asecret%40s3": "s3://b?endpoint=***",
-		"s3://b?endpoint=http://s3?key=secret":   "s3://b?endpoint=***",
+		"https://user:secret@otel:4317/v1":                 "https://***@otel:4317/v1",
+		"https://token@otel":                               "https://***@otel",
+		"user:secret@otel:4317":                            "***@otel:4317",
+		"user:a://secret@otel:4317":                        "***@otel:4317",
+		"https://user:se/c r@et%@otel":                     "https://***@otel",
+		"https://user:sec?ret@otel":                        "https://***",
+		"http://list?user=a@b&token=secret":                "http://***",
+		"http://list/ns?token=secret&unit=a":               "http://list/ns?token=***&unit=***",
+		"http://list/ns?secret":                            "http://list/ns?***",
+		"http://list/ns?c2VjcmV0==":                        "http://list/ns?***",
+		"https://list/t/9f86d081884c7d65/ns?a=b":           "https://list/t/***/ns?a=***",
+		"https://list/bot1:AbCdEfGhIjKlMnOpQ-r":            "https://list/***",
+		"http://list/123e4567-e89b-12d3-a456-426614174000": "http://list/***",
+		"http://list/ns#secret":                            "http://list/ns#***",
+		"s3://b/p?region=eu&secretKey=secret":              "s3://b/p?region=eu&secretKey=***",
+		"s3://b?endpoint=http://u:secret@s3":               "s3://***",
+		"s3://b?endpoint=http://u%3Asecret%40s3":           "s3://b?endpoint=***",
+		"s3://b?endpoint=http://s3?key=secret":             "s3://b?endpoint=***",
 	} {
 		if got := URL(text); got != want || URL(got) != got {
 			t.Errorf("%s: got %s, then %s; want %s", text, got, URL(got), want)
 		}
 	}
-	for _, public := range []string{"", "otel:4317", "file:///srv/a@b?c", "s3://b/p?endpoint=http://s3:9000&region=eu"} {
+	for _, public := range []string{"", "otel:4317",
+		"https://a1b2c3d4e5f6a7b8c9.example/backups-2026/00000000001073741824", "s3://b/9f86d081884c7d65",
+		"file:///srv/a@b?c", "s3://b/p?endpoint=http://s3:9000&region=eu"} {
 		if got := URL(public); got != public {
 			t.Errorf("%s: got %s", public, got)
 		}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Hidden is the text that replaces a secret.
@@ -36,13 +37,45 @@ func URL(text string) string {
 		rest = Hidden + rest[at:]
 	}
 	rest, fragment, _ := strings.Cut(rest, "#")
-	if address, query, ok := strings.Cut(rest, "?"); ok {
-		rest = address + "?" + hideQuery(query)
+	rest, query, hasQuery := strings.Cut(rest, "?")
+	if strings.HasPrefix(strings.ToLower(scheme), "http") {
+		rest = hidePathTokens(rest)
+	}
+	if hasQuery {
+		rest += "?" + hideQuery(query)
 	}
 	if fragment != "" {
 		rest += "#" + Hidden
 	}
 	return scheme + rest
+}
+
+var (
+	longWord = regexp.MustCompile(`[A-Za-z0-9]{16,}`)
+	uuid     = regexp.MustCompile(`[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}`)
+)
+
+// hidePathTokens returns "host/path" without the segments of the path that look like tokens.
+func hidePathTokens(address string) string {
+	segments := strings.Split(address, "/")
+	for i := 1; i < len(segments); i++ {
+		if uuid.MatchString(segments[i]) || slices.ContainsFunc(longWord.FindAllString(segments[i], -1), looksRandom) {
+			segments[i] = Hidden
+		}
+	}
+	return strings.Join(segments, "/")
+}
+
+// looksRandom reports whether a word has at least two of these: digits, lower case letters and upper case letters. So
+// long numbers, such as the names of log files, stay visible.
+func looksRandom(word string) bool {
+	kinds := 0
+	for _, is := range []func(rune) bool{unicode.IsDigit, unicode.IsLower, unicode.IsUpper} {
+		if strings.ContainsFunc(word, is) {
+			kinds++
+		}
+	}
+	return kinds >= 2
 }
 
 // hideQuery returns a query in which only the public parameters have their values.
