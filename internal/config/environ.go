@@ -73,6 +73,37 @@ func Environment(environ []string, targets []Target, reserved []string) (Layer, 
 	return layer, warnings
 }
 
+// UnknownVariables returns the variables of an environment that begin with GODDARD_, but are neither settings nor in
+// reserved. The key of each result is the name of the variable.
+func UnknownVariables(environ []string, targets []Target, reserved []string) (unknown []KV) {
+	var known []string // computed only if needed, because the names of all settings would delay each start
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		if !strings.HasPrefix(name, EnvPrefix) || slices.Contains(reserved, name) || serviceLink.MatchString(name) {
+			continue
+		}
+		if known == nil {
+			for _, key := range allNames(keysOf(targets)) {
+				known = append(known, EnvName(key))
+			}
+		}
+		if !slices.Contains(known, name) {
+			unknown = append(unknown, KV{Key: name, Value: value})
+		}
+	}
+	return unknown
+}
+
+// MeantProtection returns the key of a setting if an unknown variable is a near miss of its name, and the variable's
+// value would turn on a safety or security feature. Otherwise it returns "".
+func MeantProtection(variable KV) string {
+	kv := KV{Key: strings.TrimPrefix(variable.Key, EnvPrefix), Value: variable.Value}
+	if !misspellsProtection(kv) {
+		return ""
+	}
+	return nearStrict(kv)
+}
+
 func unknownVariable(name string, byName map[string]string, reserved []string) string {
 	names := slices.Clone(reserved)
 	for n := range byName {

@@ -103,6 +103,9 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 	if s.accessFault != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: s.accessFault.Error()})
 	}
+	if err := f.checkVariables(s, r, os.Environ()); err != nil {
+		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})
+	}
 	if err := s.checkReach(); err != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})
 	}
