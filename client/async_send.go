@@ -67,11 +67,12 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt is the first attempt to send a message, which SendAsync has begun. If the attempt fails, the code of
-// Send handles the error and makes any retries.
+// firstAttempt describes the first attempt to send a message with SendAsync. SendAsync starts only this attempt
+// itself. If the attempt fails, the code that Send uses takes over: it handles the error and makes any retries.
 type firstAttempt struct {
 	queue Queue
-	trip  trip // trip.conn is nil if the request was not sent
+	// trip holds the request's connection and its outcome. trip.conn is nil if the request was not sent.
+	trip trip
 }
 
 // asyncSend holds the state of the first attempt to send a message with SendAsync. After a successful attempt, the
@@ -197,8 +198,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	p := a.p
 	addr := a.trip.addr
 	if resp.Code == protocol.Success {
-		// An error can be ignored here. The result then does not count as stored, so the method resume decodes the
-		// response again and handles the same error.
+		// The error of sendResult can be ignored here. After an error, a.result.Stored() is false, so the send
+		// continues in the method resume. That method decodes the response again, gets the same error and handles it.
 		a.result, _ = sendResult(addr, &a.out, p.cfg.cluster.shortQueue(a.queue), resp)
 	}
 	if !a.result.Stored() {

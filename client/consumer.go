@@ -290,8 +290,8 @@ func (c *Consumer) Close() error {
 	c.cancel() // mu is held, so no background goroutine can start after this call
 	c.mu.Unlock()
 	c.work.Wait()
-	// Store the consumer offsets a first time now, because the process may be killed while it waits for the handlers.
-	// They are stored again after the wait.
+	// Store the consumer offsets before waiting for the running handlers, because the process may be killed during that
+	// wait. The offsets are stored again after the wait.
 	_ = c.commitAll(c.s.ctx, true)
 	late := c.pool.drain(c.cfg.drain)
 	// Store the progress before canceling the handlers that still run. A canceled handler may return nil although it
@@ -407,7 +407,7 @@ func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
 		}
 		errs[i] = q.commit(ctx, last)
 		if errs[i] != nil {
-			c.s.refreshSoon(q.queue.Topic) // another broker may be the master now
+			c.s.refreshSoon(q.queue.Topic) // refresh the route, because another broker may have become the master
 		}
 		var err *Error
 		if errors.As(errs[i], &err) && err.isNetwork() {

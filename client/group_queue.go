@@ -46,8 +46,10 @@ type groupQueue struct {
 	// committing is held while the progress is stored. Otherwise an older offset could overtake a newer offset on its
 	// way to the broker, and the stored progress would move backwards. The mutex guards the fields waiting and stored.
 	committing vsync.QueuedMutex
-	waiting    bool  // true until the final progress of the queue's previous owner has been loaded
-	stored     int64 // the progress that was last stored, or -1 if that is unknown
+	// waiting is true while this member waits for the queue's previous owner to store its final progress. It becomes
+	// false when this member has loaded that progress.
+	waiting bool
+	stored  int64 // the progress that was last stored, or -1 if that is unknown
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -61,8 +63,8 @@ type groupQueue struct {
 	released bool
 	// final is true once the progress must no longer change, because another member may own the queue.
 	final bool
-	// lost is true if the queue's lock at the broker is lost. The progress must not be stored then, because it could
-	// overwrite the progress of the member that has the lock now.
+	// lost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not be
+	// stored then, because it could overwrite the progress of the member that has the lock now.
 	lost     bool
 	lockedAt time.Time
 
@@ -84,7 +86,8 @@ type task struct {
 	// bytes is the size of the body as it was pulled, before any decompression.
 	bytes int
 	done  bool
-	// alone is true if the message must be handled on its own, because a batch that contained it has failed.
+	// alone is true if the message must be passed to the handler on its own. The message was in a batch that failed,
+	// and it is unknown which message of the batch caused the failure.
 	alone  bool
 	result error // the error that the handler returned for the message
 }
@@ -146,9 +149,9 @@ func (q *groupQueue) abandon() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	// Forget which progress was stored last, so that the next commit stores the new offset in any case. The broker may
-	// have another value than q.stored, because each pull request stores progress too, even a pull that the broker
-	// answers with an offset reset.
+	// Forget which offset was stored last, so that the next commit is not skipped as unchanged. q.stored may differ
+	// from the offset that the broker has, because every pull request also stores the progress at the broker. That is
+	// true even if the broker answers the pull with an offset reset.
 	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
@@ -165,8 +168,8 @@ func (q *groupQueue) finalizeLocked() {
 	q.addBytesLocked(-q.bytes)
 }
 
-// finalize cancels the handlers and freezes the progress. It returns false if the queue's lock at the broker was
-// lost.
+// finalize cancels the queue's handlers and freezes the progress, so that handlers that return later do not change
+// it. It returns false if the consumer has lost the queue's lock at the broker.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -187,7 +190,7 @@ func (q *groupQueue) releasableLocked() bool {
 }
 
 // begin records that a handler is about to be called. It returns false, and the handler must not be called, if the
-// queue has been dropped or another member may own it.
+// consumer has stopped consuming the queue or another member may own it.
 func (q *groupQueue) begin() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -328,9 +331,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Heartbeats go to the broker addresses in the most recently fetched route. That route may belong to another
-		// topic and name another address, so the heartbeat could miss this broker. So refresh the route of this topic
-		// too.
+		// Also refresh the route of this topic, so that the heartbeat reaches the right server. The heartbeat goes to
+		// the broker address in the route that was fetched last. That may be the route of another topic, which may list
+		// a different address for this broker.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -348,9 +351,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 	}
 }
 
-// waitForRoom waits until handlers have finished so many messages that pulling may continue, see groupQueue.full. It
-// waits at most pullFullDelay, because pulling can also continue after two events that send no signal: Consumer.Resume
-// is called, or the consumer's other queues hold fewer messages.
+// waitForRoom waits until the handlers have finished enough messages for pulling to continue, see groupQueue.full.
+// It returns after pullFullDelay at the latest, so that the caller checks again. This is needed because two events
+// allow pulling but send no signal: a call of Consumer.Resume, and finished messages in the consumer's other
+// queues.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -449,9 +453,11 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress (the consumer offset) if it has changed. The parameter last is true when the consumer is
-// giving up the queue. In that case, commit stores the progress even if it is unchanged, provided that the consumer
-// group had a stored offset when this member got the queue. The broker may have lost that offset in a crash since then.
+// commit stores the progress (the consumer offset) if it has changed.
+//
+// The parameter last is true when the consumer is giving up the queue. If the consumer group already had a stored
+// offset when this member got the queue, commit then stores even an unchanged offset. The reason is that the broker
+// may have crashed and lost the offset in the meantime.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()

@@ -42,7 +42,7 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.release(q)
-			c.rebalanceSoon() // the queue may have been assigned to this member again
+			c.rebalanceSoon() // a rebalance may have given the queue back to this member while the handler ran
 		}
 	}()
 	exact = c.handleTasks(q, tasks)
@@ -140,8 +140,8 @@ func (c *Consumer) canceled(result error) bool {
 // others are logged at the debug level. If a handler only asks for a later retry and gives no reason, its error is
 // always logged at the debug level.
 func (c *Consumer) logFailed(t *task) {
-	// sendBack logs the failures of a concurrent broadcast consumer. Panics and unreadable messages have been
-	// logged already.
+	// Do not log a failure twice. If the consumer broadcasts and is not orderly, sendBack logs the failure. Panics and
+	// unreadable messages were logged when they occurred.
 	loggedElsewhere := (c.cfg.broadcast && !c.cfg.orderly) ||
 		errors.Is(t.result, errPanic) || errors.Is(t.result, ErrUnreadable)
 	if loggedElsewhere {
@@ -249,10 +249,11 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	}
 }
 
-// isLastAttempt reports whether a failed message is certain to become a dead letter: the handler has asked for that, or
-// the message has used up MaxAttempts. The message may become a dead letter even if the result is false. If MaxAttempts
-// is not set and the consumer is not orderly, the broker applies the consumer group's retry limit, which this function
-// does not know.
+// isLastAttempt reports whether a failed message is certain to become a dead letter. That is the case if the
+// handler has asked for it, or if the message has used up MaxAttempts.
+//
+// A result of false does not promise a retry. If MaxAttempts is not set and the consumer is not orderly, the broker
+// decides by the consumer group's retry limit, which this function does not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

@@ -25,7 +25,7 @@ type outgoing struct {
 	code   int32
 	header protocol.SendRequest
 	body   []byte
-	// memory holds the reusable buffers of a batch. The method release returns them to their pool.
+	// memory holds the reusable buffers of a batch. The method release puts them back into a pool for later batches.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
 	// first is the attempt that SendAsync has begun. It is nil for other sends, and after sendOnce has finished the
@@ -44,7 +44,8 @@ type outgoing struct {
 	// stored a message can recognize its duplicate. If home is empty, the message keys and the message id determine the
 	// broker group.
 	home string
-	// places holds where each message is stored. It is set only if the broker's response reported duplicates.
+	// places holds the stored position of each message. It is set only if the broker reported that some of the messages
+	// were duplicates, which it had stored before.
 	places []protocol.SentPlace
 }
 

@@ -37,16 +37,19 @@ type pool struct {
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
-	// idleQueues and idleTopics determine how many free workers are kept in reserve, see pool.reserved. idleQueues is
-	// the number of active queues that no worker is serving. idleTopics is the number of topics that have active
-	// queues, but that no worker is serving. Every open queue is active, except a queue of a retry topic that has not
-	// had a message yet. Both counts include the queues and topics that are about to be added, see pool.expect.
+	// idleQueues and idleTopics determine how many free workers are kept in reserve, see pool.reserved.
+	//
+	// Only active queues are counted. An open queue is active, unless it belongs to a retry topic and has not had a
+	// message yet. idleQueues is the number of active queues that have no worker now. idleTopics is the number of
+	// topics that have active queues but no worker. Both counts include the queues and topics that are about to be
+	// added, see pool.expect.
 	idleQueues, idleTopics int
 }
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues for which a worker may be kept in reserve.
+	// active is the number of the topic's queues that count when the pool keeps free workers in reserve, see
+	// pool.idleQueues.
 	active  int
 	workers int
 }
@@ -57,10 +60,10 @@ type taskQueue struct {
 	topic   *poolTopic
 	tasks   []*task
 	workers int
-	// turn is the value of pool.turn when the queue last got a worker. Among queues of equal priority, the queue with
-	// the lowest value has waited longest, and is served first.
+	// turn is the value that the counter pool.turn had when this queue last got a worker. A lower value means that the
+	// queue has waited longer. Of two queues with equal priority, the one with the lower value is served first.
 	turn   uint64
-	active bool // whether a worker may be reserved for the queue
+	active bool // whether the pool keeps a free worker in reserve for this queue, see pool.reserved
 	listed bool // whether the queue is in pool.waiting
 	paused bool // whether the first task has failed and waits for its retry
 	closed bool
@@ -256,7 +259,7 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 	l.tasks = nil
 	p.listLocked(l)
 	p.setActiveLocked(l, false)
-	p.ready.Broadcast() // fewer workers are reserved now
+	p.ready.Broadcast() // the closed queue needs no reserved worker, so a waiting worker may now take a task
 }
 
 // next blocks until there are tasks for the calling worker, and returns them with their queue. The parameter done is

@@ -25,7 +25,8 @@ type Producer struct {
 	// the list of all queues, so a shorter list would move keys to other queues. With the remembered queues, each key
 	// keeps its queue during a short outage of a broker.
 	recent *recentQueues
-	// homes chooses the broker group for each message of a topic with a deduplication window.
+	// homes chooses the broker group for each message of a topic that has a deduplication window. All attempts to send
+	// the message go to that broker group, so that it can recognize a duplicate.
 	homes    route.Homes
 	inFlight *inFlight
 	batches  *openBatches // nil unless the option Linger is set
@@ -70,9 +71,11 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	}
 	waiting := newReplies()
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
-	// Binary request headers are preferred, because JSON headers would take a fifth of the CPU time of a send. They can
-	// be used only if the producer names a template topic, from which auto-created topics take their settings. Brokers
-	// require the header field for the template even if it is empty, and a binary header omits empty fields.
+	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
+	//
+	// That is possible only if the producer names a template topic, the topic from which auto-created topics take their
+	// settings. Without a template, the header field for its name is empty. A binary header omits empty fields, but
+	// brokers require this field to be present.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -159,12 +162,13 @@ func (p *Producer) closedError(m *Message) *Error {
 // of its key, as with [Producer.SendTo].
 //
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
-// once, see [SendResult.Duplicate]. For such a topic, all attempts go to the same broker group, because only the broker
-// group that has stored a message can recognize its duplicate. The id or the keys of the message determine that broker
-// group, unless a queue was chosen for the message. While the broker group does not respond or has no master, Send
-// repeats the attempt until [SendTimeout] has passed. Each call of Send gives the message a new id. So if the
-// application itself sends a message again, brokers recognize the duplicate only if the topic deduplicates by message
-// key.
+// once, see [SendResult.Duplicate]. Only the broker group that has stored a message can recognize its duplicate. So
+// for such a topic, all attempts go to the same broker group. Unless a queue was chosen for the message, the id or
+// the keys of the message determine that broker group. While the broker group does not respond or has no master,
+// Send repeats the attempt until [SendTimeout] has passed.
+//
+// Each call of Send gives the message a new id. So if the application itself calls Send again for a message,
+// brokers recognize the duplicate only if the topic deduplicates by message key.
 //
 // After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
@@ -316,9 +320,11 @@ func (p *Producer) sendByRoute(
 	return res, failed
 }
 
-// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until the
-// deadline. That keeps the order of messages, because the failed attempts have stored nothing. If no current or recent
-// route contains the broker, there is no reason to expect it back, so sendToQueue fails immediately.
+// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until
+// the deadline. These retries cannot change the order of messages, because the failed attempts have stored nothing.
+//
+// sendToQueue does not retry if neither a current nor a recent route lists the broker, because such a broker is not
+// expected to come back.
 func (p *Producer) sendToQueue(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -355,14 +361,15 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// A timeout before the request was sent only means that no time was left to connect. The error of the
-		// previous attempt is more useful then, so keep that error.
+		// Keep this error for the caller, unless it is a timeout that occurred before the request was sent. Such a
+		// timeout only means that no time was left to connect, so the error of the previous attempt is more useful.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if err.Result != nil {
-			// The message is stored, but not durably. Without RetryNotDurable, the send ends here. With it, the message
-			// is sent again, but only until a second copy is stored, even if that copy is not durable either.
+			// The broker has stored the message, but not durably. Without the option RetryNotDurable, the send ends
+			// here. With the option, the message is sent again. But the send ends as soon as a second copy is stored,
+			// even if that copy is not durable either.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}
@@ -494,16 +501,16 @@ func (p *Producer) sendOnce(
 // attempted records the outcome of an attempt to send to a broker, so that later messages avoid a broker that has
 // failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// By default, a failure is not recorded if the broker group already has a new master. The failure was that of the
-	// old master, and is no reason to avoid the new master. If the application has set its own LatencyFaultTolerance,
-	// every attempt is reported to it.
+	// Do not record a failure of the old master if the broker group already has a new master. The failure is no reason
+	// to avoid the new master. This exception applies only to the default LatencyFaultTolerance. If the application has
+	// set its own, every attempt is reported to it.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {
 		p.cfg.faults.Record(broker, took, asError(failed))
 	}
 	if failed != nil && failed.retryable() {
-		p.s.refreshSoon(topic) // the queue may have moved
+		p.s.refreshSoon(topic) // the route may be outdated, for example after a change of the master
 	}
 }
 

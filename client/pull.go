@@ -62,8 +62,8 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large is the number of messages that this pull may ask for if the queue has a backlog. If it exceeds the usual
-	// batch size, the request is called a large pull. See pull_size.go.
+	// large is the number of messages that this pull may ask for if the queue has a backlog. A "large pull" is a pull
+	// in which this number exceeds the usual batch size, pullConfig.batch. See pull_size.go.
 	large int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -88,15 +88,15 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if failed != nil {
 		return nil, failed
 	}
-	// If this pull fails, the next pull goes to the master. If it succeeds, the caller overwrites r.brokerID with the
-	// broker that the response suggests.
+	// Reset r.brokerID, so that the next pull goes to the master if this pull fails. If this pull succeeds, the caller
+	// sets r.brokerID to the broker that the response suggests.
 	r.brokerID = protocol.MasterID
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// Only a large pull (one that asks for more than the usual batch size) reads its response into a reused buffer.
-	// Small pulls are sent like other requests, so that several share one system call. For small pulls, that saves
-	// more time than a reused buffer would.
+	// A large pull, which asks for more than the usual batch size, reads its response into a reused buffer. Other pulls
+	// do not. They are sent like any other request, so that several of them can be written with one system call. For
+	// small pulls, that saves more time than a reused buffer would.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)
