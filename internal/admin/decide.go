@@ -41,8 +41,9 @@ func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	return &remoting.Command{Code: req.Code, Fields: fields, Body: req.Body}
 }
 
-// Request returns the request to send to each broker after the decision. If the change was decided, that request
-// makes the broker respond once it has applied the change. Otherwise it is req itself.
+// Request returns the request that the caller sends to each broker after Decide. If the controllers have recorded
+// the change, it is a copy of req that names the recorded change. A broker answers it once the broker has applied
+// that change. If the controllers have not recorded the change, Request returns req itself.
 func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	if d.Position == "" {
 		return req
@@ -58,8 +59,8 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 // the change stays undecided, and the caller must send it to each broker itself. Any other error means that a broker
 // has refused the change.
 //
-// The caller must have listed the brokers through this Conn before. The Conn learns from that list whether the cluster
-// has shared metadata, and without this knowledge Decide does nothing.
+// Before it calls Decide, the caller must have listed the brokers through this Conn. Only that list tells the Conn
+// whether the cluster has shared metadata. If the brokers were not listed, Decide does nothing.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -116,8 +117,8 @@ func (a *Conn) Decide(
 	return d, nil
 }
 
-// isNoLongerMaster reports whether the broker b may have refused req because it has become a slave. That cannot be the
-// reason for a change of settings, which slaves accept too.
+// isNoLongerMaster reports whether the broker b may have refused req because b has become a slave. It returns false
+// for a request that changes the broker's settings, because slaves accept that request too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -142,8 +143,9 @@ const applyGap = 10 * time.Millisecond
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// If some broker group has no master, the controllers must record a deletion in the shared metadata. Otherwise
-	// that broker group would keep the topic or consumer group that the others delete.
+	// If a broker group has no master now, it cannot get the request. For a deletion, require in that case that the
+	// controllers record the change, so that the broker group applies it later. Otherwise that broker group would keep
+	// the topic or consumer group that the others delete.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(all && len(a.Absent(AllClusters)) > 0)
@@ -164,8 +166,9 @@ func (a *Conn) ChangeAll(
 	return done, d, err
 }
 
-// Confirm calls the function send for each master, except those that d lists as having made the change already. It
-// repeats the call while a master is still applying the decided change. It returns the masters that have the change.
+// Confirm waits until the masters have applied a change, and returns the masters that have applied it. It calls the
+// function send for each master, except for those in d.Executed, which have made the change already. It repeats the
+// call as long as the master is still applying the change.
 func (a *Conn) Confirm(
 	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
 ) ([]Broker, error) {

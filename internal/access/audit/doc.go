@@ -5,9 +5,10 @@
 // covers all ports of a process.
 //
 // The log consists of two series of files, with one JSON object per line. audit.log records the changes, and all
-// entries from the web console. refusals.log records the requests that were refused at the other ports. The refusals
-// have their own files because anybody can cause a refusal, and old files are deleted as new files fill up. In a shared
-// series, a flood of refusals would delete the records of the changes.
+// entries from the web console. refusals.log records the requests that were refused at the other ports.
+//
+// Each series deletes its old files as new files fill up, and anybody can cause a refusal. If refusals and changes
+// shared a series, a flood of refusals would push out the records of the changes.
 //
 // RocketMQ: the logger RocketmqAuthAudit. See docs/operate/audit.md.
 package audit

@@ -4,8 +4,8 @@
 // Package quota limits how much a user may send and read, how many connections a user may have, and how much
 // traffic a topic may have.
 //
-// The quotas are stored in the metadata of the cluster. Each server applies them independently, to the requests that it
-// serves. So a client that uses three servers can use its quota at each of them.
+// The quotas are stored in the metadata of the cluster. Each server applies them independently, to the requests
+// that it serves. So a client that spreads its requests over three servers can get three times its quota.
 //
 // The package uses these terms:
 //   - The subject of a quota is the user or the topic to which the quota applies.

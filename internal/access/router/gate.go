@@ -41,12 +41,13 @@ type Gate struct {
 	// CertUser returns the user that a client's verified TLS certificates identify, or "" if they identify none.
 	// The function may be nil.
 	CertUser func([]*x509.Certificate) string
-	// Decorate, if set, wraps each route when a Router is created. The handlers that it adds run after the Gate has
-	// authorized the request, at the broker that serves the request.
+	// Decorate may be nil. If it is set, New calls it for each route and uses the returned route instead. Decorate can
+	// thus add code to a handler. That code runs after the Gate has authorized the request, and only at the broker that
+	// serves the request.
 	Decorate func(Gate, Route) Route
-	// OpenQueries allows every caller to make requests whose action is Known, Get or List. It is meant for a process
-	// without a broker, such as a separate name server. That process may not know the users of the brokers, and would
-	// otherwise refuse their queries.
+	// OpenQueries turns access control off for read-only requests: those whose action is Known, Get or List. It is
+	// meant for a process without a broker, such as a separate name server. Such a process may not know the users that
+	// the brokers have, so it would otherwise refuse the queries of those users.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
@@ -55,9 +56,10 @@ type Gate struct {
 	OnRefusal func(auth.Refusal)
 }
 
-// Check returns an error unless the authenticated caller c is allowed the given Access. The permission must cover all
-// resources of each kind that the Access lists, for example all topics. The parameter what is the name of the
-// request, for the error text. Check does not block, and allocates memory only if it refuses the request.
+// Check returns an error unless the caller c, who is already authenticated, has the permission a. Check does not
+// know which resources the request names. So if a concerns topics, for example, the caller needs the permission for
+// all topics. The parameter what is the name of the request, for the error text. Check does not block, and
+// allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
 	if err := g.checkKey(c, a, what); err != nil || !g.guards(a) {
 		return err
@@ -85,10 +87,11 @@ func (g Gate) reported(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error unless the caller may read or change the secret keys of users. The check also
-// applies while access control is off or in log-only mode, because a key that somebody reads or sets now would give
-// that person access once access control is turned on. The parameter local tells whether the caller runs on the machine
-// of a server.
+// CheckSecretKeys returns an error unless the caller may read or change the secret keys of users. The parameter
+// local is true if the caller runs on the machine of a server.
+//
+// The check applies even while access control is off or in log-only mode. Otherwise anybody could read or set a
+// secret key now, and use it later, when access control is turned on.
 func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -130,9 +133,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// A client certificate identifies the user only if the request itself names no user. Check.Certified would ignore
-	// the certificate in the other case too. The condition is repeated here to save the lookup of the certificate's
-	// user.
+	// Use the client's TLS certificate to identify the user only if the request itself names no user. The method
+	// Certified makes the same test itself. Testing here first avoids looking up the certificate's user in vain.
 	if !c.HasKey && !carried && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -140,9 +142,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	x.User = k.User()
 	// Some requests, such as long-polling pulls, stay in effect after this check. Remember their connection, so that it
-	// is closed if the user loses a right that the request needs. This is not needed for a request that was forwarded
-	// to a master, because the master holds such a request for only one second, so it cannot outlast a lost right by
-	// more than that.
+	// can be closed if the user loses a right that the request needs.
+	//
+	// This is not needed for a request that a replica has forwarded to the master. The master holds such a request for
+	// at most one second, so the request ends soon after the user has lost the right.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -166,10 +169,12 @@ const (
 	callerRelayedField = "goddardCallerRelayed"
 )
 
-// flagCarried is a request flag. In a request with ForwardedMark, it shows that the forwarding server has set the
-// header fields that identify the original caller. The fields alone prove nothing, because a client can forge them, and
-// replicas of earlier releases forward all fields that a client has sent. The flag can be trusted, because those
-// replicas forward none of the client's flags.
+// flagCarried is a request flag. A server sets it when it forwards a request with ForwardedMark and has itself
+// filled in the header fields that identify the original caller.
+//
+// The presence of these fields proves nothing: a client can forge them, and replicas of earlier releases forward
+// all fields that a client has sent. A client cannot forge the flag in this way, because those replicas forward
+// none of the client's flags.
 const flagCarried = 1 << 16
 
 // Caller returns the caller of a request that has passed the Gate's access check. A forwarded request names its

@@ -41,7 +41,7 @@ type Lane struct {
 	queue   jobQueue
 	running int
 	timer   *time.Timer     // fires when the oldest waiting request has waited for MaxWait
-	idle    []chan struct{} // the channels that whenIdle has returned and that are still open
+	idle    []chan struct{} // closed when the last worker ends; whenIdle has returned these channels
 }
 
 // job is a request that waits or runs on a lane.
@@ -172,9 +172,10 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack grows the stack of a new goroutine in one step, to a size that is enough for a handler. Go grows a stack by
-// copying it, which is cheap at the start, when the stack is almost empty. Letting the stack grow in several steps,
-// deep inside a handler, took 7% of the CPU time of pulls.
+// growStack makes the Go runtime enlarge the stack of a new goroutine at once, to a size that is enough for a
+// handler. The runtime enlarges a stack by copying it, which is cheap now, while the stack is almost empty. Without
+// this function, the stack was copied several times deep inside the handler, which took 7% of the CPU time of
+// pulls.
 //
 //go:noinline
 func growStack(i int) byte {

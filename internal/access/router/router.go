@@ -102,8 +102,8 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 		r.refuse(x, err)
 		return
 	}
-	// A forwarded request does not set the user of the connection, because a replica forwards the requests of many
-	// users over one connection.
+	// Record the user as the user of the connection, but not for a forwarded request. A replica forwards the requests
+	// of many users over one connection, so that connection belongs to none of them.
 	if x.User != "" && x.Request.Remark != ForwardedMark {
 		x.Conn.SetUser(x.User)
 	}
@@ -225,8 +225,8 @@ func (r *Router) Close(d time.Duration) {
 	}
 }
 
-// RefusalOf returns the response for an error. In JSON, the response has an empty extFields object, as RocketMQ's
-// response has for a request whose response normally has header fields.
+// RefusalOf returns the response for an error. When the response is encoded as JSON, it contains an empty extFields
+// object. RocketMQ sends the same when it refuses a request whose normal response has header fields.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

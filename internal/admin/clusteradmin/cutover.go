@@ -7,7 +7,8 @@ package clusteradmin
 // cut-over takes the same steps as a Takeover, but for all broker groups of a site:
 //
 //  1. Check that the mirror of each broker group can take over. This check is repeated before step 4.
-//  2. Forward: the mirror accepts clients, and forwards to the source the requests that only a master serves.
+//  2. Forward: the mirror starts to accept clients. It has no master yet, so it forwards each request that needs a
+//     master to the source.
 //  3. Redirect: the name servers that the clients use return routes to the mirror.
 //  4. Fence: when all clients have the new routes, the source stops storing messages. The requests that the mirror
 //     would forward now wait at the mirror.
@@ -47,9 +48,9 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the Java controllers and DLedger members that the operator declares as stopped. A refused
-	// connection normally shows that such a server has stopped. A machine that is off does not refuse connections, so
-	// its servers must be listed here.
+	// Stopped lists Java controllers and DLedger members that the operator has declared to be stopped. The command
+	// normally concludes that such a server has stopped when a connection to it is refused. But a machine that is
+	// switched off does not refuse connections: it does not answer at all. So the operator must list its servers here.
 	Stopped []string
 	// Accepted lists the kinds of differences between the mirror and the source that must not stop the cut-over,
 	// because the operator has accepted them with --accept-loss. See protocol.AcceptableLacks.
@@ -66,8 +67,9 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	// undoID is the id of the latest call of Undo that this command knows of. Requests to the mirror carry it, so that
-	// the mirror can refuse them if the cut-over has been undone since. See protocol.LeadMirrorHeader.
+	// undoID identifies the most recent undo of a cut-over (a call of Undo) that this command knows of. The command
+	// sends undoID with its requests to the mirror. If the mirror knows of a later undo, this command is outdated, and
+	// the mirror refuses its requests. See protocol.LeadMirrorHeader.
 	undoID string
 	// token is the fencing token that Run sends to the source. Later commands have higher tokens, so the source can
 	// recognize the requests of an outdated command.
@@ -141,9 +143,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
 }
 
-// checkNotUndone returns an error if the cut-over has been undone in the meantime, so that this command does not
-// change the source again. If the mirror's server does not respond, checkNotUndone returns nil. That is safe,
-// because the mirror's controllers refuse the promotions of an undone cut-over in any case.
+// checkNotUndone returns an error if another command has undone the cut-over in the meantime. This command must
+// then not change the source again. If the mirror's server does not respond, checkNotUndone returns nil. That is
+// safe, because the mirror's controllers refuse to promote a broker group for a cut-over that has been undone.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -301,9 +303,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Another command may have fenced the source and be about to promote the mirror. So register the undo with the
-	// mirror's controllers first. They accept whichever arrives first, that promotion or this undo, and refuse the
-	// other.
+	// A concurrent cut-over command may have fenced the source already, and may be about to promote the mirror. To
+	// exclude that promotion, first record the undo at the mirror's controllers. If the undo arrives first, the
+	// controllers refuse the promotion. If the promotion arrives first, they refuse the undo.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -323,17 +325,18 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
-	// The cut-over has changed the limit on transaction checks at the source's Java brokers, so that they would not
-	// give up open transactions while the producers were away. The producers are back, so restore the limit.
+	// Restore the limit on transaction checks at the source's Java brokers. The cut-over had changed this limit, so
+	// that the brokers would not give up open transactions while the producers were connected to the mirror.
 	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil {
 		return err
 	}
 	return c.setPhase(ctx, protocol.MirrorFollowing)
 }
 
-// unfence lets the source store messages again, and stops redirecting its clients to the mirror. If another undo has
-// started after this one, unfence changes nothing and returns an error, because a new cut-over may have followed that
-// undo, and its fence must stay in place.
+// unfence lets the source store messages again, and stops redirecting its clients to the mirror.
+//
+// If a later undo has started, unfence changes nothing and returns an error. A new cut-over may have begun after
+// that later undo, and this outdated command must not remove the fence of the new cut-over.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
 	// Retry for a while, because the server that responds may not know about this undo yet.
