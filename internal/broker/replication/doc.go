@@ -24,10 +24,10 @@
 //
 // # Decisions
 //
-//   - Before it acknowledges a message, the master waits for the brokers of the current in-sync set, of the new in-sync
-//     set that it has requested from the controller, and for brokers that are about to join (Replica.Needed). Reason:
-//     the controller may have accepted the new set although its response has not arrived yet. It could then elect any
-//     broker of that set, so each of them must have the message.
+//   - Before it acknowledges a message, the master waits for three kinds of brokers (Replica.Needed): the members
+//     of the current in-sync set, the members of a new set that it has requested from the controller, and brokers
+//     that are about to join. Reason: the controller may have accepted the new set although its response has not
+//     arrived yet. It could then elect any broker of that set, so each of them must have the message.
 //   - A broker joins the in-sync set in two steps (Replica.Tick). First the master begins to wait for this broker
 //     before it acknowledges new messages. The broker then joins as soon as it has all earlier messages. Reason: this
 //     gives the broker a fixed offset to reach. Under load, the master acknowledges new messages all the time, so the
@@ -35,10 +35,11 @@
 //   - An epoch is the term of one master. A new master writes no record to the log to mark the start of its epoch. If
 //     two epochs begin at the same offset, the epoch file keeps only the newer epoch (EpochFile.Begin). Reason: the
 //     older epoch then has no records, so nothing is lost.
-//   - When a replica moves to another server, the rate limit of the move applies to how fast the replica's lag shrinks
-//     (pace.go). Reason: with a limit on all bytes, the replica would never catch up with a broker group whose
-//     producers send faster than the limit.
-//   - A master counts as isolated when no controller answers its request to remove a follower from the in-sync set
-//     (Replica.Isolated). Reason: only the leader of the controllers can answer that request. Heartbeats are answered
-//     by any controller, so they still succeed if the master is cut off together with a minority of the controllers.
+//   - When a replica moves to another server, the rate limit of the move does not count all copied bytes. It limits
+//     only how fast the replica's lag shrinks (pace.go). Reason: if all bytes counted, the replica would never
+//     catch up with a broker group whose producers send faster than the limit.
+//   - A master counts as isolated (cut off from the cluster) when it asks to remove a follower from the in-sync set
+//     and gets no answer (Replica.Isolated). Reason: only the leader of the controllers can answer that request.
+//     Heartbeats would not show the isolation, because any controller answers them. They still succeed if the
+//     master is cut off together with a minority of the controllers.
 package replication

@@ -31,37 +31,40 @@
 // (redelivery.FindDelivered).
 //
 // An election may remove the unconfirmed end of the log. A broker saves how far it has processed delayed messages,
-// timed messages and transactions, and this progress must never include work in the unconfirmed part. For example, a
-// delayed message would be lost if it were saved as delivered, and the election then removed the delivered copy. So a
-// master waits for the confirmations of its followers before it saves progress (State.Tasks, redelivery.Deliverer).
-// With asynchronous replication, the removed part may still contain the commit or rollback of a transaction. So before
-// the log is truncated, transaction.Manager.Rewind makes such transactions pending again.
+// timed messages and transactions, and this progress must never include work in the unconfirmed part. For example,
+// a delayed message would be lost if it were saved as delivered, and the election then removed the delivered copy.
+// So a master waits for the confirmations of its followers before it saves progress (State.Tasks,
+// redelivery.Deliverer).
+//
+// With asynchronous replication, the removed part may still contain the commit or rollback of a transaction. So
+// before the log is truncated, transaction.Manager.Rewind makes such transactions pending again.
 //
 // # Forwarding
 //
-// The type forwarder in broker/role/forward.go passes requests from a replica on to the master. A replaced master that
-// is still in the in-sync set forwards only oneway requests until it has been opened again. Until then, this broker
-// does not copy the log, and the new master, which waits for the whole in-sync set, cannot answer. Oneway requests need
-// no answer, so they are not affected.
+// The type forwarder in broker/role/forward.go passes requests from a replica on to the master.
+//
+// A replaced master that is still in the in-sync set is a special case. It does not copy the log until it has been
+// opened again. The new master waits for the whole in-sync set, so it cannot answer during that time. The replaced
+// master therefore forwards only oneway requests, which need no answer.
 //
 // # Decisions
 //
 //   - A follower becomes the master without closing its store, but a replaced master closes its store and opens it
 //     again (broker/reopen.go). Reason: the log of a new master only grows. A replaced master may have to undo changes
 //     in all its tables, and the recovery at a restart already does that.
-//   - When a damaged record is read, it is replaced by the record of another broker. Only damage after the last
-//     checkpoint makes a broker cut its log and copy it again (failover.repair, failover.unusable). Reason: cutting the
-//     log would also remove intact records, and the other broker's copies of those may be damaged. But after the last
-//     checkpoint, recovery builds the queues and tables from the log. They then lack the damaged messages, and a
-//     replaced record would not bring those back.
+//   - When a broker reads a damaged record, it replaces the record with the copy of another broker. Reason:
+//     truncating the log there would also remove intact records, and the other broker's copies of those may be
+//     damaged. The broker truncates its log and copies it again only if the damage lies after the last checkpoint
+//     (failover.repair, failover.unusable). Reason: recovery builds the queues and tables from that part of the
+//     log. They then lack the damaged messages, and replacing the record would not add them.
 //   - A replacement for a damaged record is copied only from a log that has the record in the same epoch
 //     (Role.LogPart). Reason: the logs of other brokers may have a different record at that offset.
 //   - When a follower receives damaged bytes, it asks the master whether the master's own log is damaged there. Only
 //     then does it store the bytes, unchanged (damaged_log.go). Reason: the two logs must stay identical, but bytes
 //     that were damaged in the network must never be stored.
-//   - A damaged message is skipped, and a damaged part is sent to other brokers, only after all other brokers of the
-//     replica group have answered that they have no intact copy (failover.copyRecords). Reason: a message is given up
-//     only if it is lost everywhere.
+//   - A broker gives up a damaged part of its log only after all other brokers of the replica group have answered
+//     that they have no intact copy (failover.copyRecords). Only then does it skip the damaged messages, and send
+//     the damaged bytes to other brokers. Reason: a message is given up only if it is lost everywhere.
 //   - A broker remembers the parts of the log that are lost everywhere (replication.LostParts). Reason: otherwise it
 //     would have to ask all other brokers again whenever a consumer reaches such a part. If one of them were down, the
 //     consumer would have to wait.
@@ -70,8 +73,9 @@
 //   - A broker sends each controller request to all controllers at once, and uses the first response
 //     (failover.callControllers). Reason: a frozen controller then delays nothing, and the extra copies of a request
 //     have no effect.
-//   - A replica that cannot apply a state record registers again as suspect (failover.watchTables). Reason: the
-//     controllers of all releases know suspect brokers, do not elect them, and let an operator override that.
+//   - A replica that cannot apply a state record registers again with the controllers, as a suspect broker
+//     (failover.watchTables). Reason: that keeps it from being elected, even by controllers of earlier releases.
+//     All releases know suspect brokers, do not elect them, and let an operator override that.
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once. A slave keeps no index of timed messages (timer/progress.go). Reason: a new master
 //     can build that index while it already delivers.

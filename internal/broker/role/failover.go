@@ -24,14 +24,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// failover implements the interface mode for a broker with controllers. It gives the broker the role that the
-// controllers have decided.
+// failover is the mode of a broker that has controllers. It gives the broker the role that the controllers have
+// decided. The broker passes through these states:
 //
 //	register ──> waiting <──> follower ──> master ──> the broker is opened again (see ReopenError)
 //
-// A follower becomes the master without closing its store, because its log only grows. A master that is replaced may
-// have messages that the new master lacks, in its log, its queues and its tables. So the replaced master closes its
-// store, recovers it as after a restart, and then follows the new master.
+// A follower can become the master without closing its store, because it only has to append to its log. The
+// opposite change needs more. A master that is replaced may have messages that the new master lacks, in its log,
+// its queues and its tables. So the replaced master closes its store, recovers it as after a restart, and then
+// follows the new master.
 type failover struct {
 	*member
 	identity *replication.Identity
@@ -41,11 +42,12 @@ type failover struct {
 	vitals   vitals
 	// instance is a random text that identifies this start of the broker.
 	instance string
-	// previous lists the values that the field instance had at earlier starts of the broker. The controllers look for
-	// the last start that they know in this list. If it is missing, the broker runs on an old copy of its data. See
-	// replication.Saved.
+	// previous lists the values that f.instance had at earlier starts of the broker. The controllers remember the value
+	// of the last start that they have seen, and look for it in this list. If it is missing, the broker's data was
+	// saved before that start, so the broker runs on an old copy of its data. See replication.Saved.
 	previous string
-	// suspect is the reason why this broker may lack messages that it has confirmed, or "" if there is none.
+	// suspect is the reason why this broker may have lost messages that it had confirmed, or "" if there is none. A
+	// broker with such a reason is called suspect.
 	suspect string
 	// memory is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
 	memory bool
@@ -55,14 +57,14 @@ type failover struct {
 
 	// savedLog is a copy of identity.Log that other goroutines may read.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the disk is too small for the log that is being moved to this server, according to the last
-	// call of roomFor.
+	// noRoom is true if the broker group is being moved to this server, and the last call of roomFor has found too
+	// little disk space for the group's log.
 	noRoom atomic.Bool
 
 	// Each of the following fields limits the log lines about one kind of fault.
 	unreachable faultlog.Fault // The controllers cannot be reached.
 	foreign     faultlog.Fault // A controller belongs to another cluster.
-	disk        faultlog.Fault // The disk does not work, although this broker is the master.
+	disk        faultlog.Fault // The disk of this master does not work.
 	kept        faultlog.Fault // The controllers do not let this master continue without followers.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
@@ -90,7 +92,7 @@ type failover struct {
 	refusal string
 	// master is the address of the master that the newest decision of the controllers names.
 	master string
-	// changed is true if the broker has to change its role.
+	// changed is true if the controllers have decided a new role, and the broker has not taken that role yet.
 	changed bool
 	// led is true if the broker has been the master at some time since it was opened.
 	led bool
@@ -98,12 +100,13 @@ type failover struct {
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset at which the log ended when this broker was elected master. Until the log is readable up to
-	// this offset, consumers may have received messages from the old master that this broker cannot serve yet. See
-	// mode.settling.
+	// settled is the offset at which the log ended when this broker was elected master. The old master may have
+	// delivered the messages before this offset to consumers. This broker can serve these messages only when its log
+	// has become readable up to this offset. See mode.settling.
 	settled int64
-	// numbers maps the id of each broker of the replica group to its registration number. The controllers send these
-	// numbers to the master. A follower that reports with a different number cannot join the in-sync set.
+	// numbers maps the id of each broker of the replica group to its registration number, which identifies one start of
+	// that broker. The controllers send these numbers to the master. A follower that reports a different number cannot
+	// join the in-sync set.
 	numbers map[int64]int64
 
 	// stops is true from the beginning of a planned stop. The heartbeats report it to the controllers.
@@ -131,8 +134,8 @@ func newFailover(m *member) *failover {
 	}
 }
 
-// open implements mode. It reads the broker's identity, the epochs of its log, and the list of the parts of the log
-// that no broker has intact.
+// open implements mode. It reads three files: the broker's identity, the epochs of its log, and the list of lost
+// parts of the log. A part is lost if no broker of the group has an undamaged copy of it.
 func (f *failover) open(
 	st *store.Deps, master *replication.MasterOptions, follower *replication.FollowerOptions,
 ) (err error) {
@@ -143,8 +146,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// The broker may have been reopened to cut its log, or to become suspect. This request exists only in memory, so
-	// save it in the identity file first. If the broker crashes now, the next start finds the request there.
+	// The broker may have been reopened because its log must be truncated, or because it has become suspect (it may
+	// have lost confirmed messages). So far, only d.Reopened holds this information, in memory. Save it in the identity
+	// file first, so that the next start finds it there if the broker crashes now.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -187,7 +191,8 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening saves in the identity file where the log has to be cut, and why the broker is suspect.
+// saveReopening saves two facts from e in the identity file: the offset at which the log has to be truncated, and
+// the reason why the broker may have lost messages.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -220,8 +225,8 @@ func (f *failover) damaged(offset int64) error {
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
 }
 
-// DamagedAt returns a text which says that the log is damaged at the given physical offset. A broker reports this text
-// as the reason why it is suspect.
+// DamagedAt returns a text which says that the log is damaged at the given physical offset. A broker reports this
+// text to the controllers as the reason why it may have lost messages.
 func DamagedAt(offset int64) string {
 	return fmt.Sprintf("%s at offset %d", protocol.SuspectDamage, offset)
 }
@@ -324,10 +329,11 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether this broker has been replaced as the master, but is still in the in-sync set. The new
-// master then acknowledges no message until this broker has been opened again and follows it. Reopening closes the
-// connections of this broker's clients. So if this broker forwarded a send, the client would be disconnected before the
-// response could arrive.
+// delaysMaster reports whether this broker has been replaced as the master, but is still in the in-sync set. The
+// new master then acknowledges no message until this broker has been opened again and follows it.
+//
+// In this state, forwarding a send to the new master is useless. The response can come only after this broker has
+// been opened again, and reopening closes the connection of the client that waits for it.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -464,10 +470,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// A broker that could not apply a change of its tables must not become the master. The exception is a broker that
-	// was already suspect, and has not had complete tables since it was opened. The controllers elect a suspect broker
-	// only if an operator demands it, or if there is no other broker. So the loss is accepted, and the broker continues
-	// without the change.
+	// A broker that could not apply a change of its tables must not become the master.
+	//
+	// There is one exception: a broker that was already suspect (known to have possibly lost messages), and whose
+	// tables have not been complete since it was opened. The controllers elect a suspect broker only if an operator
+	// demands it, or if there is no other broker. The election has thus already accepted a loss, so the broker
+	// continues without the change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -496,8 +504,8 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 // unready returns the reason why the broker is not a full member of its replica group, or "" if it is one.
 func (f *failover) unready() string {
 	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
-		// A mirror counts as ready even if its source is down. A load balancer sends no requests to a server that is
-		// not ready, and an operator must reach the mirror to promote it.
+		// A mirror counts as ready even if its source is down. An operator may then have to promote the mirror, and
+		// must be able to reach it. But a load balancer sends no requests to a server that is not ready.
 		return ""
 	}
 	f.mu.Lock()

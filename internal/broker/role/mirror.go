@@ -87,8 +87,8 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Send the request as the mirror's own request, not as a forwarded one, because the source knows only the
-		// mirror's credentials. The gRPC endpoint has already checked the original caller.
+		// Remove the mark of a forwarded request, so that the request is signed with the mirror's own credentials. The
+		// source knows only these credentials. The gRPC endpoint has already checked the rights of the original caller.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -74,7 +74,7 @@ type Deps struct {
 	Registrar  *registration.Registrar
 	State      *state.State
 	Background *background.Group
-	// Isolated is called repeatedly while Role.Isolation returns an error.
+	// Isolated is called repeatedly while this master is cut off from the cluster, see Role.Isolation.
 	Isolated func()
 	// Subscription returns the subscription with which the client on a connection reads a topic, or nil if the broker
 	// knows none, or if the consumer group must not read the topic.
@@ -142,8 +142,9 @@ type mode interface {
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
-	// update recomputes two things at a master: which messages may be acknowledged and read, and what a new message
-	// must wait for before it is acknowledged. It does not block.
+	// update makes a master recompute two things. The first is up to which offset messages may be acknowledged to
+	// producers and read by consumers. The second is what a new message must wait for before it is acknowledged. update
+	// does not block.
 	update()
 	// applyIdentity puts changes of the settings brokerRole and brokerId into effect. It reports whether there were any
 	// changes. It does not block.
@@ -285,7 +286,8 @@ func (m *member) slaveTasks() []background.Task {
 	}}
 }
 
-// reopenForQueueType turns a *state.QueueTypeError into a *ReopenError.
+// reopenForQueueType turns a *state.QueueTypeError into a *ReopenError, which makes the broker close and open
+// again. It returns other errors unchanged.
 func reopenForQueueType(err error) error {
 	if wrong, ok := errors.AsType[*state.QueueTypeError](err); ok {
 		return &ReopenError{Reason: wrong.Error()}
@@ -297,9 +299,10 @@ func reopenForQueueType(err error) error {
 // from the old master.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker follows a master, but has not copied the master's tables (topics, offsets and
-// so on) since this broker was opened. For example, a master may lose its disk, and restart as a follower with empty
-// tables. Clients with an old route still take it for the master, and must not get answers from the empty tables.
+// LacksTables reports whether the broker follows a master, but has not copied the master's tables (topics, offsets
+// and so on) since this broker was opened. The broker must then not answer clients from its own tables. For
+// example, a master may lose its disk, and restart as a follower with empty tables. Clients with an old route still
+// send their requests to it.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -354,7 +357,8 @@ type ReopenError struct {
 	truncate bool
 	// end is the physical offset at which the log has to end. -1 means that no part of the log can be used.
 	end int64
-	// old is true if this broker's log is only outdated: the master once had the same messages, and has removed them.
+	// old is true if this broker's log does not conflict with the master's log, but is too old to continue. The master
+	// once had the same messages, and has removed them since.
 	old bool
 	// suspect is the reason why this broker may lack messages that it has confirmed earlier, or "" if there is no such
 	// reason.

@@ -21,8 +21,9 @@ import (
 
 const (
 	// adviceLifetime is how long the advice of the controllers stays valid. Only their leader gives advice. The
-	// lifetime is longer than an election of a new leader, so the advice stays valid during the election. It still has
-	// to expire: the next leader may run an older release that gives no advice, and would never replace the old advice.
+	// lifetime is longer than the election of a new leader takes, so that the broker has advice during the election.
+	// But the advice must expire at some time. The next leader may run an older release that gives no advice, and would
+	// never replace the old advice.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -95,9 +96,9 @@ func (f *failover) healthReport() health.Report {
 	return r
 }
 
-// noteRoundTrip stores how long a heartbeat to a controller took. failedEarly is true if the heartbeat failed before
-// its timeout, for example because the connection was refused. Such a duration says nothing about the speed of the
-// network, so the controller's entry is removed instead.
+// noteRoundTrip stores how long a heartbeat to a controller took. failedEarly is true if the heartbeat failed
+// before its timeout, for example because the connection was refused. Such a duration says nothing about the speed
+// of the network. So noteRoundTrip then stores nothing, and forgets the earlier duration for that controller.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -4,9 +4,10 @@
 package state
 
 // This file checks whether a slave or a mirror can take over from its master without losing data. The check has two
-// parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master. A planned move of the
-// master is allowed only if both find nothing. A failover is different: the old master is gone, so the check does not
-// stop any broker from becoming the master. The new master only logs which data it lacks.
+// parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master.
+//
+// A planned change of the master is allowed only if neither part finds a problem. In a failover, the old master is
+// gone, so a broker becomes the master whatever the check finds. The new master only logs which data it lacks.
 
 import (
 	"cmp"

@@ -20,9 +20,9 @@
 // A line that is missing or only partly written also accepts any content. So a crash never makes a file look lost.
 //
 // Earlier releases replace state files without updating the inventory. The checksums are then outdated, although no
-// file was lost. So the whole inventory is ignored after such a release has used the store. To detect this case, the
-// inventory also has a line for retention.json. These releases rewrite that file each time they run, so its checksum
-// then no longer matches.
+// file was lost. So the whole inventory is ignored if such a release has used the store. The file retention.json
+// shows whether that has happened. Earlier releases rewrite it each time they run, so it then no longer matches its
+// line in the inventory.
 //
 // The journals of state files also have lines in the inventory. See journal.go.
 //

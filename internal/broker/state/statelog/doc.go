@@ -19,9 +19,9 @@
 // # Decisions
 //
 // The reasons for this design are:
-//   - A slave that connects first copies the complete tables (broker/state/copy.go), and the master writes no records
-//     until the first slave has asked for the tables. Reason: a broker without slaves writes nothing, and the complete
-//     copy brings a slave up to date, whichever changes it has missed.
+//   - A slave that connects starts by copying the complete tables (broker/state/copy.go). The master writes no
+//     records until the first slave has asked for this copy. Reason: a broker without slaves then writes nothing,
+//     and the complete copy brings a slave up to date, whichever changes it has missed.
 //   - A record contains the complete new state of an item, and the Applier applies it again if it is unsure whether the
 //     record was applied. Reason: applying such a record twice does no harm. So a slave only needs a position in the
 //     log from which to continue, and brokers do not have to agree on version numbers.
@@ -40,9 +40,9 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a record that older releases ignore. It is either empty (see Recorder.Barrier), or it wraps a record of
-	// another kind. A table that brokers can do without wraps its records in this way, so that older slaves do not fail
-	// on them.
+	// Mark is a kind of record that older releases ignore. Such a record is either empty (see Recorder.Barrier), or it
+	// contains a record of another kind. If a broker can work without a table, that table wraps its records in Mark
+	// records. Slaves of older releases then skip them, instead of failing on a kind that they do not know.
 	Mark = "mark"
 	// Reload tells slaves to copy the tables again, because an earlier record could not be written.
 	Reload = "reload"
