@@ -22,10 +22,12 @@
 // (Reader.inMemory).
 //
 // Store.Read reads the entries of the queue, filters them by the hash code of their tag, and copies the records
-// unchanged from the log. It reads messages that lie close together on disk with one pread (store/read_cold.go). With
-// transferMsgByHeap=false, large records are not copied (store.InPlace), and package remoting sends them with sendfile.
-// Reads from disk can slow down the syncs of the log, for which sends wait. So while syncs are slow, a read that had to
-// wait for the disk pauses (store/commitlog/priority.go).
+// unchanged from the log. It reads messages that lie close together on disk with one pread (store/read_cold.go).
+// With transferMsgByHeap=false, large records are not copied (store.InPlace), and package remoting sends them with
+// sendfile.
+//
+// Reads from disk can slow down the syncs of the log, and producers wait for those syncs. So while syncs are slow,
+// a reader pauses after each read that had to wait for the disk (store/commitlog/priority.go).
 //
 // # Held pulls
 //

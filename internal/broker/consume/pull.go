@@ -23,13 +23,15 @@ import (
 type Request struct {
 	protocol.PullRequest
 	Peer Peer
-	// Account is charged for the memory of the messages until they are passed to the Reply. It may be nil.
+	// Account is the memory account in which the messages are counted until they are passed to the Reply. It may be
+	// nil.
 	Account *budget.Account
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
 	// Inline means that the calling goroutine must not block. A pull that would block fails with ErrWouldBlock.
 	Inline bool
-	// SendsFiles is true if the reply can send Result.InPlace without copying it, and is allowed to wait for the disk.
+	// SendsFiles is true if the Reply can send the messages directly from their files (see Result.InPlace), and may
+	// block while the disk is read.
 	SendsFiles bool
 }
 
@@ -43,7 +45,9 @@ type Result struct {
 	// SendsFiles.
 	InPlace *store.InPlace
 
-	Resumed bool // true if the result comes from a later attempt on another goroutine, not from Reader.Pull
+	// Resumed is false if the call of Reader.Pull has produced the result. It is true if a later attempt on another
+	// goroutine has produced it.
+	Resumed bool
 	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
 }
 
@@ -61,15 +65,16 @@ var ErrWouldBlock = errors.New("the pull would block")
 type pulling struct {
 	// req is the request, with the offset of this attempt. Its byte slices point into the buffer of the request or,
 	// for a held pull, into pulling.names.
-	req     Request
-	reply   Reply
-	held    *heldPull // nil in the first attempt
-	cfg     *Settings
-	topic   *topic.Config
-	group   *group.Config
-	filter  Filter
-	puller  offset.Puller // its Client is set only if the consumer group consumes in broadcasting mode
-	cold    bool          // true if the attempt counts as a read from disk
+	req    Request
+	reply  Reply
+	held   *heldPull // nil in the first attempt
+	cfg    *Settings
+	topic  *topic.Config
+	group  *group.Config
+	filter Filter
+	// puller identifies the consumer. puller.Client is set only if the consumer group consumes in broadcasting mode.
+	puller  offset.Puller
+	cold    bool // true if the attempt counts as a read from disk
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
 	pause   time.Duration // how long the pull must wait because of the rate limit, or 0
@@ -132,9 +137,9 @@ func (h *Reader) serve(p *pulling) error {
 	if err != nil {
 		return err
 	}
-	// As in RocketMQ, the consumer offset in a pull request is stored even if the response tells the client to reset
-	// its offset. That does no harm, because the client commits the new offset right afterwards. Clients must not
-	// commit for the system consumer group GroupSysTrans, whose offsets belong to the broker.
+	// A pull request can carry a consumer offset to store. As in RocketMQ, store it even if the response tells the
+	// client to reset its offset. That does no harm, because the client commits the new offset right afterwards. Never
+	// store it for the system consumer group GroupSysTrans, because only the broker may change that group's offsets.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -261,8 +266,8 @@ func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt returns the record of this pull for the table of consumer offsets. The parameter next is the offset of the
-// following pull.
+// pullAt returns the information about this pull that the table of consumer offsets keeps: the time, the
+// connection, and next, the offset at which the following pull starts.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
 }
@@ -275,20 +280,23 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 	p.result = store.ReadResult{Status: store.OffsetReset, Next: offset, Min: first, Max: end}
 }
 
-// setNoMessage sets a result without messages, which makes the consumer pull again. It is used, for example, when a
-// consumer has stopped reading from its connection. If such a consumer had thousands of held pulls, thousands of
-// responses full of messages would otherwise wait in memory.
+// setNoMessage sets a result without messages, which makes the consumer pull again.
+//
+// One use is for a consumer that has stopped reading from its connection. Responses to that consumer wait in the
+// broker's memory. It may have thousands of held pulls, so their responses must not contain messages.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset keeps a consumer at its offset when moving it could be wrong. Normally, the response to a pull outside the
-// queue tells the consumer to continue at another offset. But the consumer's offset may be valid: it may come from
-// another broker of the broker group, which has messages that are missing here or not readable yet. Moving the consumer
-// would then repeat or skip messages. If that is possible, keepOffset changes the result to "no new message", so that
-// the consumer asks for the same offset again.
+// keepOffset prevents a response from moving the consumer to another offset if the move could be wrong.
+//
+// If a pull asks for an offset outside the queue, the response normally tells the consumer to continue at another
+// offset. But the requested offset may be valid. The consumer may have got it from another broker of the broker
+// group, which has messages that are missing here or not readable here yet. A move would then repeat or skip
+// messages. In such a case keepOffset changes the result to "no new message", so that the consumer asks for the
+// same offset again.
 func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return

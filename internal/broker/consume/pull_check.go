@@ -30,7 +30,7 @@ func forbidPull(what int32, format string, a ...any) *pullRefusal {
 	return &pullRefusal{Error: *protocol.Errorf(protocol.NoPermission, format, a...), forbidden: what}
 }
 
-// refusalOf returns an error as a refusal, or nil if there is none.
+// refusalOf converts err to a pullRefusal. It returns nil if err is nil.
 func refusalOf(err *protocol.Error) *pullRefusal {
 	if err == nil {
 		return nil
@@ -159,9 +159,10 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on a connection counts as a member of a consumer group. If the group has members
-// and they are push consumers, every client counts, even a client that has sent no heartbeat. In a group of pull
-// consumers, the connection must belong to a member.
+// isMember reports whether the client on the connection conn counts as a member of a consumer group. It returns
+// false if the group has no members. If the members are push consumers, it returns true for every client, even for
+// a client that has sent no heartbeat. If they are pull consumers, it returns true only if conn is the connection
+// of a member.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -219,12 +220,14 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // filtersItself reports whether the client drops messages with unwanted tags itself. RocketMQ's clients do so, because
 // the broker compares only the hash codes of tags.
 //
-// If the subscription version in a pull is newer than the version in the client's heartbeats, the broker does not know
-// the current filter, and normally refuses the pull. A client that filters by itself gets all messages instead. That
-// avoids the following stall, which affected one consumer in ten. A Java 5.x client rebalances one second after its
-// start, and gives its subscription a new version. It skips the heartbeat for the new version if another thread is
-// sending the first periodic heartbeat at that moment. The broker would then refuse all pulls until the next heartbeat,
-// 30 s later.
+// The result matters if the subscription version in a pull is newer than the version in the client's heartbeats.
+// The broker then does not know the client's current filter, and normally refuses the pull. If the client filters
+// by itself, the broker sends it all messages instead.
+//
+// This avoids a stall that affected one consumer in ten. A Java 5.x client rebalances one second after its start,
+// and gives its subscription a new version. It skips the heartbeat for the new version if another thread is sending
+// the first periodic heartbeat at that moment. The broker would then refuse all pulls until the next heartbeat, 30
+// s later.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

@@ -37,8 +37,8 @@ type heldPull struct {
 	client   string // the client id in broadcasting mode, copied from pulling.puller
 	proxied  bool
 
-	// requested is the offset in the request. Pull.Offset starts there, and advances past the messages that the SQL92
-	// expression did not match.
+	// requested is the queue offset that the client has asked for. The embedded Pull.Offset has the same value at
+	// first. It then advances past the messages that did not match the SQL92 expression.
 	requested  int64
 	until      int64 // the latest time at which the pull is answered, in Unix nanoseconds
 	maySuspend bool
@@ -85,10 +85,10 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 // hold decides whether a pull is held instead of answered, and reports whether it has held the pull. The parameter
 // wait is true if the attempt found no message and the client wants to wait.
 //
-// A pull that was held before is held again in only two cases: its consumer group has reached its rate limit, or it has
-// an SQL92 expression that matched no message. In the second case the next attempt continues after the messages that
-// did not match. So the expression is evaluated once for each message, and never on the goroutine that writes the log
-// and announces new messages.
+// A pull that was held before is held again in only two cases: its consumer group has reached its rate limit, or
+// its SQL92 expression has matched no message. In the second case, the next attempt continues after the messages
+// that did not match, so that the expression is evaluated only once for each message. Only these attempts evaluate
+// the expression. The goroutine that writes the log and announces new messages never does.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
 	switch {
@@ -103,8 +103,8 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		// The expression has matched none of the new messages. Hold the pull again, but shorten its deadline, because
-		// the client's offset advances past these messages only with a response.
+		// The expression has matched none of the new messages. Hold the pull again, but answer it earlier than planned.
+		// The client needs a response to move its own offset past these messages.
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
@@ -132,7 +132,7 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 // addPending adds a pull to the pending pulls. Then it checks again for messages, because a message may have arrived
 // between the read and the addition.
 func (h *Reader) addPending(held *heldPull) error {
-	// Copy these fields first, because another goroutine may change them after Hold.
+	// Copy these fields before calling Hold. After that call, another goroutine may resume the pull and change them.
 	conn := held.peer
 	offset := held.Offset
 	quiet := held.DeadlineOnly
@@ -142,8 +142,8 @@ func (h *Reader) addPending(held *heldPull) error {
 	if _, end := h.d.Store.QueueRange(held.Topic, held.QueueID); end > offset && !quiet {
 		h.d.PendingPulls.Wake(&held.Pull)
 	}
-	// If the connection has closed just before this pull was added, the cleanup of its pulls has missed this pull. So
-	// repeat the cleanup.
+	// When a connection closes, DropConn removes its pulls. If that happened just before this pull was added, this pull
+	// was missed. So call DropConn again.
 	if conn.Closed() {
 		h.d.PendingPulls.DropConn(conn.ID())
 	}

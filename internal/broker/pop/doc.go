@@ -17,10 +17,12 @@
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
-// The type table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
-// leases.go and change.go. Each change sets or removes a value, regardless of the previous value. So it does no harm to
-// apply a change again. To rebuild the state, load a snapshot, and apply all changes in order, starting at any moment
-// before the snapshot began. This works even if the table changed while the snapshot was taken.
+// The type table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go,
+// queue.go, leases.go and change.go.
+//
+// Each change sets or removes a value, regardless of the previous value, so it does no harm to apply a change
+// again. To rebuild the state, load a snapshot, and then apply the changes in order. The first of these changes may
+// be from any moment before the snapshot began. This works even if the table changed while the snapshot was taken.
 //
 // The work that this package does depends on the traffic, not on the number of queues. A pop skips queues that have no
 // new messages (ready.go), and the state of a lite topic is removed from memory when it has no leases and is not being

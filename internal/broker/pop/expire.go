@@ -60,13 +60,14 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // removes a lease only after the copy is in the log, so a crash cannot lose the message.
 type expirer struct {
 	*Service
-	// found caches, for each queue of a retry or dead-letter topic, the last messages that an earlier master has copied
-	// there. The key of the inner map is the copy's PreparedOffset, which identifies the original message. The value is
-	// the copy's store time. copiedBefore uses this cache to avoid a second copy.
+	// found lets copiedBefore avoid copying a message that an earlier master has copied already. For each queue of a
+	// retry or dead-letter topic, it caches the last copies that the earlier master has stored there. The key of the
+	// inner map is the copy's PreparedOffset, which identifies the original message. The value is the copy's store
+	// time.
 	found map[store.QueueName]map[int64]int64
-	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset. The operator wants
-	// these messages to be consumed again. So they are forwarded again (see forward.go), even if they were forwarded
-	// before the reset.
+	// wasReset holds the queues of the retry topic %RETRY%GROUP in which an operator has reset the group's offset. The
+	// operator wants the messages of these queues to be consumed again. So the task forwards them (see forward.go) even
+	// if it has forwarded them once before the reset.
 	wasReset map[key]bool
 }
 
@@ -141,15 +142,15 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	e.unlock()
 	if len(list) > 0 {
 		// Commit the pending changes of the leases before any message is copied. After a crash, copiedBefore recognizes
-		// a copy by comparing its store time with the end time of the lease. So that end time must be in the log before
-		// the copy is. An error is ignored: at worst, a crash then causes a second copy.
+		// an existing copy by comparing its store time with the end time of the lease. So that end time must be in the
+		// log before the copy is. If the commit fails, continue: at worst, the message is copied twice after a crash.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Commit the removal of the leases before the next round. A crash can leave messages that were copied but still
-		// have a lease. With this commit, they all belong to one round, so copiedBefore has to search only the last
-		// expiryBatch messages of a queue.
+		// Commit the removal of the leases before the next round starts. A crash between the copy and this commit
+		// leaves messages that were copied but still have a lease. Because each round commits, all such messages come
+		// from one round. So copiedBefore has to search only the last expiryBatch messages of a queue.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -171,9 +172,9 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// It is enough that the copy for the retry or dead-letter topic is in the log, even if it is not committed yet. The
-	// record that removes the lease comes later in the log, so it cannot be committed before the copy. So a failure
-	// cannot keep the removal and lose the copy.
+	// The lease may be removed as soon as the copy is in the log, even if the copy is not committed yet. The record
+	// that removes the lease comes later in the log, so it cannot be committed before the copy. A failure therefore
+	// cannot lose the copy but keep the removal.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -234,10 +235,11 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether an ended lease is still in the table, so that its message has to be copied. If the topic or the
-// consumer group has been deleted, isDue removes the group's cursor and leases in the queue, and returns false. This
-// removal does not count as an acknowledgement: a committed offset that the group still has in the queue does not
-// advance past the message.
+// isDue reports whether an ended lease is still in the table, so that its message has to be copied.
+//
+// If the topic or the consumer group has been deleted, isDue removes the group's cursor and leases in the queue,
+// and returns false. The removed leases do not count as acknowledged. So if the group still has a committed offset
+// in the queue, that offset does not advance.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
@@ -282,8 +284,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
 	if len(m.Properties) > b.PropertyLimit {
-		// The added properties exceed the size limit for properties, so leave them out. Also remove RETRY_TOPIC,
-		// because otherwise the copy would look like a retry of a pull consumer.
+		// With the two properties that were just added, the properties exceed their size limit, so leave these two out.
+		// Also remove the property RETRY_TOPIC, because a copy with only that property would look like the retry of a
+		// pull consumer.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	if x.last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -301,9 +304,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	return m, redelivery.Fit(&m, b.PropertyLimit)
 }
 
-// toRetryTopic addresses the copy m to a queue of the consumer group's retry topic, and creates that topic if
-// necessary. It also gives the group an offset in the queue. Lag is computed from that offset, so without it nothing
-// would show that the copy is waiting for the group.
+// toRetryTopic sets the topic and queue of the copy m to a queue of the consumer group's retry topic. It creates
+// that topic if necessary. It also gives the group a consumer offset in that queue. The group's lag is computed
+// from its offsets, so without this offset the copy would not count as lag.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	cfg := s.d.Config()
 	queues := int32(1)

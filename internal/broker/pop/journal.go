@@ -40,10 +40,13 @@ type journal struct {
 	writer  sync.WaitGroup
 	failed  error // the error of the last record, or nil
 	closed  bool
-	// unconfirmed is true if a state record must be written even though there are no changes. It is set in two cases.
-	// The first is an acknowledgement that matches no lease. Another broker may have become the master and granted that
-	// lease, and this broker must then not report success. A committed record proves that this broker is still the
-	// master. The second case is a failed record: pops are refused until another record is committed.
+	// unconfirmed is true if a state record must be written even though there are no changes. There are two cases:
+	//
+	// First, an acknowledgement has matched no lease. Another broker may have become the master and granted that lease,
+	// and this broker must then not report success. So it writes a record first: if the record is committed, this
+	// broker is still the master.
+	//
+	// Second, the last record has failed. Pops are then refused until another record is committed.
 	unconfirmed bool
 }
 

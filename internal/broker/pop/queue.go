@@ -38,11 +38,12 @@ type queue struct {
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
-	// contended is the time when other pops began to wait for the mutex reading, or nil if no pop waits. It is set only
-	// for messages in tiered storage, which can be slow to read. After maxContention, the waiting pops give up.
+	// contended is the time when other pops began to wait for the mutex q.reading, or nil if no pop waits. It is set
+	// only while messages are read from tiered storage, which can be slow. The other pops stop waiting after
+	// maxContention.
 	contended atomic.Pointer[time.Time]
 	seen      observed
-	// users is the number of pops that have opened the queue with taking.open and have not ended yet.
+	// users is the number of running pops that use this queue. Such a pop has called taking.open for the queue.
 	users atomic.Int32
 	// usedAt is the time of the last pop, in Unix milliseconds.
 	usedAt int64
@@ -68,8 +69,9 @@ type demand struct {
 	visibleAt int64 // the time at which the new leases end, in Unix milliseconds
 }
 
-// exhausted reports whether the lease is the last attempt of an ordered message, given the group's maximum number
-// of retries.
+// exhausted reports whether the message of the lease has used up its retries, so that this delivery is its last
+// attempt. The parameter retries is the consumer group's maximum number of retries. It is used for ordered
+// messages.
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
 // nextRedeliveries returns the value that l.redeliveries would have if the message were delivered again at the time
@@ -84,8 +86,8 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 // locked reports whether an ordered pop has to wait. That is the case while a consumer holds a lease in the queue, and
 // while a message that has used its last attempt waits to be moved to the dead-letter topic.
 //
-// There is one exception. A client repeats the attempt id of its previous pop if it has not received the response. The
-// leases of that attempt belong to this client, so its pop does not wait for them.
+// There is one exception. If a client has not received the response to a pop, it sends the pop again with the same
+// attempt id. The leases of that attempt belong to this client, so the repeated pop does not wait for them.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
@@ -110,9 +112,10 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the first message has no attempts left, make the expiry task look at the queue now. The task moves the
-			// message to the dead-letter topic, which unlocks the queue. It might not check the queue by itself,
-			// because the message may have had attempts left until the group's retry limit was lowered.
+			// If the first message has no attempts left, make the expiry task check the queue now. The task moves the
+			// message to the dead-letter topic, which unlocks the queue. The task might not have planned such a check:
+			// the message may still have had attempts left when the task last saw it, and the group's retry limit may
+			// have been lowered since then.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -221,7 +224,7 @@ func (t *table) ack(q *queue, offset, popTime int64) handleState {
 // renewal holds the parameters of a request that changes the invisible time of a message.
 type renewal struct {
 	invisible int64 // the new invisible time in milliseconds, counted from now
-	uncounted bool  // whether the next delivery does not count as another attempt
+	uncounted bool  // if true, the next delivery does not count as another attempt
 	// keepHandle keeps the receipt handle valid. Otherwise the lease gets a new handle. In an ordered queue, the
 	// handle is always kept.
 	keepHandle bool

@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// batchOverhead is a number of bytes. The records of a batch together may exceed the maximum message size by this much
-// (RocketMQ: MessageExtEncoder).
+// batchOverhead is the number of bytes by which the total size of a batch's records may exceed the maximum message
+// size (RocketMQ: MessageExtEncoder).
 const batchOverhead = 64 << 10
 
 var errBatchTooLarge = errors.New("batch is too large")

@@ -62,7 +62,7 @@ func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Re
 	}
 }
 
-// duplicates holds the data for the response to a send that contains duplicates.
+// duplicates holds the data for the response to a send in which at least one message is a duplicate.
 type duplicates struct {
 	places []dedup.Place
 	status store.Status // the status with which the original messages were stored

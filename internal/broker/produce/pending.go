@@ -12,10 +12,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Pending is a send that waits for the store. It holds only the data for the response, and is kept small for two
-// reasons. Each send in flight has a Pending, so their memory adds up. And a Pending has usually left the CPU cache
-// when the response is built, so a larger one would cause more cache misses. Callers embed a Pending in their
-// store.Waiter, and may reuse it.
+// Pending is a send that waits for the store. It holds only the data that the response needs. Callers embed a
+// Pending in their store.Waiter, and may reuse it.
+//
+// Keep this struct small. Each send in flight has a Pending, so their memory adds up. Also, a Pending is usually no
+// longer in the CPU cache when the response is built, so a larger struct would cause more cache misses.
 type Pending struct {
 	sender *Sender
 	cfg    *Settings
@@ -23,14 +24,16 @@ type Pending struct {
 
 	topic         string // the topic in which the message is stored
 	storedQueueID int32  // the queue in which the message is stored
-	queueID       int32  // the queue that the response names; it differs for a redirected message
-	messageType   stats.MessageType
-	innerBatch    bool
-	oneway        bool
-	many          bool        // true if at least manyAnswers messages were stored together
-	uniqueID      []byte      // a copy of sending.uniqueID
-	handle        []byte      // a copy of sending.handle
-	duplicates    *duplicates // nil unless the send contains duplicates
+	// queueID is the queue that the response names. It differs from storedQueueID if the message was redirected to
+	// another topic, for example to wait there for its delivery time.
+	queueID     int32
+	messageType stats.MessageType
+	innerBatch  bool
+	oneway      bool
+	many        bool        // true if at least manyAnswers messages were stored together
+	uniqueID    []byte      // a copy of sending.uniqueID
+	handle      []byte      // a copy of sending.handle
+	duplicates  *duplicates // nil unless the send contains duplicates
 }
 
 // set copies from s what the result of the send needs. It keeps no reference to s.

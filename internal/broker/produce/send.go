@@ -22,8 +22,8 @@ type Request struct {
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
 	// MayWait allows Start to block for a large message, even if Inline is set. Such a message may have to wait until
-	// the log has enough free buffer memory. The caller sets MayWait if this wait delays only the sender's own
-	// connection.
+	// the log has enough free buffer memory. The caller sets MayWait if blocking delays no connection other than the
+	// one that sent this request.
 	MayWait bool
 }
 
@@ -47,8 +47,8 @@ type Result struct {
 // If both results are nil, the store calls w later, possibly before Start returns. w.Appended must then call p.Finish
 // to get the result.
 //
-// Otherwise nothing is stored, and w is never called. The result "refused" is set if the request is at fault, and err
-// is set if the broker accepts no messages now.
+// Otherwise nothing is stored, and w is never called. Start returns the result refused if the request itself is the
+// problem. It returns err if the broker cannot accept any messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if req.Inline && h.mustNotRunInline(&req.SendRequest) {
 		return nil, ErrWouldBlock
@@ -73,7 +73,7 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	if !req.Inline { // inline requests of a connection share one Store.Commit after the last request
+	if !req.Inline { // for inline requests, Commit is called once, after the last request that was read
 		h.d.Store.Commit()
 	}
 	return nil, nil
@@ -158,9 +158,11 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Refuse sends to rmq_sys_wheel_timer. RocketMQ allows them, but in that topic a single message without
-	// TIMER_OUT_MS stops the delivery of all timed messages. Also refuse sends to StateTopic, because slaves would
-	// mistake a rolled-back message in that topic for a change of the master's tables.
+	// Refuse sends to the system topic of timed messages, rmq_sys_wheel_timer. RocketMQ allows them, but a single
+	// message without the property TIMER_OUT_MS in that topic stops the delivery of all timed messages.
+	//
+	// Also refuse sends to store.StateTopic, in which the master records the changes of its tables. Slaves would
+	// mistake a client's rolled-back message in that topic for such a change.
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
@@ -174,9 +176,10 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		if s.req.abandoned() {
 			// Do not auto-create the topic for a client that has disconnected. Its request may have been delayed in the
 			// network. In the meantime, the client may have sent the message elsewhere, and an operator may have
-			// deleted the topic. The old request must not bring the topic back. This check comes after the lookup of
-			// the topic: if the client left before the deletion, and the lookup saw the deletion, then the check sees
-			// the closed connection.
+			// deleted the topic. The old request must not bring the topic back.
+			//
+			// This check must come after the lookup of the topic. In the opposite order, the client could disconnect
+			// and the topic could be deleted between the check and the lookup.
 			return nil, topicMissing(name)
 		}
 		var err error

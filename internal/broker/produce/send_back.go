@@ -61,8 +61,8 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	if err != nil {
 		return false, err
 	}
-	// A broker that is being drained refuses retries, and the client then sends them to another broker. It still
-	// accepts dead letters, because the client has no other way to store them.
+	// A broker without write permission, for example one that is being drained, refuses retries. The client then sends
+	// them to another broker. Dead letters are still accepted, because the client has no other way to store them.
 	if !protocol.CanWrite(identity.Perm) && !protocol.IsDeadLetterTopic(to.Topic) {
 		return false, sendForbidden(identity)
 	}
@@ -89,12 +89,16 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	return true, nil
 }
 
-// deadLetterExists is how long a repeated send-back of a dead letter is recognized as a duplicate.
+// deadLetterExists is a period after a consumer has sent back a message that became a dead letter. If the same
+// request arrives again in this period, it counts as a duplicate and stores no second copy.
 const deadLetterExists = 10 * time.Minute
 
-// copyExists returns how long a repeated send-back is recognized as a duplicate. For a retry, that is until the retry
-// is due, because a send-back after that time may report a new failure. The result is one millisecond less than the
-// delay of the level: store times are rounded down to milliseconds, so the retry may be due that much earlier.
+// copyExists returns the period during which a repeat of a send-back request counts as a duplicate, and stores no
+// second copy. For a retry, the period ends when the retry is due, because a later request may report a new
+// failure.
+//
+// The result is one millisecond less than the delay of the retry. Store times are rounded down to milliseconds, so
+// the retry may be due that much earlier.
 func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists
@@ -105,9 +109,9 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 // answer returns the response to a send-back after the store has finished appending m, the copy for the retry or
 // dead-letter topic. If the response reports a failure, the client sends the message to the retry topic itself.
 //
-// A missing slave is reported as success, because the master has stored the copy. After an error, the client would send
-// its own copy, which would also be stored and also get an error. A slave may be missing for hours, and during that
-// time the number of copies would double with every attempt.
+// If no slave is available, answer still reports success, because the master has stored the copy. An error would
+// make the client send a second copy. The master would store that copy too, and again report an error. A slave may
+// be unavailable for hours, and during that time the number of copies would double with every attempt.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)
@@ -138,9 +142,10 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 	return t, h.d.Topics.WaitDurable(t)
 }
 
-// target returns where a message that a consumer has sent back goes. Usually it goes to the retry topic, after a delay.
-// It goes to the dead-letter topic if it has used up its retries, or if the client asks for that. The result "since" is
-// the topic.Config.Since of the chosen topic, which tells that topic from a deleted one of the same name.
+// target returns the destination of a message that a consumer has sent back. Usually that is the retry topic, after
+// a delay. It is the dead-letter topic if the message has used up its retries, or if the client asks for that. The
+// result since is topic.Config.Since of the chosen topic. It distinguishes that topic from a deleted topic of the
+// same name.
 func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, since int64, err error) {

@@ -61,9 +61,10 @@ func illegalTime(c *TimerSettings) error {
 }
 
 // RecallTime returns the delivery time to put into the recall handle of a timed message. The parameter slot is the
-// value of the message's property TIMER_OUT_MS. A recall computes the slot from this time with timer.SlotOf, which
-// assigns a time exactly on a boundary to the slot before. So 1 ms is added, and the recall finds the slot of the
-// message.
+// value of the message's property TIMER_OUT_MS, which is the start of a time slot.
+//
+// A recall passes the time from the handle to timer.SlotOf to find the message's slot. For a time exactly at the
+// start of a slot, SlotOf returns the previous slot. So RecallTime adds 1 ms.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.

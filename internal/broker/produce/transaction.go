@@ -47,10 +47,10 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// The broker sometimes copies a half message to the end of the log, so that retention can remove an old file (package
-// move). End then waits for the move to finish. movePoll is the interval between its checks, and moveWait is the
-// longest wait. End does not refuse the request, because most producers do not read the response, and so would not
-// repeat the request.
+// The broker sometimes copies a half message to the end of the log, so that retention can remove an old file
+// (package move). If the message is being moved, End waits for the move to finish. movePoll is the interval between
+// its checks, and moveWait is the longest wait. End waits instead of refusing the request, because most producers
+// do not read the response. They would not notice the refusal, and would not repeat the request.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second
@@ -92,8 +92,9 @@ func (h *Sender) endAt(
 	}
 	taken, err = e.begin(&half, decision)
 	if err != nil {
-		// A Java broker may have checked the transaction while the producer was still executing it, and stored a copy
-		// of the half message. The producer knows only the position of the original, so end the copy.
+		// The transaction may be pending under a copy of its half message. A Java broker stores such a copy when it
+		// checks a transaction, which may have happened while the producer was still executing it. The producer knows
+		// only the position of the original. So look for a copy, and end the transaction there.
 		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
 			ofCopy := *req
 			ofCopy.TranStateTableOffset = queueOffset
@@ -131,10 +132,13 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 	return notStoredHalf
 }
 
-// notStoredHalf reports whether a property of a half message is dropped. The delay level is dropped, because a Java
-// broker loses half messages that have one. PropCheckTimes and PropPreparedQueueOff are dropped, because a Java broker
-// sets them when it stores a new copy of a half message. If a client could set them, the next start would take its
-// message for such a copy, and let it replace the half message with the same id.
+// notStoredHalf reports whether a property is removed from a half message before the message is stored.
+//
+// The delay level is removed, because a Java broker loses half messages that have one.
+//
+// PropCheckTimes and PropPreparedQueueOff are removed, because they mark a copy that a Java broker has made of a
+// half message. If a client could set them, this broker would take the client's message for such a copy at its next
+// start. The message would then replace the half message with the same id.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -157,8 +161,10 @@ type ending struct {
 	record     message.Record
 	properties []byte
 	op         []byte
-	messages   [2]store.Message // the committed message, which a rollback does not use, and the op message
-	topic      string           // the topic to which the message was sent, or "" if it was deleted
+	// messages holds the committed message and the op message, which marks the transaction as ended. A rollback uses
+	// only the op message.
+	messages   [2]store.Message
+	topic      string // the topic to which the message was sent, or "" if it was deleted
 	committed  bool
 	halfStored int64 // the store time of the half message, in Unix milliseconds
 	offset     int64 // the queue offset of the half message
@@ -208,9 +214,9 @@ func (e *ending) read(at int64, req *protocol.EndTransactionRequest) (half trans
 	return half, nil
 }
 
-// begin starts the append that stores the commit or rollback. If the same transaction is already being ended, begin
-// appends nothing, and the request may instead get the result of the append that is in progress. See End for the
-// results.
+// begin starts the append that stores the commit or rollback. If another request is already ending the same
+// transaction, begin appends nothing. This request may then get the result of the other request's append. The
+// results of begin have the same meaning as those of End.
 func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bool, err error) {
 	h := e.handler
 	r := half.Record
