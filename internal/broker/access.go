@@ -125,9 +125,10 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both requires that the caller is allowed the actions on the topic and also on the consumer group. Use it only for
-// requests that return no messages. The reason is that several consumer groups can share a retry topic, and this check
-// requires no rights to the other groups, whose messages the caller must not see. See auth.Check.AsMember.
+// both requires that the caller is allowed the actions on the topic and also on the consumer group.
+//
+// Do not use it for a request that returns messages. Several consumer groups can share a retry topic, and both
+// requires no rights on the other groups. So the caller could see their retried messages. See auth.Check.AsMember.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

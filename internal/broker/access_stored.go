@@ -4,8 +4,9 @@
 package broker
 
 // This file has the access control for requests that refer to a stored message by its physical offset. The caller
-// must be allowed the request's action on the topic of the stored message, whichever topic the request names. Finding
-// that topic may read the disk, which router.Gate must not do. So this check runs just before the handler.
+// needs the right on the topic of the stored message, even if the request names another topic. To find that topic,
+// the broker may have to read the message from disk. router.Gate must not read the disk, so this check runs later,
+// just before the handler.
 
 import (
 	"errors"
@@ -22,7 +23,8 @@ import (
 
 // storedAccess describes how a request refers to a stored message.
 type storedAccess struct {
-	// actions are the rights that the caller needs. Sub means that the request returns or copies the message.
+	// actions are the rights that the caller needs on the topic of the message. A request that returns or copies the
+	// message needs auth.Sub.
 	actions auth.Actions
 	// offset returns the physical offset of the message. It decodes the request in the same way as the handler.
 	offset func(header.Fields) (int64, error)
@@ -92,9 +94,11 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 // refers to. Each request code has its own storedCheck.
 type storedCheck struct {
 	storedAccess
-	gate    router.Gate
-	store   *store.Store
-	locate  func(physicalOffset int64) int64 // returns the current offset of a half message that was moved
+	gate  router.Gate
+	store *store.Store
+	// locate returns the current physical offset of a half message (the uncommitted message of a transaction) that has
+	// been moved in the log.
+	locate  func(physicalOffset int64) int64
 	request string
 }
 
@@ -113,8 +117,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	// A client could send a message whose body looks like the start of a long record, and then ask for the offset of
 	// that body. The fake record would extend over the following messages in the log, which may belong to other topics.
 	// So a request that returns or copies a record must point at a real record: one that has an entry in its queue.
-	// This also holds for unrestricted callers, because the gRPC endpoint passes on its clients' requests with the
-	// unrestricted rights of a server.
+	// The rule also applies to callers that have all rights. The gRPC endpoint is such a caller: it passes on the
+	// requests of its clients with the rights of a server.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -127,8 +131,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// Records before the offset logBegin come from the tiered store, which never mistakes a message body for a record.
-	// So they need no check for a queue entry.
+	// The local log starts at the offset logBegin. Older records are read from the tiered store, which never mistakes a
+	// message body for a record. So those records need no check for a queue entry.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record

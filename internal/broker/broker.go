@@ -114,8 +114,8 @@ type Deps struct {
 	Users *auth.Directory
 	// Archive stores the messages of tiered topics. If it is nil, the broker opens the archive at tieredStoreURL.
 	Archive *archive.Archive
-	// Mirror holds the state that this cluster needs as a mirror, a copy of another cluster. It is nil if the broker
-	// group was never mirrored. Mirroring requires controllers.
+	// Mirror holds the state of mirroring, in which this cluster copies another cluster. It is nil if the broker group
+	// was never mirrored. Mirroring requires controllers.
 	Mirror *mirror.Site
 	// Routes holds additional request handlers of the process, which the broker serves on its ports.
 	Routes []router.Route
@@ -132,7 +132,8 @@ type Deps struct {
 	inventory *inventory.Inventory
 	// unused is true if the data directory had no topics when the broker was opened.
 	unused bool
-	// reopened is the reason why the broker is opened again. It is nil at the first start.
+	// reopened is set if the process has closed the broker and now opens it again. It holds the reason. It is nil at
+	// the first start.
 	reopened *role.ReopenError
 	// started is the time at which the Server of this broker was opened. It is zero for a broker without a Server.
 	started time.Time
@@ -184,10 +185,11 @@ type Broker struct {
 	rates        *grouprate.Limiter
 	pop          *pop.Service
 
-	// The following parts connect to name servers, controllers and other brokers. Registrations use separate
-	// connections, because a registration with many topics takes a second. On a shared connection, a server that is
-	// both name server and controller would answer the broker's heartbeats only after the registration, and the
-	// heartbeats could time out.
+	// The following parts connect to name servers, controllers and other brokers.
+	//
+	// Registrations with name servers have their own client, because a registration with many topics takes a second.
+	// One server can be both name server and controller. If registrations and heartbeats shared a connection to that
+	// server, a heartbeat would wait behind the registration and could time out.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -241,8 +243,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// Config.Validate cannot check this. It is also called earlier, when a server of a cluster has not learned the
-	// addresses of the controllers yet.
+	// This check cannot be part of Config.Validate. A server of a cluster calls Validate also at an earlier time, when
+	// it has not learned the addresses of the controllers yet.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -278,8 +280,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	} {
 		if err := step(ctx, &d); err != nil {
 			if closeErr := b.close(); closeErr != nil {
-				// Wrap only closeErr. If err only says that ctx has ended and were wrapped too, a caller could take the
-				// result for a normal cancellation, and miss the failure to close.
+				// Wrap closeErr with %w, but not err. err may be the error of a canceled ctx. If it were wrapped, a
+				// caller could take the result for a normal cancellation, and would not notice that closing has failed.
 				return nil, fmt.Errorf("%v; %w", err, closeErr)
 			}
 			return nil, err
@@ -319,8 +321,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Declare Go as the client's language, because a server that shuts down treats its clients by language. It asks Go
-	// clients to close their connections, see remoting.Server.Shutdown.
+	// Declare Go as the language of this client. A server that shuts down treats its clients differently by language:
+	// it asks Go clients to close their connections, see remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
@@ -340,8 +342,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// createRole creates the component that decides whether the broker is the master. It also adds that component's
-// callbacks to forStore, which holds the dependencies of the store.
+// createRole creates b.role, which decides whether the broker is the master. The parameter forStore holds the
+// dependencies with which the store will be opened. createRole adds the callbacks of b.role to them.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
 		Memory:  d.Memory,

@@ -26,11 +26,12 @@
 //     Flush, and a laterReply in Flush or Answer. Nothing may use the value afterwards, not even a log line.
 //   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
 //   - The function passed to nametable.Table.GetOrPut must not call methods of the same Table.
-//   - ConnClosed may be called before a client has joined its consumer group or producer group. ConnClosed then finds
-//     nothing to remove, and is not called again. So code that stores something for a connection must check Conn.Closed
-//     afterwards, and remove it again if the connection is closed.
-//   - store.Message.NoWait decides whether a send waits for the disk. The property WAIT does not: send-backs and
-//     delayed messages have WAIT=false, and still wait.
+//   - The callback ConnClosed runs once when a connection closes, and removes what the broker has stored for that
+//     connection. A request of that connection, such as a heartbeat, may still be running and store something
+//     afterwards. So code that stores something for a connection must then check Conn.Closed, and remove it again
+//     if the connection is closed.
+//   - Only store.Message.NoWait decides whether a send waits for the disk. Do not use the message property WAIT for
+//     that: send-backs and delayed messages have WAIT=false, but must wait.
 //   - Read the settings with Live.Load at each use. They can change while the broker runs. Live.Configured also
 //     includes the changes that take effect only at the next start.
 //   - The second (fast) port is always the main port minus 2, because clients compute it that way. It accepts no pulls.
@@ -78,10 +79,11 @@
 //     offsets are stored separately.
 //   - State files are opened only after the data directory is locked (storage.go). Reason: opening renames a damaged
 //     file, and without the lock that file could belong to a running broker.
-//   - A new generation of consumer offsets begins when the topic is created again, the offsets are reset, or the
-//     consumer group is deleted. An offset that a slave passes on from an older generation is ignored. The number of a
-//     generation is a position in the log (offset/generation.go). Reason: the creation of a topic already has such a
-//     position, and positions keep growing across elections without a separate counter.
+//   - Consumer offsets have generations. A new generation begins when the topic is created again, the offsets are
+//     reset, or the consumer group is deleted. If a slave passes on an offset from an older generation, the master
+//     ignores it. The number of a generation is a position in the log (offset/generation.go). Reason: the creation
+//     of a topic already has such a position, and positions keep growing across elections without a separate
+//     counter.
 //   - The broker registers with each name server on a separate goroutine (package registration). Changes during a
 //     registration are combined in the next registration, and after a broken connection everything is registered again.
 //     Reason: a slow name server does not delay the others, and a restarted name server has all routes immediately.

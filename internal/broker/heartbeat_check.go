@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	maxHeartbeatGroups = 10_000  // the most producer and consumer groups that one client may be in
+	maxHeartbeatGroups = 10_000  // the maximum number of producer and consumer groups of one client
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the longest name of a producer group, in bytes. Clients allow applications only 255 bytes.
-	// The limit is higher because a client builds a longer group name from the application's name, for the internal
-	// producer that sends message traces.
+	// maxProducerGroup is the longest name of a producer group, in bytes. Client libraries limit the names that
+	// applications choose to 255 bytes. The broker must allow more, because a client library also has an internal
+	// producer for message traces. It builds that producer's group name by extending the application's group name.
 	maxProducerGroup = 1 << 10
 	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions of one consumer group. The size includes an
 	// overhead for each topic and tag.

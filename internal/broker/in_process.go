@@ -80,9 +80,11 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 	return p.b.popHere(ctx, req)
 }
 
-// popHere is like pop.Service.Pop, but also returns when the broker has stopped. A pop waits until the slaves have its
-// lease. If they do not answer, only the closing of the store ends that wait. If ctx carries a budget.Reservation (a
-// part of the memory budget), popHere adds the size of the messages to that reservation.
+// popHere is like pop.Service.Pop, but also returns when the broker has stopped. This is needed because a pop waits
+// until the slaves have stored its leases. If the slaves do not answer, that wait lasts until the store is closed.
+//
+// If ctx carries a budget.Reservation (a part of the memory budget), popHere adds the size of the messages to that
+// reservation.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult

@@ -13,7 +13,8 @@ import (
 // may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
 // reads the connection.
 type lanes struct {
-	send        *router.Lane // runs sends that create a topic, and send-backs
+	// send runs the sends that create a topic. It also runs send-backs, with which consumers return failed messages.
+	send        *router.Lane
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
@@ -25,8 +26,8 @@ type lanes struct {
 	heartbeat *router.Lane // runs heartbeats that create a consumer group
 	offset    *router.Lane // runs searches for offsets by time
 	backup    *router.Lane
-	mirror    *router.Lane // runs the requests with which a mirror reads this broker
-	takeover  *router.Lane // runs the checks whether this replica can take over from the master
+	mirror    *router.Lane // runs the requests of a mirror cluster that copies this broker
+	takeover  *router.Lane // runs requests that ask whether this replica could become the master
 	rebalance *router.Lane // runs queue assignments, which may ask a name server for a route
 }
 
@@ -66,7 +67,8 @@ func newLanes(c *LaneConfig) *lanes {
 	}
 }
 
-// byProcessor returns the lanes by the names of the corresponding thread pools in RocketMQ.
+// byProcessor returns the lanes in a map. The key is the name of the thread pool that runs the same requests in
+// RocketMQ.
 func (l *lanes) byProcessor() map[string]*router.Lane {
 	return map[string]*router.Lane{
 		"send":             l.send,

@@ -13,9 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// laterReply sends a result of package produce or consume as the response to a request. Values of this type are pooled,
-// so that a request allocates nothing. Flush and Answer return the laterReply to the pool. If the request fails before
-// Flush or Answer can be called, the handler calls release.
+// laterReply sends the result of a request, as package produce or consume reports it, to the client. The result may
+// arrive after the request's handler has returned.
+//
+// Values of this type are pooled, so that a request allocates nothing. Flush and Answer return the laterReply to
+// the pool. If the request fails before Flush or Answer can be called, the handler calls release instead.
 type laterReply struct {
 	to      remoting.ReplyTo
 	inline  bool // true if the request is handled on the goroutine that read it

@@ -63,8 +63,9 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	name := string(req.Topic)
 	first, end := h.store.QueueRange(name, req.QueueID)
-	// RocketMQ 4 answers 0 for an empty queue, and the MQTT gateway relies on that. After "not found", the gateway
-	// would ask for the end of the queue later, and so skip the first message.
+	// Answer 0 if a client older than 5.0 asks about an empty light message queue (LMQ). RocketMQ 4 answers 0 for an
+	// empty queue, and the MQTT gateway relies on that. After "not found", the gateway would ask for the end of the
+	// queue. If the first message arrived between the two requests, the gateway would skip it.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
 	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
@@ -76,7 +77,8 @@ func offsetAnswer(offset int64) *remoting.Command {
 	return &remoting.Command{Code: protocol.Success, Header: protocol.OffsetResponse{Offset: offset}}
 }
 
-// resetPending is the response to a commit that is ignored because the consumer has not yet received an offset reset.
+// resetPending is the response to an offset commit that the broker ignores. The offset has been reset at the
+// broker, and the consumer has not learned of the reset yet, so its commit would undo the reset.
 var resetPending = &remoting.Command{
 	Code:        protocol.Success,
 	Remark:      "Offset has been previously reset",
@@ -149,9 +151,9 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted returns the response to an offset commit if the broker does not replicate its offsets to slaves.
-// Otherwise it returns nil, and the response is sent later, when the slaves have the new offset. A oneway request gets
-// no response.
+// whenCommitted answers a successful offset commit. If the broker does not replicate its offsets to slaves,
+// whenCommitted returns the response. Otherwise it returns nil, and sends the response later, when the slaves have
+// the new offset. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {
 		return okEmpty

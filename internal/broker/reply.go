@@ -52,9 +52,10 @@ type replyHandler struct {
 	pushing    fairshare.Share // counts the unconfirmed pushes for each connection that sends replies
 }
 
-// serve checks a reply, and then pushes and stores it. The sender gets its response when the receiving client has
-// confirmed the push. Until then the broker keeps only the header of that response, and not the reply message. In this
-// way, a client that never confirms cannot fill the memory with replies.
+// serve checks a reply, and then pushes it to the client that waits for it and stores it. The sender of the reply
+// gets its response when that client has confirmed the push. While the broker waits for the confirmation, it keeps
+// only the header of this response, and not the reply message. So a client that never confirms cannot fill the
+// broker's memory with replies.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -139,7 +140,7 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 		r.pushed(protocol.Errorf(protocol.SystemError, "push reply message fail, channel of <%s> not found.", client))
 		return
 	}
-	// The space before "fail" is missing in RocketMQ's text, too.
+	// The missing space before "fail" is deliberate: RocketMQ's text lacks it too.
 	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client)
 	now := h.clock.Now().UnixMilli()
 	properties := message.AppendProperty(slices.Clip(m.Properties), message.PropPushReplyTime,

@@ -155,7 +155,8 @@ type sendAnswer struct {
 
 var sendAnswers = sync.Pool{New: func() any { return new(sendAnswer) }}
 
-// maxKeptIDs limits the buffers for message ids that are reused. A buffer with more bytes is not returned to the pool.
+// maxKeptIDs is a size in bytes. If the buffer for the message ids of a sendAnswer has grown beyond this size, the
+// sendAnswer is not returned to the pool.
 const maxKeptIDs = 4 << 10
 
 // Appended implements store.Waiter. It adds the response to the connection's output, which Flush writes later.

@@ -210,7 +210,7 @@ func (b *Broker) openDelay(d *Deps, dir string) (err error) {
 func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 	lmq := b.cfg.Load().Store.LMQ.Enable
 	path, before := filepath.Join(dir, "consumerOffset.json"), filepath.Join(dir, "lmqConsumerOffset.json")
-	if lmq { // with LMQ enabled, a Java broker also uses the other file
+	if lmq { // with LMQ enabled, use lmqConsumerOffset.json, as a Java broker does
 		path, before = before, path
 	}
 	b.offsets, err = offset.Open(offset.Options{
@@ -299,8 +299,8 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		Expired: lost.removed,
 		Cleaned: lost.report,
 		RemoveTopic: func(name string) {
-			// Skip lite topics. They have no counters of their own, and removing the counters of a topic requires a
-			// search through all counters.
+			// Do nothing for a lite topic. Its messages are counted under its parent topic, so it has no counters to
+			// remove, and looking for them would mean a search through all counters.
 			if stats.CountedAs(name) == name {
 				b.stats.RemoveTopic(name)
 				b.metrics.removeTopic(name)
@@ -343,10 +343,12 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole applies the changes that the log records for the tables (topics, offsets and so on), and gives the broker
 // its first role.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Replaying the log may delete a topic and then create it again, and the offset table must see both steps. At the
-	// deletion, the offset table notes that the topic's consumer groups must read a new topic of that name from the
-	// start. At the creation, it resets these groups and removes the note. Without this hook the note would stay, and
-	// the next start would send the groups back to the first message again.
+	// b.state.Open replays the log, which may delete a topic and then create it again. The offset table must see both
+	// steps, so this hook reports the creation to it.
+	//
+	// At the deletion, the offset table records that the topic's consumer groups must read a new topic of that name
+	// from the start. At the creation, it resets the offsets of these groups and removes that record. Without the hook
+	// the record would stay, and the next start would reset the groups to the first message a second time.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

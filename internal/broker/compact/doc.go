@@ -24,8 +24,8 @@
 // to take over. For the same reason, the other brokers of the broker group may be Java brokers or earlier releases.
 //
 // A newer message replaces an older message with the same key only after the newer message has been copied to a
-// segment. While it is only in the log, the election of a new master may still remove it, and the key would then have
-// no message left.
+// segment. Before that, the newer message is only in the log, and the election of a new master may still remove it.
+// If the older message were gone already, the key would have no message left.
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //

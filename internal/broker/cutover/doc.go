@@ -11,9 +11,9 @@
 //   - The promotion is the point in the log at which a mirror began to accept messages itself. The mirror copies all
 //     tables of the old site, including the fence. The promotion lifts that copy of the fence, so that the mirror can
 //     store messages.
-//   - The tail is the part of the old site's log after the point of the promotion. A forced promotion does not wait
-//     until the mirror has copied everything, so the mirror lacks the tail, and its new messages get the same queue
-//     offsets and physical offsets as the messages of the tail.
+//   - The tail is the part of the old site's log after the point of the promotion. There is a tail after a forced
+//     promotion, which does not wait until the mirror has copied everything. The mirror lacks the messages of the
+//     tail, and gives their queue offsets and physical offsets to its own new messages.
 //   - A stale request comes from a client that still uses an offset from the tail. At the mirror, that offset may
 //     belong to a different message. See stale.go.
 //

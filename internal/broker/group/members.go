@@ -103,8 +103,8 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		if !ok {
 			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// If the connection was closed just before it was added to this group, its cleanup has missed this group. So
-		// repeat the cleanup.
+		// When a connection closes, Disconnect removes it from its groups. If that happened just before the client
+		// joined this group, this group was missed. So call Disconnect again.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		} else {
@@ -205,8 +205,8 @@ func (m *Members) known(conn Peer) bool {
 const (
 	// membershipSize is the memory, in bytes, that a client needs for each of its groups, without the subscriptions.
 	membershipSize = 1 << 10
-	// smallClient is a size in bytes. If the groups and subscriptions of a client need no more memory than this, Full
-	// never refuses the client's heartbeat.
+	// smallClient is the memory, in bytes, that each client may always use for its groups and subscriptions.
+	// Members.Full never refuses the heartbeat of a client that needs no more than this.
 	smallClient = 64 << 10
 )
 

@@ -23,8 +23,9 @@ import (
 // Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of an auto-created consumer group. Some clients allow 255
-// characters, but the names of the retry and dead-letter topics, which add a prefix, must also fit into 255 characters.
+// maxAutoCreated is the maximum length of the name of an auto-created consumer group. Some clients allow group
+// names of 255 characters. But the name of the group's retry topic is a prefix plus the group name, and the whole
+// must fit into 255 characters. So the limit is 255 minus the length of that prefix.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
 // maxConfigBytes is the maximum size of the settings of a consumer group as JSON. The limit exists because slaves have
@@ -51,9 +52,10 @@ type Options struct {
 	// Now returns the current time. If it is nil, the table uses time.Now.
 	Now func() time.Time
 
-	// Record is called with each change, in the order of the changes. It sends the change to the slaves, which pass it
-	// to the method Apply of their own Table. Record must neither block nor call methods of the Table. Committed blocks
-	// until the slaves have all recorded changes. Both functions may be nil.
+	// Record is called with each encoded change, in the order of the changes. It sends the change to the slaves, and
+	// each slave passes it to its own Table.Apply. Record must neither block nor call methods of the Table.
+	//
+	// Committed blocks until the slaves have all changes that were passed to Record. Both functions may be nil.
 	Record    func(change []byte)
 	Committed func() error
 
@@ -151,9 +153,9 @@ func (t *Table) Find(name string) *Config {
 	return t.create(name)
 }
 
-// FindFor is like Find, but creates no consumer group for a client that has closed its connection. An operator may have
-// deleted the group since then, and an old request must not bring it back. FindFor does not allocate a string for an
-// existing group.
+// FindFor is like Find, but creates no consumer group if the client has closed its connection. The request of such
+// a client may be old. An operator may have deleted the group after the client left, and the old request must not
+// create it again. FindFor does not allocate a string for an existing group.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c

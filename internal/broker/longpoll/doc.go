@@ -3,11 +3,12 @@
 
 // Package longpoll implements long polling: it holds pulls until a message arrives.
 //
-// A pull that finds no message is held in a list of the pulls that wait for the same queue. To resume a pull means to
-// take it out of the list and run it again. A held pull is resumed once: when a message with a wanted tag arrives, at
-// its deadline, or when the broker stops. A message with another tag also resumes the pull, but a few seconds later.
-// The consumer does not get that message, but the response moves its offset past the message. Otherwise the skipped
-// message would count as lag. If the connection closes, the pull is dropped.
+// A pull that finds no message is held in a list of the pulls that wait for the same queue. To resume a pull means
+// to take it out of the list and run it again. A held pull is resumed once: when a message with a wanted tag
+// arrives, at its deadline, or when the broker stops. If its connection closes, the pull is dropped.
+//
+// A message with an unwanted tag also resumes the pull, but only after a few seconds. The consumer does not get
+// that message, but the response moves the consumer's offset past it. Until then, the message counts as lag.
 //
 // A held pull needs memory, but no goroutine. One goroutine watches all deadlines. Resumed pulls run on a limited
 // number of goroutines that exist only while there is work. They never run on the goroutine that reports a new message,

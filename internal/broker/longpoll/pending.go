@@ -21,8 +21,9 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is the delay after which a held pull is resumed when only a message with an unwanted tag has
-// arrived. RocketMQ checks its held pulls every 5 s, so its delay is 2.5 s on average.
+// DefaultMissDelay is how much longer a held pull waits, at most, after a message has arrived that its tag filter
+// rejects. The pull is then resumed although no matching message has arrived. RocketMQ checks its held pulls every
+// 5 s, so its delay is 2.5 s on average.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
@@ -32,9 +33,11 @@ const shardCount = 32 // the number of shards, each with its own lock; a power o
 
 // Config holds the settings of PendingPulls.
 type Config struct {
-	Capacity    func() int    // returns the most pulls that may be held; each Hold calls it
-	Workers     int           // the most pulls that are resumed at the same time
-	SlowWorkers int           // the most pulls with slow filters that are resumed at the same time, besides Workers
+	Capacity func() int // returns the maximum number of held pulls; each Hold calls it
+	Workers  int        // the maximum number of pulls that are resumed at the same time
+	// SlowWorkers is the maximum number of pulls with slow filters that are resumed at the same time. These pulls do
+	// not count towards Workers.
+	SlowWorkers int
 	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
 }
 
@@ -101,7 +104,7 @@ func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
 	}
-	due := p.Deadline // a copy, because another goroutine may change p after the unlock
+	due := p.Deadline // a copy, because another goroutine may resume and change p once s.mu is unlocked
 	p.due = due
 	p.missed = false
 	s := l.shard(p.Topic, p.QueueID)
@@ -238,8 +241,9 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	_ = r.add(p, math.MaxInt) // cannot fail, because Close empties the shards before it closes the runners
 }
 
-// ResumeNow runs a pull without holding it first. The pull runs on one of the goroutines for slow filters, so that its
-// filter does not delay other requests. It returns ErrFull if Config.Capacity pulls already wait for these goroutines.
+// ResumeNow queues p to be resumed without waiting for a message or a deadline. The pull runs on one of the
+// goroutines for slow filters, so that its filter does not delay other requests. ResumeNow returns ErrFull if the
+// number of pulls that already wait for these goroutines has reached Config.Capacity.
 func (l *PendingPulls) ResumeNow(p *Pull) error {
 	return l.slow.add(p, l.cfg.Capacity())
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // runner resumes pulls in the order in which they were added, on at most runner.limit goroutines. The waiting pulls
-// form a linked list through their field Pull.next. This list needs no memory of its own, so add never blocks, and
-// allocates only when it starts a goroutine.
+// form a linked list through their field Pull.next. So the list has no fixed size: the method add never waits for
+// free space, and allocates only when it starts a goroutine.
 type runner struct {
 	limit int
 

@@ -14,10 +14,10 @@
 // their position. It follows these rules:
 //
 //  1. The mirror reads only records that the source has confirmed.
-//  2. The mirror applies the source's consumer offsets only after it has copied the messages before these offsets. The
-//     same holds for other tables that record how far messages were processed. After a promotion, an offset beyond the
-//     end of the log would make consumers skip new messages. An offset that is too low only makes them receive messages
-//     twice.
+//  2. The mirror applies the source's consumer offsets only after it has copied the messages before these offsets.
+//     The same holds for other tables that record how far messages were processed. Otherwise an offset could lie
+//     beyond the end of the mirror's log, and after a promotion, consumers would skip new messages. An offset that
+//     is too low is less harmful: consumers only receive some messages twice.
 //  3. On each new connection, the mirror compares its last record with the source. The mirror stops copying in two
 //     cases. If the records differ, the two logs have different histories. If the source's retention has removed
 //     records that the mirror lacks, the copy would have a gap.

@@ -8,8 +8,8 @@
 //	retention ──Free──> Mover ──Job──> timer, delay, transaction ──copies──> log
 //
 // Each copy names the record that it replaces (see Origin). So a broker can tell from the log alone whether the old
-// record or its copy is the valid one. It needs that after a crash, when it becomes the master, and after a backup was
-// restored. To a Java broker, the copies are ordinary records:
+// record or its copy is the valid one. The broker has to do so after a crash, when it becomes the master, and after
+// a backup was restored. The copies are ordinary records, which a Java broker understands too:
 //
 //	message   its copy is a                           the old record becomes invalid by
 //	timed     timed message                           its removal from the timer index

@@ -27,17 +27,18 @@ type Options struct {
 	FS vfs.FS // the file system; nil means vfs.OS
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
 	Path string
-	// Before is the path of the offset file that is not in use now, or "". The setting enableLmq selects either
-	// consumerOffset.json or lmqConsumerOffset.json. If the setting has changed, there is no file at Path yet, and the
-	// file at Before is renamed to Path.
+	// Before is the path of the other of these two files, or "". The setting enableLmq selects which file is used.
+	// After the setting has changed, there is no file at Path yet, so the file at Before is renamed to Path.
 	Before string
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
 
-	// Sync, if set, makes all stored messages durable. It is called before the offset file is written. The reason is a
-	// message that a consumer has failed to process: the broker stores a copy for the retry, and the consumer then
-	// commits an offset past the original. With ASYNC_FLUSH and without Sync, a power failure could keep that offset
-	// but lose the copy. The message would then never be retried.
+	// Sync, if set, makes all stored messages durable. It is called before the offset file is written, so that a retry
+	// cannot be lost.
+	//
+	// When a consumer fails to process a message, the broker stores a copy for the retry. The consumer then commits an
+	// offset past the original. With ASYNC_FLUSH and without Sync, a power failure could keep that offset but lose the
+	// copy. The message would then never be retried.
 	Sync func() error
 
 	// Exists reports whether both a topic and a consumer group exist. If one of them is missing, an offset commit of a
@@ -46,16 +47,16 @@ type Options struct {
 	// all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a consumer group is bound to a parent topic of lite topics. It is called with locks
-	// held, and must not block. If it is nil, no group is bound.
+	// ReadsLite reports whether a consumer group is a lite group: a group that reads the lite topics of one parent
+	// topic. It is called with locks held, and must not block. If it is nil, no group counts as a lite group.
 	ReadsLite func(group string) bool
 
 	// AllowJournal is passed on as statefile.TableOptions.AllowJournal.
 	AllowJournal func() error
 
-	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. This
-	// offset tells a topic from an earlier topic of the same name, see Generation. Since must not block. If it is nil,
-	// the offset is always 0.
+	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. If a
+	// topic is deleted and created again, this offset distinguishes the new topic from the old one, see Generation.
+	// Since must not block. If it is nil, the offset is always 0.
 	Since func(topic string) int64
 
 	// FlushInterval returns the time between two writes of the file (flushConsumerOffsetInterval).
@@ -63,12 +64,13 @@ type Options struct {
 	// VersionStep returns the number of commits after which the data version advances
 	// (consumerOffsetUpdateVersionStep).
 	VersionStep func() int64
-	// Recorded reports whether the table has to collect its changes, so that the broker can fetch them with TakeChanges
-	// and write them to the log as state records. If it is nil, the table never does.
+	// Recorded reports whether the broker writes the changes of this table to the log, as state records. If so, the
+	// table collects its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns a physical offset in the log. The table already contains the changes of all state records
-	// before that offset. The offset is saved in the file, and the next start replays the records from there. A result
-	// of -1, or a nil function, means that the log has no state records for this table.
+	// LogOffset returns the physical offset up to which the table is current: the table contains the changes of all
+	// state records before that offset. The offset is saved in the offset file. At its next start, the broker reads the
+	// file and then replays the state records from that offset on. A result of -1, or a nil function, means that the
+	// log has no state records for this table.
 	LogOffset func() int64
 	Now       func() time.Time // returns the current time; nil means time.Now
 }
@@ -79,33 +81,33 @@ type Options struct {
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
-	// entries holds the entries of ordinary topics, and is read without a lock. Each write to a nametable.Table copies
-	// a part of it, which is too slow for the large number of LMQ topics. So their entries are looked up in byTopic
-	// instead.
+	// entries holds the entries of ordinary topics, and is read without a lock. It does not hold the entries of LMQ
+	// topics, which are looked up in byTopic instead. There are very many LMQ topics, and adding them here would be too
+	// slow, because each write to a nametable.Table copies a part of that table.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	unsavedMarks     map[string]struct{} // the keys in Table.deleted that have changed since the last Flush
+	unsavedMarks     map[string]struct{} // the topics whose entry in Table.deleted has changed since the last Flush
 	version          protocol.DataVersion
 
 	generations generations
 
-	// A feed lists the entries that have changed since its reader last emptied it. TakeChanges reads the feed
-	// unrecorded, to write the changes to the log. Flush reads the feed unsaved, to write them to the file.
-	// TakeAdvances reads the feed uncounted, for the statistics.
+	// Each of these feeds lists the entries that have changed since the feed was last read. Each has one reader.
+	// TakeChanges reads t.unrecorded, to write the changes to the log. Flush reads t.unsaved, to write them to the
+	// offset file. TakeAdvances reads t.uncounted, for the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
 	commits                        atomic.Int64 // the number of commits since the table was opened
-	pending                        atomic.Int64 // the number of pending resets
+	pending                        atomic.Int64 // the number of offset resets that consumers have not received yet
 	dirty                          atomic.Bool  // true if the table has a change that the file lacks
 
 	// writing is held while the file is written, which may wait for the slaves. It guards the fields below.
 	writing   vsync.Mutex
 	file      *statefile.Table
-	saving    atomic.Pointer[[]*entry] // the entries that the write in progress has taken from unsaved
+	saving    atomic.Pointer[[]*entry] // the entries from t.unsaved that are being written now
 	savingAt  int64                    // the result of Options.LogOffset for the write in progress
 	logOffset int64                    // the result of Options.LogOffset that the file contains
 }
@@ -321,10 +323,10 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// hasMembers is true if consumers of the group are still connected. They will auto-create the group again, and continue
-// at the offsets in their own memory. If one of their topics was deleted and is created again, these offsets are wrong
-// for the new topic. So in this case the table keeps its note that the group must read the new topic from the start
-// (see TopicCreated).
+// The parameter hasMembers is true if consumers of the group are still connected. They will auto-create the group
+// again, and continue at the offsets that they have in their own memory. Those offsets are wrong for a topic that
+// was deleted and is created again. The table records for such a topic that the group must read it from the start
+// (see TopicCreated). If hasMembers is true, RemoveGroup keeps this information.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	restarts := map[string][]int32{} // for each topic, the queues that must be read from their start
@@ -443,9 +445,9 @@ func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	// RemoveGroup and RemoveTopic run after the consumer group or topic was deleted, and they also lock t.mu. If they
-	// get the lock after this function, they remove the new entry. If they get it first, the check below sees the
-	// deletion. In both cases, no entry is left for a deleted name.
+	// No entry can be left behind for a deleted topic or consumer group. After the deletion, RemoveTopic or RemoveGroup
+	// is called, and locks t.mu. If it gets the lock after this function, it removes the new entry. If it gets the lock
+	// first, the check below sees the deletion, and no entry is added.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.exists(string(topic), string(group)) {

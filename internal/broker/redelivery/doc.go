@@ -21,10 +21,10 @@
 // The type Requests detects duplicate requests of clients, so that a message that a consumer sends back twice gets only
 // one copy. The outcome of a request is final when the client gets its response.
 //
-// A record can hold message.MaxProperties bytes of properties. A copy needs more properties than the original, because
-// it records where the message first came from and, while it waits, where it will go. The copy can therefore exceed the
-// limit. The function Fit then reduces its properties, for example by removing some that the broker has added. In this
-// way, every message that the broker has accepted can be redelivered.
+// A record can hold at most message.MaxProperties bytes of properties. A copy needs more properties than the
+// original: they record where the message first came from and, while the copy waits, where it will go. So the copy
+// can exceed the limit. The function Fit then makes the properties smaller, for example by removing some that the
+// broker has added. In this way, every message that the broker has accepted can be redelivered.
 //
 // The corresponding code of RocketMQ is ScheduleMessageService and AbstractSendMessageProcessor.consumerSendMsgBack.
 package redelivery

@@ -13,8 +13,8 @@
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message that is due in more than two days (timerRollWindowSlot) is rolled: it is appended to the log again every
-// two days, so that it does not keep retention from removing the old file of the commit log that held it.
+// A message that is due in more than two days (timerRollWindowSlot) is "rolled": every two days, it is appended to
+// the log again. Retention can then remove the old log file that held the message.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
@@ -29,10 +29,10 @@
 //     it would then look delivered already. So such messages wait in a separate queue.
 //   - A message that cannot be read or stored when it is due is added to a later slot.
 //
-// Normally, a message has been delivered if its due time is before the progress. That is not true for a message that
-// was moved to a later slot, or that arrived after its due time. Index.late tracks these messages. The progress that is
-// reported to slaves and to retention stays before them until they are delivered. Otherwise a new master could skip
-// them, or retention could remove them.
+// Normally, a message has been delivered if its due time is before the progress. That is not true for a message
+// that was moved to a later slot, or that arrived after its due time. Index.late tracks these late messages. While
+// one of them is undelivered, the Scheduler reports to slaves and to retention a progress that lies before that
+// message. Otherwise a new master could skip the message, or retention could remove it.
 //
 // Due times refer to Deps.Clock, which an operator can change. Code that compares with a due time must use
 // Scheduler.Now.

@@ -26,8 +26,9 @@ type FirstSend struct {
 //
 // The error is a *protocol.Error if the broker has the maximum number of topics, or if Options.Known refuses the topic.
 //
-// If autoCreateTopicEnable is off, RocketMQ removes the inherit permission from the template topic. AutoCreate leaves
-// the template unchanged, and checks the setting at each call. So the setting can be turned on again without a restart.
+// RocketMQ implements autoCreateTopicEnable=false by removing the inherit permission from the template topic.
+// AutoCreate instead leaves the template unchanged, and checks the setting at each call. So the setting can be
+// turned on again without a restart.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -95,9 +96,10 @@ func (t *Table) fullLocked() error {
 // EnsureRetry returns the retry topic of a consumer group, and creates the topic if it is missing. It does not wait for
 // the disk, so call WaitDurable before you store a message in the topic.
 //
-// As in RocketMQ, an existing topic is updated: its order flag is set to the parameter order, and missing queues are
-// added. The broker spreads retries over as many queues as the group's settings name. If the topic had fewer queues,
-// some retries would go to queues that no consumer reads. The other settings of the topic do not change.
+// As in RocketMQ, an existing topic is updated in two ways, and keeps its other settings. Its order flag is set to
+// the parameter order. And if it has fewer queues than the parameter queues, the missing queues are added. They are
+// needed because the broker spreads retries over the number of queues in the consumer group's settings. A retry in
+// a queue that the topic lacks would never be consumed.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }

@@ -21,9 +21,11 @@
 // group.
 //
 // Config.Delay counts only the time for which the broker runs, so a wrong clock cannot shorten the delay. The delay
-// begins again when a server with an older version is seen. It also begins again if the broker finds at its start that
-// the log has grown since the elapsed time was last saved. A clean stop saves that time, so a longer log means that the
-// broker has crashed, or that the previous version has run in between.
+// begins again when a server with an older version is seen.
+//
+// The delay also begins again after a crash, or if the previous version has run in between. The broker detects both
+// at its start. A clean stop saves the elapsed time, so if the log has grown since that time was last saved, one of
+// the two has happened.
 //
 // RocketMQ has no counterpart. See docs/operate/upgrade.md.
 package upgrade
