@@ -12,9 +12,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// assemble creates the parts of a controller and connects them. Each part depends only on parts that are created before
-// it. The exception is the raft loop (consensus). It calls the state machine, the outbox and the driver, which are
-// attached to it at the end.
+// assemble creates the parts of a controller and connects them. Each part depends only on parts that are created
+// before it. The exception is the raft loop (consensus), which calls three parts that are created later: the state
+// machine, the outbox and the driver. These are attached to the raft loop at the end of this function.
 func assemble(cfg Config, s *storage) *Controller {
 	log := cfg.Logger
 	wire := remoting.DefaultConfig()

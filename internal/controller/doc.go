@@ -66,11 +66,12 @@
 //     (State.register). If the string that the controllers know is not among them, the broker's data is an old copy.
 //     Reason: a counter of starts would not show this reliably. A broker that was restored from a backup could reach
 //     the expected number just by starting again.
-//   - A change of the in-sync set that was refused once is always refused (State.alter). Reason: the master forgets a
-//     refused request, but delayed duplicates of that request may still arrive. A duplicate that succeeded would change
-//     the set without the master's knowledge. So the leader does not refuse a master's request to be the only member of
-//     the set just because the followers are alive, since that can change. It adds the followers to the requested set
-//     instead (registry.proposeSet).
+//   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
+//     time (State.alter). Reason: the master forgets a refused request, but delayed duplicates of it may still
+//     arrive. A duplicate that succeeded would change the set without the master's knowledge. A refusal therefore
+//     must not depend on something that can change, such as whether the followers are alive. If a master asks to
+//     continue alone although its followers are alive, the leader adds them to the requested set instead of
+//     refusing (registry.proposeSet).
 //   - If only one broker of a new group has messages, that broker becomes the first master. If several have messages,
 //     an operator decides (Liveness.chooseFirst). Reason: the other brokers must copy the master's log, so they would
 //     lose any messages of their own that differ from it.
@@ -80,10 +81,10 @@
 //   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
 //     elect the broker with the longest log (Liveness.allLostMemory). Reason: even the longest log may lack the last
 //     messages, but an operator who chooses ASYNC_FLUSH accepts that a power cut loses them.
-//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. If one
-//     server runs at least two masters more than another, one of its masters moves to the other server (spread.go).
-//     Reason: each such switch makes the difference smaller, so masters never move back and forth, for any number of
-//     servers and groups.
+//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. If
+//     one server runs at least two masters more than another server, one of its groups gets a new master on the
+//     other server (spread.go). Reason: each such change makes the difference smaller, so masters never move back
+//     and forth, for any number of servers and groups.
 //   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
 //     (placement/masters.go). Reason: a server with too many masters may have no broker group in common with a server
 //     that has too few, so no master could move directly between them.
@@ -95,9 +96,9 @@
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
 //   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not yet read the
 //     heartbeats that arrived during the pause, so running brokers would look as if they had failed.
-//   - A server that has only itself in --join waits 1.5 s before it creates a cluster (joiner.join). Reason: the server
-//     may have lost its disk. In that case the controllers of its old cluster send it messages, and it joins that
-//     cluster.
+//   - A server that has only itself in --join waits 1.5 s before it creates a cluster (joiner.join). Reason: the
+//     server may already belong to a cluster, and have lost its disk. The controllers of that cluster then send it
+//     messages during the wait, and it joins that cluster instead of creating a new one.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old

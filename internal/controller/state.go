@@ -38,8 +38,9 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released lists the brokers whose replica was moved to another server, so that their old server may delete their
-	// store; see Assignment.Released. Each broker is identified by its Replica.Instance. The newest is last.
+	// Released lists the brokers whose replica has been moved to another server. The old server of such a broker may
+	// delete the broker's store; see Assignment.Released. Each broker is identified by its Replica.Instance. The newest
+	// is last.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is nil unless the cluster was created as a mirror of another cluster.
@@ -47,18 +48,24 @@ type State struct {
 
 	// Metadata holds topics, consumer groups, settings and users. It is nil until all controllers understand it.
 	Metadata *Metadata `json:"metadata,omitempty"`
-	// RefuseOlder keeps versions of Goddard that do not know the field Metadata from loading this state. It is set
-	// together with Metadata. Such a version would drop Metadata from a snapshot, and its state would then differ from
-	// that of the other controllers. The JSON key differs from groupCount only in case, which Go's decoder ignores. So
-	// an older version reads this field as groupCount, finds a text instead of a number, and stops.
+	// RefuseOlder makes versions of Goddard that do not know the field Metadata fail to load this state. It is set
+	// together with Metadata. If such a version loaded the state, it would drop Metadata, and its state would differ
+	// from that of the other controllers.
+	//
+	// The JSON key of this field, GroupCount, differs from the key groupCount only in case, and Go's decoder ignores
+	// case if no key matches exactly. So an older version decodes this text into its number field GroupCount, which
+	// fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
 	// Format is the data format of the last finished upgrade, or the format with which an empty cluster was created. 0
 	// means that no format above dataformat.LastAutomatic is in use.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 keeps versions of Goddard that do not know the field Format from loading this state. It is set
-	// together with Format. The JSON key differs from defaultGroup only in case, which Go's decoder ignores. So an
-	// older version reads this field as defaultGroup, finds a number instead of a text, and stops.
+	// RefuseFormat4 makes versions of Goddard that do not know the field Format fail to load this state. It is set
+	// together with Format.
+	//
+	// The JSON key of this field, DefaultGroup, differs from the key defaultGroup only in case, and Go's decoder
+	// ignores case if no key matches exactly. So an older version decodes this number into its text field DefaultGroup,
+	// which fails.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -112,9 +119,9 @@ type Replica struct {
 	LogEnd int64 `json:"logEnd"`
 	// Lease is true if the broker needs a lease while it is the master. See package lease.
 	Lease bool `json:"lease"`
-	// Since is the epoch of the group at the time when the broker was added, or ceased to be suspect. An earlier
-	// process of the broker may have been the master in this epoch or an older one. So the present process takes a role
-	// only in a newer epoch.
+	// Since is the epoch that the group had when this broker was added, or when its field Suspect was last cleared. The
+	// broker's present process takes a role only in an epoch newer than Since. The reason is that an earlier process of
+	// the broker may have been the master in that epoch or in an older one.
 	Since int32 `json:"since"`
 }
 
@@ -147,8 +154,8 @@ func (s *State) setNode(n Node) {
 	s.Nodes = slices.Insert(s.Nodes, i, n)
 }
 
-// removeNode removes a server, and remembers its id in Removed. The first election of a broker group waits for the
-// servers that had messages of the group (Group.Holders). It no longer waits for the removed server.
+// removeNode removes a server, and remembers its id in Removed. It also removes the server from Origin and Holders
+// of every broker group, so that the first election of a group does not wait for this server.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -161,8 +168,9 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server to which a broker belongs, or nil. If the broker's process has no controller, the broker
-// belongs to the server on the same host, provided that there is exactly one.
+// ServerOf returns the server to which a broker belongs, or nil. That is normally the server that r.Server names.
+// If there is no such server, for example because the broker's process has no controller, ServerOf returns the
+// server on the broker's host, provided that there is exactly one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -266,8 +274,9 @@ func (e *Register) check(newest int32) error {
 	return nil
 }
 
-// check returns an error if no sequence of events can lead to this state. It is used for a state that another
-// controller has sent. With an invalid state, this controller could not continue, not even after a restart.
+// check returns an error if the state is invalid, which means that no sequence of events can lead to it. A
+// controller checks each state that it receives from another controller. If it accepted an invalid state, it could
+// not continue, not even after a restart.
 func (s *State) check() error {
 	replicas := 0
 	for i, g := range s.Groups {
@@ -315,8 +324,8 @@ func (s *State) hasRoom() error {
 }
 
 // maxEpoch is the highest epoch that a broker may report in its registration, unless its group already has a higher
-// epoch. Each election needs a higher epoch, so without this limit a broker could report a number that leaves no int32
-// value for later elections.
+// epoch. Each election increases the epoch, which is an int32. Without this limit, a broker could report an epoch
+// near the maximum of int32, and no further election would be possible.
 const maxEpoch = 1 << 30
 
 // Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Replica describes
@@ -385,10 +394,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // The request is a repetition.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The sender does not know the process that registered last. Either its store is a copy or an old backup, or
-		// this is a delayed request of an earlier process. A delayed request must not affect the present process, so
-		// the request is refused and changes nothing. A broker with an old store then registers again, and reports
-		// itself as suspect.
+		// The sender's list of earlier processes lacks the process that registered last. There are two explanations:
+		// the sender's store is a copy or an old backup, or this is a delayed request of an earlier process. A delayed
+		// request must not affect the present process, so refuse the request and change nothing. If the sender really
+		// has an old store, it registers again, and then reports that it may have lost messages (Suspect).
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -488,9 +497,9 @@ type Alter struct {
 	InSync []int64
 	// SetEpoch is the version of the in-sync set that the master wants to replace.
 	SetEpoch int32
-	// Registrations maps the id of each broker that joins the set to that broker's Replica.Registration, as far as the
-	// master knows it. If the number has changed, the broker has restarted since the master saw it catch up, and the
-	// request is refused.
+	// Registrations has an entry for each broker that joins the in-sync set. The key is the broker's id, and the value
+	// is the Replica.Registration that the master knows for it. If the controllers have a different number, the broker
+	// has restarted since the master saw it catch up, and the request is refused.
 	Registrations map[int64]int64
 }
 
@@ -532,8 +541,9 @@ func (s *State) alter(e *Alter) (*Group, error) {
 	return g, nil
 }
 
-// clearSuspects ends the suspect state of brokers that have left the in-sync set. Such a broker cannot be elected
-// anyway, and must catch up with the master before it joins the set again.
+// clearSuspects clears the field Suspect of the brokers that are no longer in the in-sync set. The field is not
+// needed for such a broker: it cannot be elected anyway, and must catch up with the master before it joins the set
+// again.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// loneRequestWait is how long the leader delays a master's request to continue without followers. In that time, the
-	// leader can notice by itself that the followers are gone. The value must stay below one second, because a master
-	// that waits longer regards itself as isolated.
+	// loneRequestWait is how long the leader of the controllers delays its answer when a master asks to continue
+	// without followers. In that time, the leader can notice by itself that the followers are gone. The value must stay
+	// below one second, because a master that waits longer for the answer assumes that it is cut off from the cluster.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap is the longest pause between two requests of a master to continue alone that still belong to the
-	// same incident. After a longer pause, the followers are assumed to have recovered in between, and a new loneMaster
-	// record begins.
+	// loneRequestGap separates one incident from the next. A master that has lost its followers asks repeatedly to
+	// continue alone. If it has not asked for longer than loneRequestGap, the followers are assumed to have recovered,
+	// and its next request starts a new loneMaster record.
 	loneRequestGap = 3 * time.Second
 	// strandedAfter is how long the followers may copy nothing while their master asks to continue alone. After this
 	// time, the master is assumed to be at fault, and another broker becomes the master.
@@ -39,18 +39,20 @@ type loneMaster struct {
 	epoch int32
 	// logEnds maps the id of each broker to the end of its log at the last request.
 	logEnds map[int64]int64
-	// progress is the time until which the followers count as copying. Whenever the log of a follower grows, progress
-	// is set to the present time plus twice that follower's sync time. So a follower with a slow disk is not mistaken
-	// for one that receives nothing.
+	// progress is the time from which the followers count as stalled, unless one of them copies more. Whenever the log
+	// of a follower grows, progress is set to the present time plus twice the time that this follower needs to sync its
+	// disk. The added time keeps a follower with a slow disk from being mistaken for one that receives nothing.
 	progress time.Time
 	// relieved is the epoch of the master that was told to hand its role over to another broker. It is 0 if no master
 	// was told to.
 	relieved int32
 }
 
-// Keep returns the followers that must stay in the in-sync set although their master has asked to continue alone. For
-// any other change of the set, it returns nil. The parameter trust is false if this controller itself may be cut off
-// from the network. A missing heartbeat then does not prove that a follower is gone.
+// Keep returns the followers that must stay in the in-sync set although their master has asked to continue alone.
+// If the request e asks for any other change of the set, Keep returns nil.
+//
+// The parameter trust says whether a missing heartbeat proves that a follower is gone. It is false if this
+// controller itself may be cut off from the network.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
@@ -123,11 +125,13 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	return m.relieved == g.Epoch
 }
 
-// proposeSet proposes the in-sync set that a master has asked for. The parameter "requested" is the time of that
-// request. proposeSet adds the followers that have to stay, see Keep. It does not refuse the request, because a refusal
-// would leave the version of the set unchanged. A delayed duplicate of the request could then still succeed later.
-// Changing the request is safe: masters of all releases use the set in the response, and not the set that they asked
-// for.
+// proposeSet proposes to raft the in-sync set that a master has asked for. The parameter requested is the time of
+// the master's request.
+//
+// If some followers have to stay in the set (see Keep), proposeSet adds them instead of refusing the request. A
+// refusal would leave the version of the set unchanged, so a delayed duplicate of the request could still succeed
+// later. Adding followers is safe, because masters of all releases use the set in the response, and not the set
+// that they asked for.
 func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
@@ -138,8 +142,8 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(requested) < loneRequestWait {
-		// Make the first pauses between retries short, because the end of a follower's process is noticed within
-		// milliseconds.
+		// Wait and check again whether the followers are gone. The first pauses are short, because the controller
+		// notices within milliseconds that a follower's process has ended.
 		pause := min(max(now.Sub(requested), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return

@@ -21,8 +21,9 @@ const (
 	// reportLifetime is how long the health report in a heartbeat counts for the verdict. It is longer than
 	// masterTimeout, because the heartbeats of an impaired server may be late.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long a health verdict is passed on to brokers. A verdict is normally renewed more often.
-	// If the last verdict is older, this controller is probably waiting for its disk, and may no longer be the leader.
+	// verdictLifetime is the age at which a health verdict is no longer passed on to brokers. Judge normally renews the
+	// verdict much earlier. If it has not, this controller is probably waiting for its disk, and may no longer be the
+	// leader.
 	verdictLifetime = time.Second
 )
 
@@ -85,16 +86,19 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the broker `to` is clearly healthier than the broker `from`, so that `to` should replace
-// `from` as master. Every move of a master for health reasons uses this function. Other planned switches never choose a
-// broker if the present master is healthier, because the master role would move back at once.
+// healthier reports whether the broker `to` is clearly healthier than the broker `from`, so that `to` should
+// replace `from` as master. Every change of the master for health reasons is decided with this function.
+//
+// Other planned changes of the master respect it too: they never choose a broker that is less healthy than the
+// present master. Otherwise the controllers would give the master role back at once.
 func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
 	if next != old || next == disabled {
 		return next < old
 	}
-	// Only a minority of the servers can be impaired, so the verdict does not help if most disks are full. Therefore
-	// compare the free disk space of the two brokers directly.
+	// The verdict rates both brokers the same, but one may still have more disk space. The verdict marks only a
+	// minority of the servers as impaired, so it misses full disks if most disks are full. Therefore compare the free
+	// disk space of the two brokers directly.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -113,9 +117,12 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	})
 }
 
-// reliefWait is how long a follower must have been healthier than the master before it takes over. The disks of a group
-// often fill up together, but are measured up to a second apart, so a follower can look better for a moment. There is
-// no wait if the verdict already shows a lasting symptom of the master, or if no follower can copy from the master.
+// reliefWait is how long a follower must have been healthier than the master before it replaces the master. The
+// wait avoids useless changes. The disks of a group often fill up together, but are measured up to a second apart,
+// so a follower can look better for a moment.
+//
+// There is no wait if the verdict already shows a lasting symptom of the master, or if no follower can copy from
+// the master.
 const reliefWait = 1500 * time.Millisecond
 
 // relieve returns the Handover that replaces the running but unhealthy master of a broker group with a better broker.
@@ -143,10 +150,12 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. The set consists of the live members, except the
-// brokers that would slow the new master down. Two kinds of brokers are left out. The first is a broker on a slow
-// server. The second is the old master if it is unhealthy, because it has to reopen its store before it can follow. If
-// fewer than two members, or fewer than the master's MinCopies, would remain, all live members stay.
+// startingSet returns the in-sync set with which a new master begins. The set consists of the brokers in the
+// parameter live, without those that would slow the new master down. These are the brokers on slow servers, and the
+// old master if it is unhealthy, because it has to reopen its store before it can follow.
+//
+// No broker is left out if the set would then have fewer than two members, or fewer than the new master's
+// MinCopies.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -179,8 +188,9 @@ func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	return protocol.HealthAdvice{Judged: true, Avoid: strings.Join(avoid, ","), RoomElsewhere: roomElsewhere}
 }
 
-// checkDesignated returns an error if an operator has chosen a new master that is less healthy than the running master.
-// The controller would at once make the healthier broker master again.
+// checkDesignated returns an error if r, which an operator has chosen as the new master, is less healthy than the
+// running master. Such a change would not last: the controllers would at once make the healthier broker the master
+// again.
 func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 	master := g.Replica(g.Master)
 	if master == nil || !l.Alive(now, g, master) || !l.healthier(now, g, master, r) {
@@ -227,7 +237,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// Usually fewer than two servers are late. The loop below would then return false too, so it is skipped.
+	// This is a shortcut for the usual case. With fewer than two late servers, the code below would return false too.
 	if len(late) < 2 {
 		return false
 	}

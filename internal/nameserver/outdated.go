@@ -19,18 +19,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A client uses a route for 30 s, and keeps asking the same name server as long as that server responds. So a client
-// that gets a wrong route keeps using it for a long time. If a controller runs in the same process, the name server can
-// tell when its routes are incomplete or outdated. Route queries then wait for the missing registrations. If the
-// registrations do not arrive, the name server makes its clients ask another name server. It still answers their
-// queries: if the other name servers have failed, an outdated route is better than none.
+// This file keeps clients from using wrong routes. A client refreshes its routes only every 30 s, and keeps asking
+// the same name server as long as that server responds. So a client that gets a wrong route keeps using it for a
+// long time.
+//
+// If a controller runs in the same process, the name server can tell when its routes are incomplete or outdated. It
+// then delays route queries until the missing brokers have registered. If the registrations do not arrive, it makes
+// its clients ask another name server. It still answers their queries, because the other name servers may have
+// failed, and an outdated route is better than none.
 
 const (
 	// queryWait is the longest time that a query waits for a registration. It is shorter than the 3 s after which Java
 	// clients give up.
 	queryWait = 2 * time.Second
-	// outdatedTime is how long the routes must disagree with the controller about the masters before they count as
-	// outdated. An ordinary election takes less time, so it does not make clients change their name server.
+	// outdatedTime is how long the routes must name other masters than the controller does before they count as
+	// outdated. An ordinary election is shorter than this, so it does not make clients change their name server.
 	outdatedTime = time.Second
 	// clientTime is the delay before the name server closes a client's connection while the routes are outdated.
 	clientTime = 500 * time.Millisecond
@@ -49,7 +52,7 @@ var errNoLeader = errors.New("its controller has no contact with a leader")
 // masterCheck compares the route table with the decisions of the controllers.
 type masterCheck struct {
 	table *routeTable
-	// set is closed when masters has been set.
+	// set is a channel that SetMasters closes when it has set the field masters.
 	set chan struct{}
 	// stopping is true when the name server shuts down. Queries no longer wait then.
 	stopping atomic.Bool
@@ -103,8 +106,8 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	c.noLeader = !known
 	m.last = c
 	// Let queries wait if brokers are about to register. That is the case when a master has just failed or been
-	// elected, and when the controller has regained contact with a leader. If only the leader of the controllers has
-	// failed, the routes are as good as before, and queries need not wait.
+	// elected, and when the controller has regained contact with the leader of the controllers. Losing contact with
+	// that leader is no reason to wait, because it does not change the routes.
 	masterMissing := c.noMaster != "" && before.noMaster == ""
 	leaderIsBack := before.noLeader && known
 	if masterMissing || c.absent > before.absent || leaderIsBack {
@@ -138,9 +141,9 @@ type comparison struct {
 	absent int
 }
 
-// ownTopics is the number of topics in the first registration of a new master. One topic has the name of the master's
-// cluster, and the other has the name of its broker group. A group with no more topics than these has not registered
-// its real topics yet.
+// ownTopics is the number of topics in the first registration of a new master. These two topics are named after the
+// master's cluster and after its broker group. If a broker group has no more topics than that in the route table,
+// its master has not registered the topics of applications yet.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters, which are given by broker name.
@@ -158,9 +161,9 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query returns the router entry for a request whose response depends on the registrations. The entry makes the request
-// wait while registrations of brokers are missing. The function handle may return router.ErrWouldBlock, and is then
-// called again.
+// query returns the router.Route for a request whose response depends on the registrations of brokers. While
+// registrations are missing, the returned handlers make the request wait before they call the function handle. If
+// handle returns router.ErrWouldBlock, it is called again later.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -258,10 +261,12 @@ func (s *Server) watchRoutes(ctx context.Context) {
 	}
 }
 
-// closeClients closes the connections of RocketMQ clients after clientTime, so that their next query goes to another
-// name server. Go clients change the name server by themselves. The result holds the connections that a later call must
-// close. It maps the id of each connection to the time when closeClients first saw it. The argument seen is the result
-// of the previous call.
+// closeClients closes the connections of RocketMQ clients, so that their next query goes to another name server. It
+// skips Go clients, which change the name server by themselves.
+//
+// closeClients is called repeatedly, and closes a connection only when clientTime has passed since it first saw
+// that connection. The result maps the id of each connection that is still to be closed to the time when it was
+// first seen. The caller passes this map to the next call as the argument seen.
 //
 // If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5 open
 // a connection to every name server every 3 s, before they need it. If that connection stayed open, they would use it

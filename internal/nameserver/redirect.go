@@ -3,10 +3,12 @@
 
 package nameserver
 
-// This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. A mirror is a cluster that
-// copies this one, and the cut-over is the planned move of the clients to it. At the cut-over, clients keep the
-// addresses of their old name servers. The old name servers then pass each query on to the name servers of the mirror.
-// The old brokers stay registered, but they no longer appear in any route, even after they elect a new master.
+// This file serves GET_REDIRECT (901700) and SET_REDIRECT (901701), which only Goddard has. They are used for a
+// cut-over, the planned move of the clients from this cluster to its mirror (a cluster that copies this one).
+//
+// The clients keep the addresses of this cluster's name servers. So the cut-over sets a redirect, which makes these
+// name servers pass each query on to the name servers of the mirror. The brokers of this cluster stay registered,
+// but they no longer appear in any route, even after they elect a new master.
 
 import (
 	"context"
@@ -36,10 +38,10 @@ const (
 	redirectFile = "redirect.json"
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
-	// redirectTimeout is how long a query waits for the other site. It is shorter than the 3 s after which Java clients
-	// give up.
+	// redirectTimeout is how long a redirected query waits for the name servers of the mirror. It is shorter than the 3
+	// s after which Java clients give up.
 	redirectTimeout = 2500 * time.Millisecond
-	// maxRedirected is the highest number of queries that wait for the other site at the same time.
+	// maxRedirected is the maximum number of queries that wait for the name servers of the mirror at the same time.
 	maxRedirected = 10_000
 )
 

@@ -17,9 +17,9 @@ import (
 // no clock.
 //
 // A registration, an unregistration or a change of permissions can affect a hundred thousand topics. Such a change
-// holds the mutex routeTable.writing until it is complete, so changes never overlap. It releases mu after every few
-// hundred topics (pauseLocked), so that route queries do not have to wait. A query may therefore see some topics of a
-// registration before the others.
+// holds the mutex routeTable.writing until it is complete, so changes never overlap. But it releases the mutex mu,
+// which route queries need, after every few hundred topics (see pauseLocked). So queries do not wait for the whole
+// change, and may see some topics of a registration before the others.
 //
 // These invariants hold whenever routeTable.writing is not locked:
 //   - Each topic has queues on at least one broker.
@@ -42,19 +42,21 @@ type routeTable struct {
 	// mapped holds the address that clients use for a live broker, if that differs from the registered address. See
 	// mapped.go.
 	mapped map[brokerKey]string
-	// conns maps the id of each connection to the brokers that have registered through it. A broker's value is false if
-	// the broker has since registered again through another connection.
+	// conns maps the id of each connection to the brokers that have registered through it. In the inner map, a broker
+	// has the value false if it has since registered again through another connection.
 	conns map[uint64]map[brokerKey]bool
-	// seq counts the registrations so far. It shows whether a broker has registered again after its unregistration was
-	// queued; that unregistration is then skipped.
+	// seq counts the registrations so far, and each registration remembers its number. Unregistrations wait in a queue.
+	// The numbers show whether a broker has registered again while its unregistration was waiting. That unregistration
+	// is then skipped.
 	seq uint64
 	// changes counts the changes of broker groups that affect routes. It serves to recognize outdated cached routes;
 	// see brokerGroup.changed.
 	changes uint64
 	// lost remembers the ordered topics (brokerGroup.ordered) of each broker group that has no registered broker at
-	// present. The key is the broker name. Routes keep counting the queues of such a group, so that producers keep
-	// sending each sharding key to the same queue. lost is nil if the process has no controller, because only a
-	// controller can tell whether the group will return.
+	// present. The key is the broker name. Routes keep counting the queues of such a group. If the number of queues
+	// changed, producers would send a sharding key to a different queue than before.
+	//
+	// lost is nil if the process has no controller, because only a controller can tell whether the group will return.
 	lost map[string]map[string]int32
 }
 
@@ -257,10 +259,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic from the brokers of the given cluster, or from all brokers if cluster is "". If a broker
 // still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender no longer waits for the response. Such a request may have waited while this process
-// was paused, and the topic may have been created again since. So deleteTopic then skips each broker group whose
-// registrations list all of its topics: if the topic is really deleted, the next registration of that group will lack
-// the topic, and thus remove it.
+// The parameter abandoned is true if the sender no longer waits for the response. Such a request may be old, for
+// example because this process was paused, and the topic may have been created again since. So deleteTopic then
+// skips each broker group whose registrations list all of its topics. Nothing is lost by that: if the topic is
+// really deleted, the group's next registration lacks the topic, and that removes it from the route table.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -6,9 +6,10 @@
 // # Terms
 //
 //   - The machine time is what the clock of a machine shows. It is only a measurement, and may jump or drift.
-//   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock. It is corrected
-//     only if most machines show a later time, or most show an earlier time. It then moves just far enough that this is
-//     no longer so. If all servers answer, the agreed time thus becomes the median of their machine times.
+//   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock. It is
+//     corrected only if a majority of the machines show a later time, or a majority show an earlier time. The
+//     correction is as small as possible: it ends as soon as there is no such majority. So if all servers answer,
+//     the agreed time becomes the median of their machine times.
 //   - The agreed time starts as the machine time at the start of the process. That single reading may be wrong. The
 //     agreed time is called settled once it no longer depends on that reading alone, for example after a comparison
 //     with the other servers.

@@ -10,9 +10,9 @@
 //     Current.
 //   - The stored format is the format of a data directory. It rises just before the first record of a new kind is
 //     written or copied, and it never falls.
-//   - The finished format is the format of the last finished upgrade. The stored format may not rise above it. So while
-//     an upgrade is not finished, the previous version of Goddard can still open the directory. Package broker/upgrade
-//     raises the finished format.
+//   - The finished format is the format of the last finished upgrade. The stored format may not rise above the
+//     finished format. So until an upgrade is finished, the directory stays in a format that the previous version
+//     of Goddard can open. Package broker/upgrade raises the finished format.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
 //     assumed to understand only the oldest format, Base.
 //   - A peer is a member that has a replication connection to this broker.

@@ -21,8 +21,9 @@ const maxDeletions = 30_000
 // controllers get the same result. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
-	// forgotten is the revision of the newest recorded deletion (tombstone) that was dropped to save space. Deletions
-	// with this or a lower revision may be missing from the table.
+	// forgotten is the revision of the newest deletion that the table has forgotten. The table records each deletion as
+	// an entry (a tombstone), and removes old tombstones to save space. So the table may lack the tombstones of this
+	// revision and of lower revisions.
 	forgotten int64
 	entries   map[name]*Entry
 	size      int
@@ -42,8 +43,8 @@ func (t *Table) Apply(c *Change) error {
 	return err
 }
 
-// decide checks a change, and returns the entries that the change would store. These entries already carry the table's
-// next revision. decide does not modify the table.
+// decide checks a change, and returns the entries that the change would store. Their field Revision is already set
+// to the table's next revision. decide does not modify the table.
 func (t *Table) decide(c *Change) ([]Entry, error) {
 	var changed []Entry
 	seen := make(map[name]bool, len(c.Ops)+len(c.Imports))
@@ -105,13 +106,15 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin records in each entry that the entry comes from an earlier table, whose id is the parameter source. It is
-// used when a cluster is recovered from one server. Other servers may have newer copies of the earlier table. When such
-// a copy is imported, the recorded origin shows which entries are older and must be replaced. If the parameter keep is
-// true, an entry that already has an origin keeps it.
+// SetOrigin marks all entries as coming from an earlier table. The parameter source is the id of that table. If the
+// parameter keep is true, an entry that already has an origin keeps it.
 //
-// Origins count towards the size limit MaxTable. So topics and consumer groups get their origin last, and get none once
-// the table has exceeded that limit.
+// SetOrigin is used when a cluster is recovered from the copy of the table that one server has. Other servers may
+// have newer copies of the same table. When such a copy is imported later, the origin of each entry shows whether
+// the imported entry is newer and must replace it.
+//
+// Origins count towards the size limit MaxTable. So SetOrigin marks the entries of topics and consumer groups last,
+// and stops marking them once the table has exceeded that limit.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
@@ -187,17 +190,18 @@ func (t *Table) collect(keep func(*Entry) bool) []Entry {
 type Update struct {
 	Source   string `json:"source,omitempty"`
 	Revision int64  `json:"revision"`
-	// Forgotten is the revision of the newest recorded deletion (tombstone) that the table has dropped to save space.
-	// Deletions with this or a lower revision may be missing from Entries.
+	// Forgotten is the revision of the newest deletion that the table has forgotten. The table records each deletion as
+	// an entry (a tombstone), and removes old tombstones to save space. So Entries may lack the tombstones of this
+	// revision and of lower revisions.
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Whole is true if Entries holds all entries of the table, and not only the changed entries.
 	Whole   bool    `json:"whole,omitempty"`
 	Entries []Entry `json:"entries,omitempty"`
 }
 
-// Since returns the update for a copy that is at the given revision. With revision 0, the update holds the whole table.
-// The same is true if the copy is so old that it has missed deletions which the table no longer records. The caller has
-// to set Source.
+// Since returns the update for a copy of the table that is at the given revision. The update normally holds only
+// the entries that have changed since then. It holds the whole table if the revision is 0, or if the table has
+// forgotten deletions that the copy has not seen. The caller has to set Update.Source.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
 	if u.Whole {
@@ -259,7 +263,8 @@ func (t *Table) UnmarshalJSON(b []byte) error {
 }
 
 // checkedEntry is an Entry that is checked while it is decoded, so that decoding stops at the first invalid entry.
-// Otherwise millions of empty entries would need far more memory than their JSON text.
+// Without this check, a small JSON text with millions of empty entries would be decoded completely, and would need
+// far more memory than its own size.
 type checkedEntry Entry
 
 // UnmarshalJSON implements json.Unmarshaler.

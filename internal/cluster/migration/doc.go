@@ -7,7 +7,8 @@
 // # Terms
 //
 //   - A source holds the facts about a Java broker. They come from the broker's responses, or from its data directory.
-//   - A way is a method of getting the data to Goddard: in place, live, or by a mirror.
+//   - A way is a method of getting the data to Goddard: in place, live, or by a mirror. See
+//     docs/start/migration.md.
 //   - A finding is the result of a rule that applies to a Java broker. There are three kinds: a warning, a loss that an
 //     operator can accept, and an obstacle that makes some of the ways impossible.
 //   - A plan holds the way and the commands for one broker group.
