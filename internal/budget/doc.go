@@ -16,9 +16,10 @@
 //     holds half of the capacity gets no more memory.
 //   - When several owners wait for memory, the memory that becomes free is shared equally among them, counted in bytes
 //     (fair queuing). A new reservation does not overtake reservations that wait.
-//   - The reserve is extra memory beyond the capacity. Accounts that hold at most SmallBytes can use half of the
-//     reserve without waiting. This keeps heartbeats, acknowledgements and clients with little traffic working.
-//     Account.TryControl may use the whole reserve.
+//   - The reserve is extra memory beyond the capacity. It keeps heartbeats, acknowledgements and clients with
+//     little traffic working when the capacity is used up. Accounts that each hold at most SmallBytes get memory
+//     without waiting, as long as they together hold no more than half the size of the reserve. Account.TryControl
+//     may use the whole reserve.
 //   - While memory is short, the budget closes connections that hold memory but whose peer has sent or received almost
 //     nothing for StallTime. The connection that holds the most is closed first.
 //   - A caller that waits for memory should hold none. Otherwise callers that each have a part of what they need could

@@ -52,8 +52,8 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only restricts the layer to one Config struct, if it is not nil. That struct then also receives the settings that
-	// its Target.Except lists.
+	// Only, if not nil, is the Config struct of one target. The layer then applies to that struct only. It applies even
+	// to the settings that the target ignores otherwise (Target.Except).
 	Only any
 	// Warnings describe problems of the source itself, such as a key that occurs twice.
 	Warnings []string
@@ -77,8 +77,8 @@ func (l *Layer) Add(where, key, value string) {
 type Loaded struct {
 	// Warnings has one sentence for each setting that has no effect, or a different effect than its text suggests.
 	Warnings []string
-	// Misread maps a setting to its warning, if its key is unknown or its value is not used as written. These warnings
-	// are also in Warnings.
+	// Misread holds the settings that are not used as the user wrote them, because the key is unknown or the value was
+	// ignored or changed. It maps each of them to its warning. These warnings are also in Warnings.
 	Misread map[KV]string
 
 	targets     []Target
@@ -127,8 +127,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A setting that an admin request has changed at run time must not keep the server from starting again. So
-			// such a setting is never reported as an unsupported safety feature.
+			// Check whether the setting asks for a safety feature that Goddard lacks, which would prevent the start.
+			// Skip the check for a setting that an admin request has changed at run time, because such a change must
+			// not keep the server from starting again.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -266,8 +267,8 @@ func (l *Loaded) discard(at place, faults error) error {
 	return faults
 }
 
-// nameMisread finds the settings that an error mentions, and appends the warnings about these settings to the error. A
-// value that was not read as written may be the cause of the error.
+// nameMisread extends an error with the warnings (see Loaded.Misread) about the settings that the error mentions.
+// If a value was not used as the user wrote it, that may be the cause of the error.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)
@@ -283,9 +284,12 @@ func (l *Loaded) nameMisread(err error) error {
 	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
 }
 
-// Unused returns a warning for each setting that the user has changed from its default, but that has no effect or only
-// a partial effect because of another setting. A Config reports such settings with the method Unused()
-// map[string]string. That map has the reason for each key, worded to follow "KEY=VALUE" in a sentence.
+// Unused returns a warning for each setting that the user has changed from its default, but that another setting
+// makes partly or wholly ineffective.
+//
+// A Config struct reports such settings through a method `Unused() map[string]string`. The map has the reason for
+// each key. The warning is "KEY=VALUE" followed by that reason, so the reason must be worded to continue this
+// sentence.
 func (l *Loaded) Unused() []string {
 	var warnings []string
 	for _, t := range l.targets {

@@ -3,9 +3,9 @@
 
 package console
 
-// The role of a user decides which operations the user may call. With access control, the user's ACL entries that deny
-// access also apply. The console has to check those entries itself, because it sends its requests to the brokers with
-// the rights of a server. The brokers therefore do not apply the user's entries.
+// The role of a user decides which operations the user may call. If access control is on, the user's ACL entries
+// that deny access also apply. The brokers cannot apply these entries, because the console sends its requests to
+// them with the rights of a server, not of the user. So the console checks the entries itself.
 
 import (
 	"encoding/json"
@@ -30,8 +30,8 @@ type names struct {
 	DeadLetter bool `json:"deadLetter"` // the operation copies a message of Topic, so it needs the right Sub
 }
 
-// require adds the rights that the operation needs to the check k. An operation that can reach a message of any topic
-// needs its action, such as Sub or Pub, to be allowed on all topics. An empty topic name means all topics.
+// require adds the rights that the operation needs to the check k. If an operation can reach messages of any topic,
+// the user needs the right (such as Sub or Pub) on all topics. The code expresses that with an empty topic name.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		if name == protocol.TopicTrace && actions == auth.Sub {

@@ -12,7 +12,7 @@
 // called UseVirtualTime, waiting goroutines block on a sync.Cond instead, which lets virtual time pass. They then get
 // the lock in the order of their calls.
 //
-// A lock in a package variable must come from package sync, because several tests share it, and each test has its own
-// virtual time (its own synctest bubble). A goroutine of one bubble must not wake a goroutine of another bubble through
-// a sync.Cond, and the locks of this package would do that.
+// A lock in a package-level variable must come from package sync, not from this package. Several tests share such a
+// lock, and each test has its own virtual time (its own synctest bubble). The locks of this package wake waiting
+// goroutines through a sync.Cond, and that is not allowed between different bubbles.
 package vsync

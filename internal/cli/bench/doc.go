@@ -11,6 +11,6 @@
 //
 //   - A closed loop sends the next request when a response arrives.
 //   - An open loop sends requests at a fixed rate. It measures the latency from the time at which a request was
-//     scheduled. If the broker stalls, requests are sent later than scheduled, and this delay counts as latency, too.
-//     Leaving that time out is the error known as coordinated omission.
+//     scheduled, not from the time at which it was sent. If the broker stalls, requests are sent late, and this
+//     delay must count as latency too. Leaving it out is the measuring error known as coordinated omission.
 package bench

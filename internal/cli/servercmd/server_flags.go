@@ -188,8 +188,8 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether a process with these roles can join a cluster with --join. That requires a controller, which
-// runs alone or beside a name server.
+// canJoin reports whether a process with these roles can join a cluster with --join. Joining requires a controller
+// in the process. A controller runs either alone or together with a name server, so either role is enough.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
 // hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,
@@ -205,9 +205,11 @@ func (r roles) nameServerDefault() string {
 	return ""
 }
 
-// fromEnvironment sets each flag that is not on the command line from the environment variable GODDARD_<FLAG>, if that
-// variable exists. It returns the names of all variables that can set flags, so that the caller does not mistake them
-// for settings.
+// fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of
+// the variable GODDARD_<FLAG>, if that variable exists.
+//
+// The result lists the names of all variables that can set flags. The variables for settings have the prefix
+// GODDARD_ too, so the caller needs this list to tell flags from settings.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
 	if f.byEnv != nil { // This is a reload, and the first call has set the flags already.
 		return f.envNames, nil
@@ -232,9 +234,9 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named returns the settings that flags such as --advertise and --broker-listen stand for. If byEnv is true, it
-// considers only the flags that environment variables have set. Otherwise it considers only the flags on the command
-// line.
+// named converts flags to the settings that they stand for. For example, --advertise stands for brokerIP1. If byEnv
+// is true, named converts only the flags that environment variables have set. Otherwise it converts only the flags
+// on the command line.
 func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	if byEnv {
@@ -327,8 +329,9 @@ func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 // defaultHost returns the host that the ports listen on if no setting names a host. It is normally 127.0.0.1, because
 // access control is off by default, so anyone who can reach a port has all rights.
 //
-// The ports listen on all addresses in two cases. First, the server is started in RocketMQ's way, with a configuration
-// file or in place of a start script. Second, the server joins a cluster on other machines.
+// The ports listen on all addresses in two cases. The first is a server that is started like a RocketMQ server:
+// with a configuration file, or under the name of a start script such as mqbroker. The second is a server that
+// joins a cluster on other machines.
 func (f *serverFlags) defaultHost() string {
 	joinsOtherMachine := slices.ContainsFunc(f.join, func(addr string) bool {
 		host, _, err := net.SplitHostPort(addr)

@@ -54,8 +54,9 @@ type settings struct {
 // load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
 // configuration file, the changes made at run time, the environment and the flags.
 //
-// A server can run a broker for each of several broker groups. The parameter "own" holds the settings in which such an
-// additional broker differs from the first broker. They override all other sources.
+// A server can run a broker for each of several broker groups. When load is called for such an additional broker,
+// the parameter own holds the settings in which that broker differs from the first broker. These settings override
+// all other sources.
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -145,9 +146,10 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns the sources of settings. A layer holds the settings from one source. The first result, "below", has a
-// lower priority than the changes made at run time. The second result, "above", has a higher priority. The settings in
-// the parameter "own" form the last layer of "above".
+// layers returns the sources of settings, as one config.Layer for each source. It splits them at the changes that
+// requests have made at run time. These changes override the layers in the result below, and the layers in the
+// result above override these changes. The settings in the parameter own become the last layer of above, so they
+// override everything.
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -180,9 +182,9 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	if err := f.controllerOfFile(s, flags); err != nil {
 		return err
 	}
-	// The changes made at run time are stored in a file whose path is a setting itself. So that file can be read only
-	// after the other layers have been loaded. The layers in the parameter "above" are then applied a second time, so
-	// that they override those changes.
+	// The changes made at run time are stored in a file, and the path of that file is itself a setting. So all other
+	// layers had to be loaded first. Now apply the changes from the file. Then apply the layers in the parameter above
+	// a second time, because they must override those changes.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -241,12 +243,12 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		b.Identity.MappedHost = "" // --advertise overrides a brokerIP1 that a request has set at run time.
+		b.Identity.MappedHost = "" // --advertise overrides a value of brokerIP1 that was set at run time.
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// The store is not in its default place, so several brokers with different stores may share the data directory.
-		// Each needs its own metadata, so keep the metadata inside the store.
+		// The store is not in its default place. Several brokers may then use the same data directory, each with its
+		// own store. Each of them needs its own metadata, so keep the metadata inside the store.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -303,8 +305,9 @@ func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []s
 	return nil
 }
 
-// otherStore returns a warning if the broker would start with an empty store although RocketMQ's default directory,
-// $HOME/store, has a store. A Java broker uses that directory if its configuration file does not set storePathRootDir.
+// otherStore returns a warning if the user may have meant to continue with a Java broker's store. That is assumed
+// if the broker would start with an empty store, storePathRootDir is not set, and there is a store in $HOME/store.
+// A Java broker uses that directory if its configuration file does not set storePathRootDir.
 func (s *settings) otherStore() []string {
 	b := s.node.Broker
 	home, err := os.UserHomeDir()
@@ -412,10 +415,12 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	return err
 }
 
-// nameServersOf returns the name servers in NAMESRV_ADDR. As in RocketMQ, the configuration file overrides this
-// variable. If a name server runs in the same process, NAMESRV_ADDR is ignored: the user may have set it for client
-// commands, and the broker would then register with another cluster by accident. The Java property
-// rocketmq.namesrv.addr overrides the variable, and follows the same rules.
+// nameServersOf returns the setting namesrvAddr that the environment variable NAMESRV_ADDR stands for. As in
+// RocketMQ, the configuration file overrides this variable. The Java property rocketmq.namesrv.addr overrides the
+// variable too, and is otherwise treated in the same way.
+//
+// If a name server runs in the same process, both are ignored. The user may have set NAMESRV_ADDR only for client
+// commands, and the broker would then register with another cluster by accident.
 func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}

@@ -8,11 +8,13 @@
 // contains the broker's receipt handle. The brokers then hold all state, so any server can serve any HTTP request
 // (pop.go, receipt.go).
 //
-// POP ignores how the pull consumers of a consumer group have divided the queues among themselves, so both would
-// deliver the same messages. Therefore, while a group has pull consumers, this server instead joins the group as one
-// more pull consumer (pull.go). The server also pulls where POP is not available: at Java brokers, at brokers of
-// earlier releases, and for topics with batch queues. This server itself tracks which pulled messages are acknowledged,
-// so their receipts are valid only at this server.
+// POP ignores how the pull consumers of a consumer group have divided the queues among themselves. If a group used
+// POP and pull together, it would get the same messages twice. So while a group has pull consumers, this server
+// does not use POP, but joins the group as one more pull consumer (pull.go). The server also pulls where POP is not
+// available: at Java brokers, at brokers of earlier releases, and for topics with batch queues.
+//
+// When it pulls, this server itself tracks which messages are acknowledged. So the receipts of pulled messages are
+// valid only at this server.
 //
 // Lock order: Service.mu and member.mu are never held together. No lock is acquired while puller.mu is held.
 //

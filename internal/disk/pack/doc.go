@@ -11,9 +11,10 @@
 //     last record of a page is the valid one.
 //
 // Only the position of each page's valid record is kept in memory. Open reads all records to find these positions.
-// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. A removal
-// record only serves to cancel older records of its page. Compact does not copy it, because those older records are in
-// the same file, or in files that are already gone.
+//
+// Compact copies the valid records of the oldest file to the newest file, and then removes the oldest file. It does
+// not copy a record which states that a page was removed. Such a record only serves to cancel older records of its
+// page, and those disappear with the oldest file or are already gone.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes the changes that were made
 // after that.

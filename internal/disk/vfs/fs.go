@@ -68,8 +68,8 @@ type File interface {
 // Usage is the space of a file system in bytes.
 type Usage struct {
 	Total     int64
-	Free      int64 // is the unused space
-	Available int64 // is the unused space that users other than root can allocate
+	Free      int64 // the unused space
+	Available int64 // the unused space that users other than root can allocate
 }
 
 // Usable returns the sum of the used and the available space. Like df, it leaves out the space that is reserved for

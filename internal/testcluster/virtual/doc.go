@@ -16,6 +16,6 @@
 //   - The network, with the methods Cut, Slow, SetName and SetLookupTime of the Site.
 //   - An archive, with ObjectStore.SetFailing.
 //
-// This package imports no server role, such as the broker. So the tests of a role can import this package without an
-// import cycle. The same holds for every package in a higher layer than package environ.
+// This package imports no server role, such as the broker. So the tests of a role can import this package without
+// an import cycle. The tests of every other package in a higher layer than package environ can do so too.
 package virtual

@@ -7,8 +7,9 @@
 // the path of an HTTP URL, a segment is secret if it looks like a token: it contains a UUID, or at least 16 letters and
 // digits in a row that look random. A shorter token in the path stays visible.
 //
-// This package is called wherever text leaves the process: the log handler of a server (Handler), the error output of
-// commands (Writer), and config.Shown for settings. Other code needs to call it only where those three cannot help. A
-// URL that is shortened or malformed may not be recognized as a URL later. And an error that is passed to a client or
-// an application goes through none of the three.
+// Secrets are hidden at three places where text leaves the process: the log handler of a server (Handler), the
+// error output of commands (Writer), and config.Shown for settings. Other code must call this package itself in two
+// cases. The first is before it shortens a URL or quotes a malformed URL, because the three places may not
+// recognize the result as a URL. The second is for an error that is passed to a client or an application, because
+// it goes through none of the three places.
 package redact

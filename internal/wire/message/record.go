@@ -132,8 +132,8 @@ func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().I
 // Numbers are big-endian. A host with an IPv6 address takes 20 bytes instead of 8, which moves the following fields
 // by 12 bytes. AppendRecord sets the bits in sysFlag that mark such hosts.
 //
-// AppendRecord panics if the topic is longer than 32767 bytes, or if the properties are longer than MaxProperties.
-// The caller must check both.
+// AppendRecord panics if the topic is longer than 32767 bytes, if the properties are longer than MaxProperties, or
+// if the body has nearly 2 GiB or more. The caller must check these sizes.
 func AppendRecord(dst []byte, r *Record) []byte {
 	if len(r.Properties) > MaxProperties || len(r.Topic) > math.MaxInt16 || len(r.Body) > math.MaxInt32-(1<<17) {
 		panic(fmt.Sprintf("message: record with topic of %d, properties of %d, body of %d bytes",

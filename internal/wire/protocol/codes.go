@@ -225,9 +225,10 @@ const (
 )
 
 // These are the response codes (RocketMQ: ResponseCode, RemotingSysResponseCode). Negative codes are never sent:
-// RocketMQ's broker uses them internally, when its own requests fail. The codes 209 to 211 have changed their meaning.
-// Up to RocketMQ 5.2, they meant that one of the plain ACL requests had failed: UpdateAndCreateACLConfig (50),
-// DeleteACLConfig (51) or UpdateGlobalWhiteAddrsConfig (53).
+// RocketMQ's broker uses them internally, when its own requests fail.
+//
+// The codes 209 to 211 had another meaning up to RocketMQ 5.2. There they reported the failure of a plain ACL
+// request: UpdateAndCreateACLConfig (50), DeleteACLConfig (51) or UpdateGlobalWhiteAddrsConfig (53).
 const (
 	Success                              int32 = 0
 	SystemError                          int32 = 1
