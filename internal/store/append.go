@@ -230,8 +230,9 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft fills in the parts of a record that do not depend on its offsets.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	// Recovery treats a record as incomplete if its last byte is zero (message.Record.EndMissing). The properties are
-	// the end of the record. So if they end with a zero byte, append the separator 0x02.
+	// Make sure that the properties do not end with a zero byte, by appending the separator 0x02 if necessary. The
+	// properties are the end of the record, and recovery treats a record whose last byte is zero as incomplete
+	// (message.Record.EndMissing).
 	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -264,10 +265,10 @@ var drafts = sync.Pool{New: func() any { return new(draftList) }}
 // pool.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes. That
-// memory stays reserved until the caller has appended the message and called done. AwaitRoom returns at once for a
-// small message. If the buffer does not drain for some time, AwaitRoom returns without a reservation, and the append
-// may then be refused as busy.
+// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes.
+// That memory stays reserved until the caller has appended the message and called done. AwaitRoom returns at once
+// for a small message. If no memory becomes free for some time, AwaitRoom gives up and returns without a
+// reservation. The append may then be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {

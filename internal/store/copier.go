@@ -215,8 +215,9 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 }
 
 // startsAgain reports whether a record has queue offset 0 in a queue that already exists. Such a record may be the
-// first message of a topic that was deleted and created again. copiedEntry decides that by the queue's next offset,
-// which is up to date only after all earlier records have been appended. So the caller appends those records first.
+// first message of a topic that was deleted and created again. copiedEntry finds that out by looking at the queue's
+// next offset. That offset is correct only after all earlier records have been appended, so the caller must append
+// them before it handles this record.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -316,10 +317,11 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 }
 
 // RemoveOldQueues removes the queues of topics that the master has deleted. physicalOffsets maps each topic to the
-// position of its deletion in the log, and only queues whose last message is below that position are removed. The call
-// is needed even if the master has created the topic again. A follower replaces an old queue when the first message of
-// the new queue arrives (see restartedQueue). But a queue that gets no new message would keep the messages of the
-// deleted topic.
+// position of its deletion in the log. Only queues whose last message is below that position are removed.
+//
+// The call is needed even if the master has created the topic again. A follower replaces an old queue when the
+// first message of the new queue arrives (see restartedQueue). But a queue that gets no new message would keep the
+// messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -329,9 +331,9 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. It holds Copier.mu, which stops
-// replication, and a master disconnects a slave that stalls. So the work is split, and replication continues between
-// two calls.
+// removeOldQueuesOf does the work of RemoveOldQueues for some of the topics. It holds Copier.mu, so no records can
+// be copied from the master meanwhile. If that lasted too long, the master would disconnect this slave. So
+// RemoveOldQueues splits the work into several calls, and replication continues between them.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {
@@ -357,9 +359,11 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 	return nil
 }
 
-// Continue sets the next queue offset of a queue that has no messages in the local log. It is for a queue whose earlier
-// messages were in a part of the log that this store does not have, for example because the master had removed its
-// first files before this follower began to copy. Without the call, the offsets of such a queue could start at 0 again.
+// Continue sets the next queue offset of a queue that has no messages in the local log. The queue's earlier
+// messages were in a part of the log that this store does not have. For example, the master may have removed its
+// first files before this follower began to copy. Without the call, the offsets of such a queue could start at 0
+// again.
+//
 // Continue does nothing for a queue with local messages, and never lowers an offset. Messages may be copied from a
 // master during the call, but the caller must not append new messages.
 func (c *Copier) Continue(topic string, queueID int32, next int64) error {

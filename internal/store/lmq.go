@@ -179,8 +179,9 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets is the error for a batch in which the client has set LMQ offsets. Recovery rebuilds LMQs from the
-// offsets in the records, and would take the client's offsets for offsets that the store has assigned.
+// errOwnOffsets is the error for a batch in which the client has set the property with the LMQ offsets. Only the
+// store may set it. Recovery rebuilds the LMQs from this property, and could not tell the client's offsets from
+// those that the store has assigned.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a record that has become readable to its light message queues (LMQs).
@@ -249,10 +250,12 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether the record at a physical offset can plausibly have the given queue offset in this light
-// message queue (LMQ). The queue offset comes from the record's properties. If the message was stored while LMQs were
-// disabled, the sender has set that offset, not the store. Such an offset can have any value, even one that implies
-// more messages than fit into the log. Accepting it would fill the queue with a huge number of placeholders.
+// canBeLMQ reports whether the record at physicalOffset can plausibly have the given queue offset in this light
+// message queue (LMQ).
+//
+// The check is needed because the queue offset comes from the record's properties. If the message was stored while
+// LMQs were disabled, the sender has set that property, not the store, so it can have any value. Accepting a huge
+// offset would fill the queue with a huge number of placeholders.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 	return q.Layout() == consumequeue.Simple && q.canLack(physicalOffset, offset)
 }

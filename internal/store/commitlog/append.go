@@ -162,9 +162,9 @@ func (l *LMQs) assignLocked() {
 	}
 }
 
-// undoLocked gives the queue offsets of a record back to its queues, so that later records get these offsets. It is for
-// a record that is removed from the end of the log. Each call sets the counters back to this record's offsets, so the
-// caller must undo the newest record first and the oldest last.
+// undoLocked is called for a record that is removed from the end of the log. It sets the offset counters of the
+// record's queues back to the record's offsets, so that the next records get these offsets. To remove several
+// records, the caller must undo the newest record first, so that the counters end at the oldest record.
 func (e *Entry) undoLocked() {
 	if !e.Queued {
 		return
@@ -199,10 +199,12 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns the chunk of memory into which the caller must copy the next records, after the bytes
-// that the chunk already has. The argument total is the size of these records in bytes. Each file must end with a blank
-// record, which marks the rest of the file as unused. If the new bytes leave no room for that record,
-// allocateRecordLocked writes the blank record now and continues in the next file.
+// allocateRecordLocked returns the chunk of memory for the next records, whose size in bytes is total. The caller
+// must copy the records into the chunk, after the bytes that the chunk already has.
+//
+// Each file must end with a blank record, which marks the rest of the file as unused. If the current file has no
+// room for both the new records and a blank record, allocateRecordLocked adds the blank record now, and the new
+// records go to the next file.
 func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()

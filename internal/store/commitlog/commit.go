@@ -28,9 +28,9 @@ func (l *Log) Commit() {
 		wake(l.wakeWriter)
 		return
 	}
-	// If another goroutine holds Log.writing, that goroutine will write these records, because it checks for pending
-	// records again after it releases the lock. A record that is appended after that check is written by the Commit of
-	// its own sender.
+	// If TryLock fails, another goroutine is writing, and Commit can return. That goroutine checks for pending records
+	// again after it has released Log.writing, so it also writes the records of this caller. If a record is appended
+	// after that check, its own sender calls Commit and writes it.
 	for round := 0; l.waiting.Load() > 0; round++ {
 		if round == commitRounds {
 			wake(l.commitNow)
@@ -98,8 +98,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the newest record. The last entry has none if it is a blank record (the unused end of
-	// a file), or if it stands for damaged bytes that were copied from a master.
+	// Remember the store time of the newest record. Skip this if the last entry has no store time. Such an entry is a
+	// blank record (the unused end of a file), or stands for damaged bytes that were copied from a master.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -135,9 +135,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// The failed write may have left bytes in the file. They must be erased, unless the batch ends at or below the
-	// offset Log.kept. Such a batch only repeats records that the file had before the restart, so the write has changed
-	// nothing (see Log.Keep).
+	// Erase the bytes that the failed write may have left in the file. There is one exception: a batch that ends at or
+	// below the offset Log.kept. Such a batch only repeats records that the file had before the restart, so the write
+	// has changed nothing (see Log.Keep).
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

@@ -44,9 +44,9 @@
 //
 // # Failures
 //
-// A failed write or sync is final: the log accepts no more records until restart, and all waiters get an error. Trying
-// again would not be safe: the kernel may discard the data of a failed sync, so a later sync can succeed although that
-// data is not on disk.
+// A failed write or sync is normally final: the log accepts no more records until restart, and all waiters get an
+// error. Trying again would not be safe: the kernel may discard the data of a failed sync, so a later sync can
+// succeed although that data is not on disk.
 //
 // A full disk is a temporary failure. Any failure before the first byte is written is also temporary, for example if
 // the next file cannot be created for lack of file descriptors, memory or permission. After a temporary failure, the
@@ -62,10 +62,10 @@
 //
 //   - Disk space is reserved and files are created in advance (reserve.go). So the write that a client waits for
 //     neither allocates space nor finds the disk full.
-//   - With sync flush, the log writes 256 KiB of zeros after the end of a small group of records, unless the previous
-//     groups were large (reserve.go). The next groups then overwrite these zeros, which makes their syncs faster. The
-//     first sync of a reserved disk block takes twice as long, because the file system must also record that the block
-//     is now in use.
+//   - With sync flush, the log writes 256 KiB of zeros after the end of a small group of records, unless the
+//     previous groups were large (reserve.go). The first sync of a reserved disk block takes twice as long as later
+//     syncs, because the file system must also record that the block is now in use. The zeros pay this cost once
+//     for many blocks. The next groups overwrite the zeros, so their syncs are faster.
 //   - While messages wait for slaves, one goroutine writes the log. Senders usually send their next message as soon as
 //     they have a response. So that goroutine pauses between groups of records until most senders have sent again, and
 //     their messages form one large group (Log.writeLoop, package linger). Fewer groups are cheaper: each group costs a

@@ -26,9 +26,9 @@ type Release struct {
 	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
 	// SlaveNotAvailable instead of OK.
 	Few bool
-	// Keep has an effect only if Wait is true. Keep prevents the release of messages that the followers have not
-	// confirmed: after Timeout their senders are notified, but the messages keep waiting, and Close does not release
-	// them either. A replica group with a controller needs this, because the next master may not have these messages. A
+	// Keep has an effect only if Wait is true. With Keep, a message that the followers have not confirmed is never
+	// released, neither after Timeout nor by Close. After Timeout its sender is notified, but the message stays
+	// unreadable. A replica group with a controller needs this, because the next master may not have the message. A
 	// consumer could otherwise read a message that disappears in the failover.
 	Keep bool
 	// Failed has an effect only if Keep is true. The caller sets Failed to an error when it knows that no further
@@ -109,10 +109,10 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.releaseLocked()
 }
 
-// ConfirmWith is like Confirm, for a confirmed offset that can also decrease. A stored copy of such an offset could be
-// too high by the time it is used. So the log calls the function current to get the offset immediately before it
-// releases messages. current must not use the log. The caller calls ConfirmWith again whenever the offset has
-// increased.
+// ConfirmWith is like Confirm, but for a confirmed offset that can also decrease. If the log stored such an offset,
+// the stored value could be too high by the time it is used. So ConfirmWith takes a function, current, which the
+// log calls to get the offset immediately before it releases messages. current must not use the log. The caller
+// must call ConfirmWith again whenever the offset has increased.
 func (l *Log) ConfirmWith(current func() int64) {
 	r := &l.releaser
 	r.mu.Lock()

@@ -29,9 +29,9 @@ func (l *Log) writeLoop() {
 		}
 		for {
 			groups.Wait(l.pendingRequests, l.wakeWriter)
-			// Let connections that are ready to run append their records first. If the cores are busy, this makes the
-			// group larger and saves syncs, each of which costs as much CPU as a dozen messages. If the cores are idle,
-			// Gosched returns at once.
+			// Yield, so that connections that are ready to run can append their records first. If the cores are busy,
+			// this makes the group larger and so saves syncs. Each sync costs as much CPU time as a dozen messages. If
+			// the cores are idle, Gosched returns at once.
 			runtime.Gosched()
 			if l.waiting.Load() == 0 {
 				break
@@ -84,8 +84,9 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Yield to the goroutines that send the group to the followers. Otherwise they could not run on this processor
-		// during a part of the sync. The followers would then sync after the master instead of at the same time.
+		// Yield, so that the goroutines that send the group to the followers run before the sync starts. Otherwise they
+		// could not run on this processor during a part of the sync, and the followers would sync after the master
+		// instead of at the same time.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -97,8 +98,9 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is an item for deliverLoop. It is either a synced group of records to deliver, or a marker without a group.
-// For a marker, deliverLoop closes the channel reached when it has delivered all earlier groups.
+// delivery is an item for deliverLoop. It is either a synced group of records to deliver, or a marker without a
+// group. When deliverLoop receives a marker, it has delivered all earlier groups, and closes the marker's channel
+// to report that.
 type delivery struct {
 	g       *group
 	reached chan struct{}
@@ -183,10 +185,11 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 
 // expire notifies the waiters whose SyncTimeout has expired. It schedules itself again as long as the disk hangs.
 //
-// A record that was written is in the log and will be delivered, so its sender gets FlushDiskTimeout. A record that was
-// not written may still be lost, so its sender gets an error. The error does not mean that the record is lost, because
-// the write may still succeed later. A waiter that embeds Patient would append its message again after an error, and so
-// could store it twice. Such a waiter does not get the error, and waits until the write ends.
+// A record that was written is in the log and will be delivered, so its sender gets FlushDiskTimeout. A record that
+// was not written yet may still be lost, so its sender gets an error. But the write may also succeed later.
+//
+// A waiter that embeds Patient is an exception. After an error it would append its message again, and the message
+// could be stored twice. So such a waiter gets no error, and waits until the write ends.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

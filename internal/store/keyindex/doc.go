@@ -11,9 +11,10 @@
 // yet. Checkpoint syncs the file in an order that survives a power cut at any point: first the entries, then the slots
 // that refer to them. So a slot on disk never refers to a missing entry.
 //
-// After a crash, the index returns to its last checkpoint, but a slot on disk may already refer to a newer entry. The
-// index then follows the links from entry to previous entry, until it reaches an entry that the checkpoint covers. The
-// keys of the skipped entries are added again from the log.
+// After a crash, the index returns to its last checkpoint. But a slot on disk may already refer to an entry that is
+// newer than the checkpoint. To restore such a slot, the index follows the links from each entry to the previous
+// entry, until it reaches an entry that the checkpoint covers. The keys of the skipped entries are added again from
+// the log.
 //
 // The corresponding classes of RocketMQ are IndexService, IndexFile and IndexHeader.
 package keyindex

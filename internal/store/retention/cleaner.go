@@ -56,13 +56,14 @@ type Options struct {
 	// Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
 	// Free is called before the first log file is removed, if that file has messages that the broker still has to
-	// deliver, such as delayed messages. The broker copies those below the given physical offset to the end of the log,
-	// so that they survive the removal. Free returns true if the copying is still in progress or has failed. The file
-	// then stays, even if the disk is full. If Free is nil, no messages are copied.
+	// deliver, such as delayed messages. The broker then copies all such messages below the physical offset end to the
+	// end of the log, so that they survive the removal. Free returns true if the copying is still in progress or has
+	// failed. The file then stays, even if the disk is full. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns a physical offset that limits the removal of log files that have not expired. Such files
-	// are removed early when space is short, but only if they end at or below that offset. The limit keeps messages
-	// that the broker group still needs. The call can take some time. If MayRemoveEarly is nil, there is no such limit.
+	// MayRemoveEarly is called when space is short, so that log files may have to be removed before they expire. It
+	// returns a physical offset. Only files that end at or below that offset are removed early, because the broker
+	// group still needs the later messages. The call can take some time. If MayRemoveEarly is nil, there is no such
+	// limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
 	// Removed is called after messages were removed. Cleaned is called at the end of each round of cleaning that has
@@ -78,7 +79,8 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	manual atomic.Int32          // counts down the rounds that remove expired files at any hour; see CleanSoon
+	// manual is the number of further rounds that may remove expired files at any hour of the day; see CleanSoon.
+	manual atomic.Int32
 	kept   atomic.Pointer[error] // holds round.kept of the last round: why the first log file had to stay
 
 	clockMu vsync.Mutex // guards clock
@@ -132,7 +134,7 @@ type round struct {
 	kept       error                    // is why the first log file stays although its removal is due, or nil
 	removed    bool                     // is true if this round has removed messages
 	earlyEnd   *int64                   // caches the result of Options.MayRemoveEarly; nil before the first call
-	earlyCause Cause                    // is the cause of removal that applied when earlyEnd was cached
+	earlyCause Cause                    // is the cause, CauseSize or CauseDisk, for which earlyEnd was computed
 }
 
 // Clean does one round of cleaning. It hides expired messages of topics with their own retention time, and removes log
@@ -205,8 +207,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		if why == "" {
 			return
 		}
-		// A checkpoint must cover the messages of the file before the file is removed. Otherwise, after a crash, a
-		// queue could have neither a record in the log nor a saved unit, and its offsets would start at 0 again.
+		// Write a checkpoint that covers the messages of the file before removing the file. The checkpoint saves their
+		// queue entries. Without it, a crash could leave a queue with neither records in the log nor saved entries, and
+		// its offsets would start at 0 again.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
 			c.o.Logger.Warn("cannot remove an old log file, because the checkpoint before it failed", "err", err)
 			return

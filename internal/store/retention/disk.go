@@ -84,9 +84,9 @@ func (c *Cleaner) MeasureDisks() {
 // was last measured.
 const roomMargin = 2
 
-// RoomFor returns an error if the log cannot grow by the given number of bytes without filling its disk too far. Too
-// far means that messages would be removed before they expire, or would be refused. That would also affect other stores
-// on the same disk.
+// RoomFor returns an error if the log cannot grow by the given number of bytes without making its disk too full.
+// The disk is too full when messages are removed before they expire, or when new messages are refused. Both would
+// also affect the other stores on the same disk.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()
