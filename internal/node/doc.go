@@ -12,17 +12,17 @@
 //
 // # Decisions
 //
-//   - A server deletes a store only if the controllers' state explicitly lists the store's broker as released, that is,
-//     no longer needed by its broker group (placement.go). Reason: a controller that has just started may have an old
-//     state, which may not contain the broker group yet. So a group that is missing from the state is no proof that its
-//     store is unneeded.
+//   - A server deletes a store only if the controllers' state explicitly lists the store's broker as released,
+//     which means that its broker group no longer needs it (placement.go). It is not enough that the broker group
+//     is missing from the state. Reason: a controller that has just started may have an old state, which does not
+//     contain the broker group yet.
 //   - The port and the name of a broker group are never reused for another group (broker.go, ownSettings). Reason: a
 //     consumer with an old route would commit its offsets at the wrong broker group.
 //   - All ports are opened before anything on disk is changed (listen.go). Reason: if a port is in use, the start fails
 //     without side effects.
-//   - A broker without a listen address does not start if its name server is on another machine
-//     (cli/servercmd/server_settings.go). Reason: the broker would send the clients of that name server to 127.0.0.1,
-//     which is their own machine.
+//   - A broker does not start if its name server is on another machine and no listen address is set
+//     (cli/servercmd/server_settings.go). Reason: the broker would listen on 127.0.0.1. The name server would give
+//     that address to clients, and they would connect to their own machine.
 //   - Profiles are served only to the same machine (http.go). Reason: pprof profiles show the content of memory.
 //   - Health checks work from the beginning of the start, and report the progress of recovery (health.go). Reason: an
 //     orchestrator must be able to tell a slow server from a dead one.

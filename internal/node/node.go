@@ -69,12 +69,16 @@ const furtherRetry = 5 * time.Second
 
 // Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
 type Addresses struct {
-	NameServer  string
-	Controller  string // also "" if the controller shares the port of the name server
-	Broker      string
-	Fast        string // the broker's port minus 2, where old clients send all requests but pulls (VIP channel)
-	HTTP        string
-	GRPC        string   // if the gRPC port could not be opened, the name server's address, which serves gRPC too
+	NameServer string
+	Controller string // also "" if the controller shares the port of the name server
+	Broker     string
+	// Fast is the broker's second port (VIP channel), whose number is that of the main port minus 2. Old clients send
+	// all requests except pulls to it.
+	Fast string
+	HTTP string
+	// GRPC is the address of the gRPC port. If that port could not be opened, GRPC is the address of the name server,
+	// whose port serves gRPC too.
+	GRPC        string
 	Further     []string // "NAME at HOST:PORT" for each broker except that of the first group
 	Groups      []string // the names of the broker groups on this server
 	Advertised  string   // the address of the broker that name servers give to clients
@@ -139,7 +143,7 @@ type node struct {
 	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
 	ownID    int64
 	member   bool           // the server already belonged to a cluster when it started
-	unjoined faultlog.Fault // keeps repeated failures of other servers to join from flooding the log
+	unjoined faultlog.Fault // limits the log lines about other servers that fail to join
 
 	history     *diagnostics.History
 	diagnostics *diagnostics.Service
@@ -163,16 +167,16 @@ type node struct {
 	failed chan struct{} // closed when the first part fails
 }
 
-// MinFiles is the number of open files that the operating system must allow, or the server does not start. With a lower
-// limit, the connections of clients could use up the file descriptors that the server needs to reach the other servers.
-// RaiseFileLimit is the advice for the operator.
+// MinFiles is the lowest limit on open files with which the server starts. With a lower limit, the connections of
+// clients could use up the file descriptors that the server needs to reach the other servers. RaiseFileLimit is the
+// advice that the error gives to the operator.
 const (
 	MinFiles       = 1000
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 
-// Run starts the roles of cfg, and stops them when ctx ends or a role fails. If ctx ends, the node first drains, so that
-// its clients can move to other servers (see drain.go). Run writes the numbers of the opened ports into the
+// Run starts the roles of cfg, and stops them when ctx ends or a role fails. If ctx ends, the node first drains, so
+// that its clients can move to other servers (see drain.go). Run writes the numbers of the opened ports into the
 // configurations of the roles. It returns after everything has stopped. The error is nil if ctx has ended and all state
 // was saved.
 func Run(ctx context.Context, cfg Config) (err error) {
@@ -180,7 +184,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return fmt.Errorf("this process may open %d files, and needs at least %d: %s",
 			limit, MinFiles, RaiseFileLimit)
 	}
-	// Refuse the data of a newer release now, before the name server and the controller use their files.
+	// If a newer release has written the data, refuse to start now, before the name server and the controller use their
+	// files.
 	if cfg.Broker != nil {
 		if _, err := dataformat.Read(cfg.Env.FS(), cfg.Broker.Store.Root); errors.Is(err, dataformat.ErrNewer) {
 			return err
@@ -391,8 +396,9 @@ func (n *node) startPush() {
 		return
 	}
 	c := n.cfg.Broker.Metrics
-	// The instance name combines the host name and the address, because machines can share a name and containers can
-	// share an address. Errors are ignored: if one part is missing, the other still tells most servers apart.
+	// The instance name combines the host name and the address, because neither is unique: machines can share a name,
+	// and containers can share an address. Errors are ignored. If one part is missing, the other part still
+	// distinguishes most servers.
 	host, _ := os.Hostname()
 	addr, _, _ := broker.Advertised(n.cfg.Broker.Identity)
 	instance := host + "/" + addr

@@ -37,9 +37,10 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // removalPoll is how often a server that has no brokers left asks whether the cluster has removed it.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers returns the instance ids of the brokers whose stores are on this disk; see replication.Saved. The key
-// is the name of the broker group, which is taken from the name of the store's directory. The directory of the server's
-// first store contains no group name, so its key is "".
+// storedBrokers returns the instance ids that are saved in each store on this disk. An instance id identifies one
+// start of a broker; see replication.Saved. The key of the result is the name of the store's broker group, which is
+// taken from the name of the store's directory. The directory of the server's first store has no group name in it,
+// so its key is "".
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -83,7 +84,7 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.members:
-			defer n.clusterChanged() // send the signal again, because followChanges needs it too
+			defer n.clusterChanged() // this loop has taken the signal, so send it again for followChanges
 		}
 	}
 	if want := n.cfg.Cluster.Replicas; want != 0 && want != a.Replicas {
@@ -141,8 +142,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// A broker group may have left this server and returned since the last call. The group is then assigned to this
-	// server, but its old store is listed for deletion. So its broker is stopped here, and starts again with an empty
+	// Stop every broker whose store is released, even if its broker group is assigned to this server. Both can be true
+	// if the group has left this server and returned since the last call. The broker then starts again with an empty
 	// store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
@@ -156,10 +157,11 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Read the instance ids from the stores again. Before a broker stopped, it may have registered with a new instance
-	// id. The controllers have not listed the new id for deletion, so that store must be kept.
+	// Call released again, to read the instance ids from the stores once more. Just before a broker stopped, it may
+	// have registered with a new instance id. The controllers have not released the new id, so that store must be kept.
 	for _, group := range released() {
-		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group)) // the group number 0 affects only the ports
+		// Pass 0 as the number of the group. That number affects only the ports, which are not needed here.
+		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group))
 		if err == nil {
 			err = brokerrole.Discard(n.cfg.Env.FS(), &loaded.Broker.Store)
 		}

@@ -20,9 +20,11 @@ import (
 
 // presence tells the masters which clients are connected to this proxy.
 //
-// For each topic that its clients send to, the proxy joins a producer group with the topic's name, because a broker
-// asks a member of the producer group for the outcome of an open transaction. The proxy passes that question on to a
-// client. Goddard's brokers also list each client as a member of the client's own producer or consumer group.
+// For each topic that its clients send to, the proxy joins a producer group that is named after the topic. This is
+// needed for transactions: a broker asks a member of the producer group for the outcome of an open transaction, and
+// the proxy passes that question on to a client.
+//
+// Goddard's brokers also list each client as a member of the client's own producer or consumer group.
 type presence struct {
 	id       string // the client id that the proxy itself uses at the brokers
 	cluster  *cluster

@@ -24,8 +24,9 @@ import (
 // handOverTime is how long a stopping server tries to tell the brokers which client holds which message.
 const handOverTime = 2 * time.Second
 
-// noteRenewing records that a client reads a topic as a push consumer. The client's telemetry settings are not enough
-// to know that, because some clients take minutes to send their settings to a new server.
+// noteRenewing records that a client reads a topic as a push consumer, so that its leases are renewed. The client's
+// telemetry settings have the same information, but some clients take minutes to send their settings to a new
+// server.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -50,10 +51,12 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	return ids
 }
 
-// renewInherited asks the brokers to renew the message leases that this server's clients got through another server, or
-// before a restart. A running server renews a lease when half of its time is left. So if only a third is left, no
-// server is renewing that lease. The brokers renew only such leases. Errors are ignored, because the next round tries
-// again.
+// renewInherited asks the brokers to renew the message leases that this server's clients got through another
+// server, or before a restart.
+//
+// The brokers renew only the leases that no server is renewing. They recognize these by the remaining time. A
+// running server renews a lease when half of its time is left, so a lease with only a third left has no such
+// server. Errors are ignored, because the next round tries again.
 func (s *service) renewInherited(ctx context.Context) {
 	renewal := s.cfg.Timings.Renewal
 	ctx, cancel := context.WithTimeout(ctx, renewal/12)

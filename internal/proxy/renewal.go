@@ -14,8 +14,9 @@ import (
 
 // renewal is a message that a push consumer holds, and that the proxy keeps invisible for that consumer.
 //
-// The client knows only the first receipt handle. At Goddard's brokers that handle stays valid. A Java broker returns a
-// new handle for each renewal, so the proxy stores the current handle in the field delivery.
+// The client knows only the receipt handle that it got with the message. At Goddard's brokers, that handle stays
+// valid. A Java broker returns a new handle for each renewal, so the proxy keeps the current handle in
+// renewal.delivery.
 type renewal struct {
 	delivered time.Time
 	broker    string
@@ -60,9 +61,9 @@ func (h *handles) resume(text string, r *renewal) {
 	h.renewed[text] = r
 }
 
-// take stops renewing a receipt handle, which is passed as text. It returns the current delivery of the message, and
-// the removed renewal. If the handle is not being renewed, take returns the delivery that the caller has passed, and
-// nil.
+// take stops renewing a message. The parameter text is the receipt handle that the client knows. take returns the
+// current delivery of the message, which has the newest handle, and the removed renewal. If the message is not
+// being renewed, take returns the parameter given and nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -101,9 +102,9 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// The client may have moved to another server and still be working on its messages. If an ordered message
-		// became visible now, a second consumer could process it at the same time, which would break the order. So only
-		// stop renewing it. It becomes visible if no server renews it.
+		// Do not make ordered messages visible; only stop renewing them. The client may have moved to another server
+		// and still be processing them. A second consumer could then process such a message at the same time, which
+		// would break the order. The message becomes visible by itself if no other server renews it.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -143,9 +144,10 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 // renew extends the invisible time of a message if the remaining time is at most the argument `within`. It returns
 // false if the client no longer holds the message.
 //
-// The first renewal of an ordered message happens at once, because it tells the broker which client holds the message.
-// If this server crashes, the client's next server can then keep the message invisible (reconnect.go). Otherwise
-// another consumer would get the message while the client still processes it, which would break the order.
+// The first renewal of an ordered message does not wait for that time, because a renewal also tells the broker
+// which client holds the message. If this server then crashes, the client's next server can keep the message
+// invisible (reconnect.go). Otherwise another consumer would get the message while the client still processes it,
+// which would break the order.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

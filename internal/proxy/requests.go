@@ -99,9 +99,9 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		checkRights = s.guardUnary
 	}
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
-		// Normally the caller is authenticated before the request is decoded. A small ChangeInvisibleDuration request
-		// is the exception: a refusal must repeat the receipt handle, which is known only after decoding. guardUnary
-		// checks the caller afterwards.
+		// Authenticate the caller before decoding the request, except for a small ChangeInvisibleDuration request. The
+		// refusal of that request must contain the request's receipt handle, which is known only after decoding.
+		// guardUnary checks the caller of such a request afterwards.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

@@ -36,14 +36,16 @@ type watchKey struct {
 	ordered bool
 }
 
-// watch tracks which broker groups may have messages for the receives with one watchKey. A receive often ends because
-// one broker group has a message, while its notification requests to the other groups still wait and cannot be
-// canceled. The next receive reuses these requests through the shared watch. Otherwise they would pile up at every
-// broker group that has no messages.
+// watch tracks which broker groups may have messages for the receives that share one watchKey.
+//
+// The receives share a watch so that they can share notification requests. A receive often ends because one broker
+// group has a message, while its notification requests to the other broker groups still wait and cannot be
+// canceled. The next receive uses these requests instead of sending new ones. Otherwise requests would pile up at
+// every broker group that has no messages.
 type watch struct {
 	watchKey
 	notify  notifier
-	changed chan struct{} // wakes one waiting receive when claim may have a new result
+	changed chan struct{} // wakes one waiting receive when the method claim may have a new result
 	used    time.Time     // when a receive last joined; watches.mu guards this field
 
 	mu      sync.Mutex
@@ -52,18 +54,19 @@ type watch struct {
 	turn    int
 }
 
-// notifier sends a notification request to a source in the background. It passes the result to w.notified. If the
-// result arrives in less time than the argument "shortest", the notifier first waits for the rest of that time. If wait
-// is false, the request does not wait for messages: it only checks that the broker responds, and makes the broker set
-// the start offsets of a new consumer group.
+// notifier is a function that sends a notification request to a source in the background, and passes the result to
+// w.notified. It passes the result no earlier than after the duration shortest.
+//
+// If wait is false, the request does not wait for messages. It only checks that the broker responds, and makes the
+// broker set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
 // source is the state of a watch for the master of one broker group. watch.mu guards all fields except master.
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may still be sent to this master. A notification allows one pop, and
-	// each pop that finds messages allows two more. So a single message wakes only a few of the waiting receives, but a
-	// backlog soon wakes them all.
+	// each pop that finds messages allows two more. So a single message wakes only a few of the waiting receives. With
+	// a backlog, every pop finds messages, and the credit soon grows enough for all receives.
 	credit   int
 	pops     int   // the number of pops in progress
 	asked    bool  // at least one pop or notification request was sent
@@ -180,8 +183,9 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 				v.tried = append(v.tried, s)
 			}
 		}
-		// Contact every broker at least once. This receive may get its messages from another broker, and it may be the
-		// only receive. Every broker must still learn of the consumer group, so that it can report the group's lag.
+		// Send at least one request to every broker, even if this receive gets its messages from another broker. A
+		// broker reports the lag of a consumer group only after it has learned of the group, and there may be no later
+		// receive to tell it.
 		if !s.asked && s != claimed {
 			s.watched = true
 			w.notify(w, s, false, 0)
@@ -197,10 +201,12 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the minimum time until the next pop at a source. A broker may keep failing, or keep reporting messages
-// that a pop does not find. To avoid a busy loop, the pause doubles with each further miss, up to 256 ms. With a
-// filter, such empty pops are normal. The pause then grows only to 8 ms, so that it does not delay a matching message
-// by much.
+// pause returns the minimum time until the next pop at a source. The pause prevents a busy loop if the broker keeps
+// failing, or keeps reporting messages that a pop does not find. Each such request is a miss. There is no pause for
+// the first few misses in a row. After that, the pause doubles with each miss, up to 256 ms.
+//
+// With a filter, empty pops are normal. The pause then grows only to 8 ms, so that it does not delay a matching
+// message by much.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
@@ -212,8 +218,8 @@ func (w *watch) pause(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the broker has refused a request at or after the time t. An error that a failover can
-// cure is not a refusal, because the request can be repeated at the next master; see repeatable.
+// refusedSince reports whether the broker has refused a request at or after the time t. An error does not count as
+// a refusal if the request may succeed at the next master after a failover; see repeatable.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)

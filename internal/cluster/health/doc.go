@@ -16,8 +16,8 @@
 //   - The probation is the time that an impaired server must run without symptoms before it counts as healthy again.
 //   - The floor of a measurement is its lowest value in the last few seconds.
 //
-// A verdict never decides which messages are safe. The rules of replication decide which masters and in-sync sets are
-// allowed, and a verdict only chooses among them.
+// A verdict cannot put messages at risk. The rules of replication decide which brokers may be the master and which
+// in-sync sets are allowed. A verdict only chooses among the allowed options.
 //
 // # Decisions
 //
@@ -26,9 +26,11 @@
 //   - A broker's floor, its lowest recent value, is compared with the mean values of the other brokers. Reason: an
 //     overloaded machine has high peaks, whereas a faulty machine is slow in every second. So only a faulty machine has
 //     a high floor.
-//   - The Meter times the real writes of the log, and makes no test writes. Reason: test writes would add information
-//     only on a server without traffic. A slow disk delays no client there, and the disk should stay idle.
-//   - A master is not blamed for lagging followers if the followers of another master have lagged recently (Judge).
-//     Reason: followers lag either because of the master's network link or because of high load. If they still lag
-//     after the master was replaced, the cause is the load, and replacing the master again would not help.
+//   - The Meter times the real writes of the log, and makes no test writes. Reason: test writes would add
+//     information only on a server without traffic. On such a server, a slow disk delays no client, and test writes
+//     would keep the disk from being idle.
+//   - A master does not count as the cause of lagging followers if the followers of another master have lagged
+//     recently (Judge). Reason: followers lag either because of the master's network link or because of high load.
+//     If they still lag after the master was replaced, the cause is the load, and replacing the master again would
+//     not help.
 package health

@@ -138,9 +138,9 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server, because clients are already connected to it. Another server may have ranked first only
-	// because it had copied a few more records of broker state. So ask this server once more to finish copying, and
-	// choose it if that succeeds.
+	// Prefer this server as the first master, because clients are already connected to it. Another server may have
+	// ranked first only because it had copied a few more records of broker state when it answered. So ask this server
+	// once more to finish copying, and choose it if that succeeds.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

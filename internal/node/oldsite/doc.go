@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package oldsite prepares the data directory of a server for a change of roles. The server's cluster had a mirror, and
-// that mirror was promoted to serve clients. The server now comes back as a mirror of the promoted cluster.
+// Package oldsite prepares a server's data directory when the server's cluster and its mirror swap roles. The
+// mirror was promoted and now serves the clients. The server now starts again, as a mirror of that promoted
+// cluster.
 //
 // The old directory has controller state, election epochs and tables of topics and offsets that differ from those of
 // the promoted cluster, so the server must copy that cluster from the beginning. Nothing is deleted: the old files are

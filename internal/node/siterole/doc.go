@@ -12,7 +12,6 @@
 //   - Conflict: both sites accept messages for the same broker group. With only two sites, no majority can decide which
 //     of them is right. So only an operator can end a conflict.
 //
-// Suppose that a site has continued to serve clients after the other site was promoted. The promotion may then have
-// been only a disaster recovery test, and this site may have the real data. So a kept flag never turns such a site into
-// a mirror.
+// A kept flag never demotes a site that has continued to serve clients after the other site was promoted. That
+// promotion may have been only a test of disaster recovery, and the site with the kept flag may have the real data.
 package siterole

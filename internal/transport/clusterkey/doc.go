@@ -8,8 +8,9 @@
 // server that knows the shared key can do that. The shared key itself is never sent, and a third party cannot read,
 // change, replay or take over the traffic.
 //
-// Clients and tools use the same ports, either without TLS or with the certificates of package tlsconfig. To tell
-// itself apart from them, a connecting server sends a special protocol name in the TLS handshake (ALPN). That name asks
-// for authentication with the cluster key. On a connection that was not authenticated in this way, router.Gate refuses
-// the requests that only servers may send. Servers that have no shared key connect to each other like clients.
+// Clients and tools use the same ports as servers, either without TLS or with the certificates of package
+// tlsconfig. So a connecting server must show that it is a server. It sends a special protocol name in the TLS
+// handshake (ALPN), which asks for authentication with the cluster key. On a connection that was not authenticated
+// in this way, router.Gate refuses the requests that only servers may send. Servers that have no shared key connect
+// to each other like clients.
 package clusterkey

@@ -15,9 +15,10 @@
 //     server, or the caller has no controller. The connection is used, but it is closed if the name later resolves to
 //     another address.
 //
-// A connection to an IP address is not checked here, because another attempt would reach the same server. Two other
-// mechanisms cover this case. Requests name the cluster, controller or broker group that they are meant for, so a wrong
-// receiver can refuse them. And the controllers find the new addresses of servers that have moved.
+// A connection to an IP address is not checked here. If it reached the wrong server, another attempt would reach
+// the same server, so closing it would not help. Two other mechanisms cover this case. Requests name the cluster,
+// controller or broker group that they are meant for, so a wrong receiver can refuse them. And the controllers find
+// the new addresses of servers that have moved.
 //
 // This check does not authenticate the other server. Package clusterkey does that.
 package identity

@@ -256,9 +256,9 @@ func (c *Conn) IsLocal() bool {
 	return remote.IsLoopback() || (err == nil && local.Addr().Unmap() == remote)
 }
 
-// Backlogged reports whether the unwritten bytes have reached Config.OutgoingLimit, so that no more requests are read.
-// Code that answers the requests that were already read should then keep its responses small. Otherwise the unwritten
-// bytes may reach Config.hardLimit, which closes the connection.
+// Backlogged reports whether the bytes that wait to be written to the peer have reached Config.OutgoingLimit. The
+// connection then reads no more requests. The responses to requests that were already read should be kept small in
+// this state. Otherwise the waiting bytes may reach Config.hardLimit, which closes the connection.
 func (c *Conn) Backlogged() bool { return c.out.overLimit() }
 
 // Received returns the number of bytes received so far.

@@ -40,9 +40,10 @@
 // # Stopping
 //
 // Server.Shutdown asks Goddard's own clients to close their connections, and waits until all requests are answered
-// (go_away.go). Other clients are first made to stop sending (Conn.drain), so only a request that is on its way when
-// the connection ends gets no response. If a Java client has sent a request in the last 5 s, another one may be on its
-// way. So the server makes that client repeat its unanswered requests at another broker (outgoing.failPending).
+// (go_away.go). For other clients, the server first makes the client stop sending, and then closes the connection
+// (Conn.drain). A request that is still on its way at that moment gets no response. That can happen with a Java
+// client that has sent a request in the last 5 s. So the server makes such a client repeat its unanswered requests
+// at another broker (outgoing.failPending).
 //
 // # Decisions
 //
