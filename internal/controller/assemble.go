@@ -61,7 +61,7 @@ func assemble(cfg Config, s *storage) *Controller {
 	holders := newHolders(v)
 	received := new(atomic.Int64)
 	c.forwarder = &forwarder{view: v, consensus: c.consensus, forwards: c.forwards, links: c.links, gate: cfg.gate()}
-	c.queries = &queries{view: v, links: c.links}
+	c.queries = &queries{view: v, links: c.links, stop: stopNotice{draining: cfg.Stopping}}
 	c.registry = &registry{log: log, view: v, consensus: c.consensus, proposer: c.proposer}
 	c.elections = &elections{
 		log:       log,

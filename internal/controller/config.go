@@ -66,6 +66,8 @@ type Config struct {
 	// Changed is called when servers have joined or left the cluster, and when the groups of a server may have changed.
 	// It must not block. It may be nil.
 	Changed func()
+	// Stopping reports whether the server drains before a planned stop. It may be nil.
+	Stopping func() bool
 
 	// FS is the file system. If it is nil, the controller uses that of the operating system.
 	FS vfs.FS

@@ -18,6 +18,9 @@ const stopNoticeLifetime = 5 * time.Minute
 // stopNotice holds what 'goddard cluster may-stop' has announced about this server. The notice is only in memory, so it
 // ends with the process. The controller does not act on it, see package maystop.
 type stopNotice struct {
+	// draining is Config.Stopping. A server that drains counts as reserved without an announcement.
+	draining func() bool
+
 	mu      vsync.Mutex
 	stage   string
 	expires time.Time
@@ -33,6 +36,9 @@ func (n *stopNotice) set(stage string, now time.Time) {
 
 // stageAt returns protocol.ClusterState.Stop.
 func (n *stopNotice) stageAt(now time.Time) string {
+	if n.draining != nil && n.draining() {
+		return protocol.StopReserved
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if now.After(n.expires) {

@@ -84,3 +84,18 @@ func TestMayStopNeedsRights(t *testing.T) {
 	}
 	o.must("", strings.Join(ask, " "))
 }
+
+func TestMayStopNoticesADrain(t *testing.T) { virtual.Test(t, testMayStopNoticesADrain) }
+
+func testMayStopNoticesADrain(t *testing.T) {
+	c := newPlacedCluster(t, 3, "--replicas", "3", "--set", "drainTimeSeconds=20")
+	c.startAll()
+	c.settled(3, 3)
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	stopping.Go(func() { c.servers[0].stop() })
+	eventually(t, "the draining server is an obstacle", func() bool {
+		r := run(t, "", c.command("cluster", "may-stop", c.servers[1].nameServer)...)
+		return r.code == 1 && strings.Contains(r.err, c.servers[0].nameServer+" is about to stop")
+	})
+}

@@ -25,6 +25,7 @@ extraVolumeMounts: [{name: backups, mountPath: /backups}]`, backups)
 	r.step("install")
 	r.install(values)
 	r.awaitReplicas(3)
+	r.goddard("health") // the health check of compose.yaml
 	r.goddard("topic create " + topic)
 	load := r.startLoad("billing")
 	_, err := r.exec("mq-0", "backup create file:///tmp/backup")
@@ -36,6 +37,7 @@ extraVolumeMounts: [{name: backups, mountPath: /backups}]`, backups)
 	r.awaitRollout()
 	for _, p := range old {
 		r.must(logContains(p, " may stop\n"))
+		r.must(logContains(p, "draining before the stop"))
 	}
 	load.check()
 
