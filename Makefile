@@ -160,7 +160,7 @@ chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kuberne
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(or $(CHART_OLD),bin/goddard))
 	git archive $(RELEASE_CHART):deploy/helm | tar -x -C bin/chart
 	E2E_KUBERNETES=$(KUBERNETES) E2E_IMAGE=$(CURDIR)/bin/chart/image E2E_RELEASE_IMAGE=$(CURDIR)/bin/chart/release-image \
-		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 5 -timeout 20m -v ./test/kubernetes
+		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 3 -timeout 20m -v ./test/kubernetes
 
 $(CURDIR)/bin/kubernetes/bin/helm:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or set KUBERNETES=absolute path of a folder that has helm, kubectl, etcd, kube-apiserver and kube-controller-manager" >&2; exit 1; }

@@ -18,6 +18,13 @@ import (
 // waits is what the preStop hook prints when its server may not stop yet.
 const waits = " has to wait:"
 
+// onlyInLongRun skips a scenario unless make test-long runs it. Two processors are too few for more clusters at once.
+func onlyInLongRun(t *testing.T) {
+	if os.Getenv("GODDARD_LONG") != "1" {
+		t.Skip("runs with GODDARD_LONG=1")
+	}
+}
+
 // While one of three servers is down, nothing stops a second server.
 func TestNoStopWhileAServerIsDown(t *testing.T) {
 	r := newRelease(t, "down")
@@ -57,6 +64,7 @@ func TestNoStopWhileAServerIsDown(t *testing.T) {
 
 // Kubernetes deletes the surplus pods of a StatefulSet at the same time, whatever the disruption budget says.
 func TestScalingDownKeepsTheQuorum(t *testing.T) {
+	onlyInLongRun(t)
 	r := newRelease(t, "scaled")
 	r.install("")
 	r.awaitReplicas(3)
@@ -94,6 +102,7 @@ func TestScalingDownKeepsTheQuorum(t *testing.T) {
 
 // Consumers and operators reach a cluster whose disks are full, also through a pod that has restarted since.
 func TestFullDisksLeaveThePodsInTheService(t *testing.T) {
+	onlyInLongRun(t)
 	r := newRelease(t, "full")
 	r.install("storage: 512Mi")
 	r.awaitReplicas(3)
