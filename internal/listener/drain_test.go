@@ -412,6 +412,21 @@ func testStoppingMasterServesClientsWithOldRoutes(t *testing.T) {
 	}
 }
 
+// Java 4.9 does not repeat an ordered send that crosses the end of its connection. So the connection of a producer
+// that pauses between its sends must not end in such a pause.
+func TestStoppingListenerWaitsForTheNextSendOfAnOldClient(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startRestartable(t, "--listener", outside, "--set", "drainTimeSeconds=3")
+		r.command("topic create orders --queues 1")
+		java := r.connectAsJava(hostOf(0) + ":9880")
+		java.want(ok, send("broker-a", "before the stop"))
+		stopped := stopInBackground(r.running[0])
+		time.Sleep(3*time.Second + 500*time.Millisecond) // the listener has closed its port
+		java.want(ok, send("broker-a", "after a pause"))
+		stopped()
+	})
+}
+
 func TestConsumerStaysMemberWhileItMoves(t *testing.T) {
 	t.Parallel()
 	for _, ending := range []string{"it does not return", "it returns and leaves"} {

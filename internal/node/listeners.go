@@ -90,6 +90,7 @@ func (n *node) newListeners(context.Context) (err error) {
 		n.log.Warn("classic clients cannot connect to remotingListenPort: "+n.ports.adviceFor(fault.Addr), "err", fault)
 	}
 	wire := remoting.DefaultConfig()
+	wire.FullHold = listenerHold
 	wire.TLS, wire.AcceptPlain, wire.Memory = n.key.ServerConfig(), n.key.AcceptPlain, n.cfg.Memory
 	if n.proxy != nil {
 		wire.HTTP2 = n.proxy.Adopt

@@ -87,6 +87,11 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
+	// FullHold, if not zero, is how long a stopping server holds back the responses to an active client that does not
+	// support GO_AWAY, even if the client is quiet sooner. A thread that pauses between its sends is then also waiting
+	// for a response when the connection ends, so its next send cannot cross the end; see Conn.drain.
+	FullHold time.Duration
+
 	// callGap is a threshold, not a timeout. If a client makes one call at a time, and the responses are at most
 	// callGap apart, each calling goroutine reads its own response from the socket. After a longer gap, the
 	// connection's reader goroutine reads again; see readTurn.

@@ -228,15 +228,18 @@ const (
 // close the connection and repeat its unanswered requests at another broker. It also makes the client log an error, so
 // drain sends it only if the client has sent something within activeTime.
 func (c *Conn) drain() error {
-	limit := leaveLimit
+	limit, quiet := leaveLimit, quietTime
 	language, version := c.Peer()
 	holds := version <= goAwayVersion
 	if holds {
 		limit = cmp.Or(c.cfg.holdLimit, holdLimit)
 		c.out.hold(true)
 	}
+	if holds && c.cfg.FullHold > 0 && time.Since(c.x.Arrived) < activeTime {
+		limit, quiet = c.cfg.FullHold, c.cfg.FullHold
+	}
 	c.refusing = true
-	err := c.readUntilQuiet(limit, holds)
+	err := c.readUntilQuiet(quiet, limit, holds)
 	c.out.hold(false)
 	if err != nil {
 		return err
@@ -268,13 +271,13 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until all are answered and none has arrived for quietTime. A client may never be
-// quiet, so the rule changes after the duration limit. The method then returns as soon as all requests are answered and
-// the socket is empty.
+// readUntilQuiet handles requests until all are answered and none has arrived for the duration quiet. A client may
+// never be quiet, so the rule changes after the duration limit. The method then returns as soon as all requests are
+// answered and the socket is empty.
 //
 // The parameter holds is true if responses are being held back, so that the client is waiting for them. In that case,
 // the method returns after the duration limit even if requests are unanswered or still arriving.
-func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
+func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {
 		if err := c.unreadBatch(); err != nil {
@@ -282,7 +285,8 @@ func (c *Conn) readUntilQuiet(limit time.Duration, holds bool) error {
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		wait := quietTime // a client may send its next request as soon as it has the response
+		// A client may send its next request as soon as it has the response.
+		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holds {
 			wait = 0
 		}
