@@ -427,6 +427,40 @@ func TestStoppingListenerWaitsForTheNextSendOfAnOldClient(t *testing.T) {
 	})
 }
 
+// The Python client opens no telemetry stream for minutes after it has moved to another server.
+func TestGRPCConsumerWithoutSettingsIsAMember(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startRestartable(t, "--listener", outside, "--set", "drainTimeSeconds=0")
+		r.command("topic create orders --queues 1")
+		r.command("group create billing")
+		conn, err := grpc.NewClient("passthrough:///"+balancer, grpc.WithContextDialer(r.dialBalanced),
+			grpc.WithTransportCredentials(insecure.NewCredentials()))
+		check(t, err)
+		defer func() { _ = conn.Close() }()
+		service := pb.NewMessagingServiceClient(conn)
+		calls := metadata.AppendToOutgoingContext(t.Context(), "x-mq-client-id", "moved-client")
+		group := &pb.Resource{Name: "billing"}
+		_, err = service.Heartbeat(calls, &pb.HeartbeatRequest{Group: group, ClientType: pb.ClientType_PUSH_CONSUMER})
+		check(t, err)
+		receive(calls, service, &pb.ReceiveMessageRequest{
+			Group:              group,
+			MessageQueue:       &pb.MessageQueue{Topic: &pb.Resource{Name: "orders"}, Broker: &pb.Broker{Name: "broker-a"}},
+			BatchSize:          1,
+			AutoRenew:          true,
+			LongPollingTimeout: durationpb.New(5 * time.Second),
+		})
+		r.run("group describe billing", "moved-client")
+	})
+}
+
+func TestStopIsReservedThroughAListener(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startRestartable(t, "--listener", outside, "--set", "drainTimeSeconds=0")
+		r.run("cluster may-stop --wait --reserve --max-wait 1m " + hostOf(0))
+		r.fail("cluster may-stop "+hostOf(1), hostOf(0))
+	})
+}
+
 func TestConsumerStaysMemberWhileItMoves(t *testing.T) {
 	t.Parallel()
 	for _, ending := range []string{"it does not return", "it returns and leaves"} {

@@ -135,6 +135,9 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 	if err != nil {
 		return nil, err
 	}
+	if s.sessions.noteSubscription(from.id, req.Group.Name, subscription) {
+		s.presence.changed()
+	}
 	r.maxAttempts, r.lite = maxAttempts(group), s.sessions.isLite(from.id, group.LiteParent() == topic)
 	r.pop = protocol.PopHeader{
 		ConsumerGroup: req.Group.Name, Topic: topic, QueueID: protocol.AnyQueue, MaxMessages: min(req.BatchSize, protocol.MaxPopMessages),

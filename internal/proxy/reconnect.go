@@ -35,6 +35,37 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
+// noteSubscription adds the subscription of a receive to a consumer that has not sent its settings to this server.
+// Brokers list a consumer as a member of its group only if it has a subscription to one of their topics. The result is
+// true if the subscription was added.
+func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
+	old, _ := all.consumer(id)
+	if old == nil || !old.withoutSettings || old.group != group {
+		return false
+	}
+	size := len(subscription.Topic) + len(subscription.SubString)
+	for _, known := range old.subscriptions {
+		if known.Topic == subscription.Topic {
+			return false
+		}
+		size += len(known.Topic) + len(known.SubString)
+	}
+	if len(old.subscriptions) >= maxEntries || size > maxSettingsBytes { // the limits of settings
+		return false
+	}
+	next := *old
+	next.subscriptions = append(slices.Clone(old.subscriptions), subscription)
+
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byID[id]
+	if s == nil || s.consumer != old { // another call has changed the consumer; the next receive tries again
+		return false
+	}
+	s.consumer = &next
+	return true
+}
+
 // pushConsumers returns, for each consumer group and topic, the ids of the push consumers that have made a call after
 // the given time.
 func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {

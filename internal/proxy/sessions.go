@@ -42,6 +42,9 @@ type consumer struct {
 	software
 	requestTimeout time.Duration // of its settings; 0: not known
 	subscriptions  []*protocol.SubscriptionData
+	// withoutSettings is true if the client is known only from its heartbeats. Its subscriptions are then taken from
+	// its receives; see noteSubscription.
+	withoutSettings bool
 }
 
 func (c *consumer) isLite() bool {

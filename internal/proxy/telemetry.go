@@ -88,7 +88,13 @@ func (s *service) heartbeat(ctx context.Context, req *pb.HeartbeatRequest) error
 		if err := checkGroup(req.Group.GetName()); err != nil {
 			return err
 		}
-		member = &consumer{client: from, group: req.Group.Name, kind: req.ClientType, software: softwareOf(ctx, nil)}
+		member = &consumer{
+			client:          from,
+			group:           req.Group.Name,
+			kind:            req.ClientType,
+			software:        softwareOf(ctx, nil),
+			withoutSettings: true,
+		}
 	}
 	_, err = s.sessions.update(from, func(session *session) {
 		if session.consumer == nil {
