@@ -128,7 +128,8 @@ func (b *Broker) isMemberID(group, client string) bool {
 	return found
 }
 
-// subscriptionOf implements role.Deps.Subscription.
+// subscriptionOf returns the subscription to a topic that the consumer at the connection conn has sent in its
+// heartbeats. It returns nil if the consumer group has no such subscription here, or may not read the topic.
 func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
 	consumers := b.members.Consumers(group)
 	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {

@@ -264,9 +264,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // closeClients closes the connections of RocketMQ clients, so that their next query goes to another name server. It
 // skips Go clients, which change the name server by themselves.
 //
-// closeClients is called repeatedly, and closes a connection only when clientTime has passed since it first saw
-// that connection. The result maps the id of each connection that is still to be closed to the time when it was
-// first seen. The caller passes this map to the next call as the argument seen.
+// A connection is closed only after the duration clientTime, so the caller must call closeClients repeatedly. The
+// result remembers, by connection id, since when each remaining connection has been waiting. The caller passes that
+// result to the next call as the argument seen.
 //
 // If unused is true, closeClients also closes connections that have never sent anything. Java clients of version 5 open
 // a connection to every name server every 3 s, before they need it. If that connection stayed open, they would use it

@@ -260,9 +260,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // still has the topic, the broker's next registration adds it again.
 //
 // The parameter abandoned is true if the sender no longer waits for the response. Such a request may be old, for
-// example because this process was paused, and the topic may have been created again since. So deleteTopic then
-// skips each broker group whose registrations list all of its topics. Nothing is lost by that: if the topic is
-// really deleted, the group's next registration lacks the topic, and that removes it from the route table.
+// example because this process was paused, and the topic may have been created again since. Executing the old
+// request would then remove the route of the new topic. So deleteTopic leaves the decision to the next registration of
+// each broker group that registers its complete list of topics. If the topic is really deleted, that registration
+// lacks the topic, which removes it from the route table.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

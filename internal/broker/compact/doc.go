@@ -29,5 +29,6 @@
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //
-// The corresponding classes of RocketMQ are CompactionStore and CompactionLog. They copy each message when it arrives.
+// The corresponding classes of RocketMQ are CompactionStore and CompactionLog. Those classes copy each
+// message to their own files as soon as it arrives. This package copies messages to its segments later.
 package compact

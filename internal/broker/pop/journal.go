@@ -27,8 +27,8 @@ type waiterFunc func(error)
 func (f waiterFunc) Committed(err error) { f(err) }
 func (waiterFunc) Flush()                {}
 
-// journal is the state of the goroutine that writes the changes in table.out to the message log, as state records.
-// It is guarded by Service.mu.
+// journal tracks which changes of the POP state have been saved. One goroutine takes the changes from table.out, and
+// writes them to the message log as state records. Service.mu guards the journal.
 //
 // Only one record is being committed at a time. The changes that are made in the meantime form the next record. Changes
 // stay in table.out until they are committed, so if a record fails, the next record repeats its changes. If they were

@@ -179,7 +179,8 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			// deleted the topic. The old request must not bring the topic back.
 			//
 			// This check must come after the lookup of the topic. In the opposite order, the client could disconnect
-			// and the topic could be deleted between the check and the lookup.
+			// and the topic could be deleted between the check and the lookup. The old request would then find
+			// no topic, and would create it again.
 			return nil, topicMissing(name)
 		}
 		var err error

@@ -211,7 +211,7 @@ func (r roles) nameServerDefault() string {
 // The result lists the names of all variables that can set flags. The variables for settings have the prefix
 // GODDARD_ too, so the caller needs this list to tell flags from settings.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
-	if f.byEnv != nil { // This is a reload, and the first call has set the flags already.
+	if f.byEnv != nil { // The settings are being reloaded. The flags were set when the process started.
 		return f.envNames, nil
 	}
 	f.byEnv = map[string]bool{}
