@@ -149,7 +149,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 		{
 			Code:   protocol.EndLongPolls,
 			Name:   "end long polls",
-			Access: router.Open.On(router.Cluster), // it affects only the requests of its own connection
+			Access: router.Known.On(router.Cluster), // it affects only the requests of its own connection
 			Handle: b.longPolls.serveEnd,
 		},
 		{

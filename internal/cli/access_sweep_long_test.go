@@ -48,7 +48,8 @@ func routesAt(t *testing.T, addr string) (routes []int32) {
 
 // The requests that are admitted for a user with rights to other names than those in the request.
 var (
-	needNoRight = []int32{protocol.CheckClientConfig, protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.QueryAllTopics}
+	needNoRight = []int32{protocol.CheckClientConfig, protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.QueryAllTopics,
+		protocol.EndLongPolls}
 	onlyOnGroup = []int32{
 		protocol.UnregisterClient, protocol.GetConsumerListByGroup, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList,
 		protocol.DeleteSubscriptionGroup, protocol.GetSubscriptionGroupConfig, protocol.GetConsumerConnectionList, protocol.GetConsumerRunningInfo,

@@ -44,7 +44,7 @@ func testOneServerNeedsNoNames(t *testing.T) {
 	w.want(ok, pull("", 0), "through the VIP channel")
 	w.want(ok, request(protocol.GetTopicStatsInfo, "topic=orders", ""), "maxOffset")
 	w.want(protocol.ServiceNotAvailable, send("broker-z", "x"), "broker-z")
-	for _, code := range []int32{protocol.RegisterBroker, protocol.ControllerJoin, protocol.GetState, protocol.RelayConsumers, protocol.DeclareOrigin} {
+	for _, code := range []int32{protocol.RegisterBroker, protocol.ControllerJoin, protocol.GetState, protocol.RelayConsumers, protocol.EndLongPolls, protocol.DeclareOrigin} {
 		w.want(protocol.NoPermission, request(code, "", ""), "between servers")
 	}
 	s.connect(balancer).want(protocol.QueryNotFound, request(protocol.OpenTunnel, "addr=10.7.0.1:8080", ""), "no server")

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -41,6 +42,11 @@ func newPort(s *Server, l *Listener, socket socket) *port {
 func (p *port) ServeCommand(x *remoting.Exchange) {
 	x.Observer, x.User = nil, "" // a router has set them for the previous request
 	x.Editor = nil
+	if x.Request.Code == protocol.EndLongPolls { // brokers would take it for a request of this listener
+		x.ReplyTo().Send(router.RefusalOf(protocol.Errorf(protocol.NoPermission,
+			"END_LONG_POLLS is a request between servers, which a listener does not serve")))
+		return
+	}
 	if known, ok := p.sessions.Load(x.Conn); ok {
 		known.(*session).serve(x)
 		return

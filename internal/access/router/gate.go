@@ -122,7 +122,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	if err := g.checkOrigin(x, c, r); err != nil {
 		return err
 	}
-	if err := g.checkKey(c, r.Access, r.codeName); err != nil || !g.guards(r.Access) || r.anonymous {
+	if err := g.checkKey(c, r.Access, r.codeName); err != nil || !g.guards(r.Access) || r.needsNoUser(x) {
 		return err
 	}
 	req := &x.Request

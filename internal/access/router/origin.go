@@ -84,3 +84,10 @@ func (g *Gate) checkOrigin(x *remoting.Exchange, c Caller, r *route) error {
 	}
 	return nil
 }
+
+// needsNoUser reports whether a request is admitted without a user, although its route asks for one. A listener sends
+// END_LONG_POLLS on the connection of a client, whose secret key it does not have. Listeners refuse that request from
+// their clients, so on such a connection it always comes from the listener.
+func (r *route) needsNoUser(x *remoting.Exchange) bool {
+	return r.anonymous || (r.Code == protocol.EndLongPolls && x.Conn.Origin() != nil)
+}
