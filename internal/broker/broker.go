@@ -46,6 +46,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/stats"
+	"github.com/goddard-mq/goddard/internal/broker/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/broker/transaction"
@@ -170,6 +171,7 @@ type Broker struct {
 	filters      *group.Filters
 	offsets      *offset.Table
 	retries      *retry.Owners
+	subgroups    *subgroup.Table
 	delay        *delay.Scheduler
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
@@ -283,6 +285,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openUpgrade,
 		b.addComparisons,
 		b.openAgreements,
+		b.openSubgroups,
 		b.openPop,
 		b.createLite,
 		// startRole replays the changes that are recorded in the log into the tables of b.state. So it must come after

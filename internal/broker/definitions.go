@@ -27,7 +27,7 @@ import (
 
 // definitionHandler serves the requests listed above, on the admin lane.
 type definitionHandler struct {
-	groups   *group.Table
+	groups   *groupHandler
 	sharing  *sharing
 	topics   *topicHandler
 	settings *settingsHandler
@@ -129,7 +129,7 @@ func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		add(metadata.Topics, c.TopicName, err)
 	}
 	for _, g := range d.Groups {
-		err := cmp.Or(protocol.CheckGroup(g.Config.GroupName), h.groups.CheckRetryDelays(g.Config))
+		err := cmp.Or(protocol.CheckGroup(g.Config.GroupName), h.groups.check(g.Config))
 		if err == nil && !h.sharing.master.Shares(metadata.Groups, g.Config.GroupName) {
 			err = errOwnName
 		}

@@ -8,7 +8,6 @@ package broker
 // GET_SUBSCRIPTIONGROUP_CONFIG (352), UPDATE_AND_GET_GROUP_FORBIDDEN (353).
 
 import (
-	"cmp"
 	"math"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -31,12 +30,22 @@ type groupHandler struct {
 	state   *state.State
 	role    *role.Role
 	sharing *sharing
-	inUse   func(group string) bool // it has members or offsets
+	inUse   func(group string) bool           // it has members or offsets
+	check   func(list ...*group.Config) error // see Broker.checkGroups
 }
 
 func (b *Broker) newGroupHandler() *groupHandler {
 	inUse := func(name string) bool { return b.members.Consumers(name) != nil || len(b.offsets.TopicsOf(name)) > 0 }
-	return &groupHandler{cfg: b.cfg, groups: b.groups, topics: b.topics, state: b.state, role: b.role, sharing: b.sharing, inUse: inUse}
+	return &groupHandler{
+		cfg:     b.cfg,
+		groups:  b.groups,
+		topics:  b.topics,
+		state:   b.state,
+		role:    b.role,
+		sharing: b.sharing,
+		inUse:   inUse,
+		check:   b.checkGroups,
+	}
 }
 
 func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
@@ -44,7 +53,10 @@ func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := decodeBody(x, c); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(refuseOnSlave(h.role), h.groups.CheckRetryDelays(c)); err != nil {
+	if err := refuseOnSlave(h.role); err != nil {
+		return nil, err
+	}
+	if err := h.check(c); err != nil {
 		return nil, err
 	}
 	return h.sharing.serve(x, h.sharing.define(metadata.Groups, c.GroupName, editGroup(c), func() error { return h.apply([]*protocol.SubscriptionGroupConfig{c}) }))
@@ -55,7 +67,10 @@ func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, erro
 	if err := decodeBody(x, &req); err != nil {
 		return nil, err
 	}
-	if err := h.groups.CheckRetryDelays(req.GroupConfigList...); err != nil {
+	if err := refuseOnSlave(h.role); err != nil {
+		return nil, err
+	}
+	if err := h.check(req.GroupConfigList...); err != nil {
 		return nil, err
 	}
 	return h.sharing.reported(h.apply(req.GroupConfigList))

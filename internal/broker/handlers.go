@@ -110,7 +110,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		topics: b.newTopicHandler(),
 		groups: b.newGroupHandler(),
 		definitions: &definitionHandler{
-			groups:   b.groups,
+			groups:   b.newGroupHandler(),
 			sharing:  b.sharing,
 			topics:   b.newTopicHandler(),
 			settings: b.settings,

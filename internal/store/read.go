@@ -94,8 +94,9 @@ type reading struct {
 	limit     int64 // is a queue offset; the read returns only messages below it
 	// missed is true if this read's latest attempt to read a record has found it missing or damaged.
 	missed    bool
-	fault     error         // is a temporary failure to read the unit or the record at res.Next
-	filtering time.Duration // is the time spent in the filter; it is measured only if r.FilterTime is set
+	fault     error          // is a temporary failure to read the unit or the record at res.Next
+	filtering time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
+	record    message.Record // is the record that the filter examines; as a field, it needs no allocation
 	ahead     readAhead
 	fromFile  bool   // is true if a record had to be read from a file instead of from memory
 	extBlock  []byte // is the block of ConsumeQueueExt that was read last
@@ -375,23 +376,18 @@ func (x *reading) matchesProperties(b []byte) bool {
 		return true
 	}
 	f := x.r.Filter
+	if _, err := message.DecodeRecord(b, &x.record, false); err != nil {
+		x.record = message.Record{}
+	}
 	if x.r.FilterTime == 0 {
-		return f.MatchProperties(propertiesOf(b))
+		return matchRecord(f, &x.record)
 	}
 	began := time.Now()
-	match := f.MatchProperties(propertiesOf(b))
+	match := matchRecord(f, &x.record)
 	took := time.Since(began)
 	x.filtering += took
 	if took >= longFilter {
 		runtime.Gosched()
 	}
 	return match
-}
-
-func propertiesOf(b []byte) []byte {
-	var r message.Record
-	if _, err := message.DecodeRecord(b, &r, false); err != nil {
-		return nil
-	}
-	return r.Properties
 }

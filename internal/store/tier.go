@@ -175,7 +175,7 @@ func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult,
 		f := r.Filter
 		matches := f == nil || f.MatchTags(t.units.tagsCodeOf(&rec))
 		if matches && f != nil && f.NeedsProperties() {
-			matches = f.MatchProperties(rec.Properties)
+			matches = matchRecord(f, &rec)
 		}
 		if matches {
 			if !r.Memory.Grow(size) {

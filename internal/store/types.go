@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Deps holds the dependencies of the store. Callbacks must not block, unless their comment says otherwise.
@@ -202,6 +203,21 @@ type ExtFilter interface {
 	// MatchExt reports whether the message at a physical offset may match. If it returns false, the message is not
 	// read.
 	MatchExt(physicalOffset int64, x *ExtUnit) bool
+}
+
+// RecordFilter is a Filter that selects messages by more than their properties, for example by their physical offset.
+type RecordFilter interface {
+	Filter
+	// MatchRecord is called instead of MatchProperties. It must not keep r.
+	MatchRecord(r *message.Record) bool
+}
+
+// matchRecord reports whether a record matches a filter that needs properties.
+func matchRecord(f Filter, r *message.Record) bool {
+	if rf, ok := f.(RecordFilter); ok {
+		return rf.MatchRecord(r)
+	}
+	return f.MatchProperties(r.Properties)
 }
 
 // ExtUnit is the entry of a message in ConsumeQueueExt.

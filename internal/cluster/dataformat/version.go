@@ -29,19 +29,21 @@ const (
 	Tier = 3
 	// V4 adds the state records in v4Kinds, journals of state files, and the packed queue index.
 	V4 = 4
-	// V5 adds all other kinds of state records and raft entries, see Waiting.
+	// V5 adds the state record that finishes an upgrade, its raft entry, and the holders of POP leases.
 	V5 = 5
+	// V6 adds all other kinds of state records, and the attributes of consumer groups that need them. See Waiting.
+	V6 = 6
 	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
 	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
-	Current = V5
+	Current = V6
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V5, so a new kind cannot be copied into an unmarked directory by mistake.
+// V6, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
@@ -53,8 +55,10 @@ func OfState(content []byte) int {
 		return Tier
 	case slices.Contains(v4Kinds, string(kind)):
 		return V4
+	case string(kind) == "upgrade":
+		return V5
 	}
-	return V5
+	return V6
 }
 
 var v4Kinds = []string{"move", "journals", "cutover", "compacted"}

@@ -9,6 +9,7 @@ var features = []struct {
 	name   string
 }{
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
+	{V6, "consumer lanes, and broadcasting at the server"},
 }
 
 // Waiting returns the features that need a higher format than finished.

@@ -19,6 +19,8 @@ type Kind struct {
 	Default string
 	Fixed   bool // it cannot change after the topic was created
 	Own     bool // RocketMQ does not have it
+	// Format is the data format that a broker must use before a group can get the attribute. 0 means any format.
+	Format int
 	// Check returns an error for an invalid value. For RocketMQ's attributes it has RocketMQ's text, which does not name the attribute.
 	Check func(value string) error
 

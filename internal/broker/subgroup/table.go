@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package subgroup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Deps holds the dependencies of a Table.
+type Deps struct {
+	Logger *slog.Logger
+	FS     vfs.FS
+	Root   string // the directory of the store
+	Format *dataformat.Gate
+	State  *state.State
+	Store  *store.Store
+	// GroupExists reports whether the table of consumer groups has a group.
+	GroupExists func(name string) bool
+	// Refusal returns why the broker accepts no changes now, or nil.
+	Refusal func() *protocol.Error
+}
+
+// Table holds the subgroups of a broker. All methods may be called concurrently.
+//
+// Lock order: saving, then mu, then the lock of the log.
+type Table struct {
+	d    Deps
+	wake chan struct{} // has an element if a subgroup may have to be removed
+
+	// mu is held while the content changes, so that the records have the order of the changes.
+	mu  vsync.Mutex
+	now atomic.Pointer[snapshot]
+
+	saving vsync.Mutex
+	saved  *snapshot // the content of the file
+
+	// removing is held while the progress of subgroups is deleted.
+	removing vsync.Mutex
+}
+
+// Open reads the table and adds it to the state of the broker.
+func Open(d Deps) (*Table, error) {
+	t := &Table{d: d, wake: make(chan struct{}, 1)}
+	t.now.Store(new(snapshot))
+	_, err := statefile.Load(d.FS, t.path(), func(content []byte) error { return t.restore([][]byte{content}) })
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the subgroups: %w", err)
+	}
+	t.saved = t.now.Load()
+	d.State.Add(t.stateTable())
+	return t, nil
+}
+
+func (t *Table) path() string { return filepath.Join(t.d.Root, "config", fileName) }
+
+// Get returns the subgroup of a name, or nil.
+func (t *Table) Get(name string) *Subgroup { return t.now.Load().byName[name] }
+
+// Of returns the subgroups of a consumer group, the oldest first. The caller must not modify the list.
+func (t *Table) Of(base string) []*Subgroup { return t.now.Load().byBase[base] }
+
+// All returns all subgroups, sorted by name.
+func (t *Table) All() []*Subgroup { return t.now.Load().sorted() }
+
+// LogEnd returns the Start of a subgroup that gets all messages that are stored from now on.
+func (t *Table) LogEnd() int64 { return t.d.Store.Accepted() }
+
+// Allowed returns nil if subgroups may be stored. Otherwise it returns a *protocol.Error that says what to do. The
+// first successful call may block while the other brokers are asked for their data formats.
+func (t *Table) Allowed() error {
+	if err := t.d.Format.Require(dataformat.V6); err != nil {
+		return protocol.Errorf(protocol.SystemError, "%v", err)
+	}
+	return nil
+}
+
+// Put creates or replaces subgroups at the master, all in one record. It blocks until the change is on disk and the
+// replicas have it. Get and Of return the new values before that. After an error, the change may be in effect, and may
+// be lost in a crash or a failover.
+func (t *Table) Put(list ...Subgroup) error {
+	return t.commit(func(now *snapshot) (*change, error) {
+		c := new(change)
+		for _, g := range list {
+			if old := now.byName[g.Name]; old != nil && old.Removing {
+				return nil, protocol.Errorf(protocol.SystemBusy, "%s is still being removed: try again", g.Name)
+			}
+			c.Put = append(c.Put, &g)
+		}
+		return c, nil
+	})
+}
+
+// commit makes the change that decide returns, and blocks until the change is durable. decide is called with mu held.
+func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
+	if refusal := t.d.Refusal(); refusal != nil {
+		return refusal
+	}
+	if err := t.Allowed(); err != nil {
+		return err
+	}
+	if err := t.d.State.StartRecording(); err != nil {
+		return err
+	}
+	wait, err := t.record(decide)
+	if err != nil {
+		return err
+	}
+	if err := wait(); err != nil {
+		return err
+	}
+	// The log is synced first. Otherwise a power cut could leave a file that names positions beyond the end of the log.
+	if err := t.d.Store.Sync(); err != nil {
+		return fmt.Errorf("save a change of subgroups: %w", err)
+	}
+	return t.flush()
+}
+
+// record changes the table in memory, and appends the record. wait blocks until the record is committed.
+func (t *Table) record(decide func(now *snapshot) (*change, error)) (wait func() error, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := t.now.Load()
+	c, err := decide(now)
+	if err != nil {
+		return nil, err
+	}
+	t.now.Store(now.with(c))
+	return t.d.State.RecordAndWait(recordKind, encode(c)), nil
+}
