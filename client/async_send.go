@@ -11,9 +11,10 @@ package client
 //  3. The goroutine that reads the connection decodes the response.
 //  4. The producer's callback queue calls the done function that the application has passed to SendAsync.
 //
-// Each message remains a separate request, so every broker checks, counts and answers it like a message of Send. If
-// a message has to wait for a route, a connection or a retry, it gets a goroutine, which runs the same code as
-// Send.
+// If the broker accepts merged requests, the merger replaces steps 1 and 2, see merge.go.
+//
+// Either way, the broker checks, counts and answers each message like a message of Send. If a message has to wait for a
+// route, a connection or a retry, it gets a goroutine, which runs the same code as Send.
 
 import (
 	"context"
@@ -23,15 +24,19 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// asyncCall is a call of SendAsync whose done function has not returned yet.
+// asyncCall is a call of SendAsync whose done function has not returned yet. It also stands for a call of Send
+// that shares requests with other calls, see Producer.sendMerged.
 type asyncCall struct {
 	ctx        context.Context
 	done       func(SendResult, error)
 	generation *generation
 	traced     bool // whether the tracers were told about the start of the send
+	// finished is nil for SendAsync. For Send, it is closed when the call has its result.
+	finished chan struct{}
 
 	result SendResult
 	err    error
@@ -44,6 +49,10 @@ var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
 // function. It does not block. The caller must not use c afterwards.
 func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	c.result, c.err = res, err
+	if c.finished != nil {
+		close(c.finished)
+		return
+	}
 	// Stop counting the call before done runs. The done function may send the next message, and that send must not find
 	// the MaxInFlight limit reached because of this finished call.
 	p.inFlight.end()
@@ -87,14 +96,21 @@ type asyncSend struct {
 	// selected is the queue that the sharding key has selected. It is zero if any queue will do.
 	selected Queue
 	deadline time.Time
-	result   SendResult
+	// attemptDeadline is when the first attempt times out. It is earlier than deadline if time is left for a retry.
+	attemptDeadline time.Time
+	result          SendResult
+	noWait          bool // Message.NoWait
+	alone           bool // whether the message must not be merged with others
+	declined        bool // whether the broker has just declined the message in a merged request
+	// timer ends the attempt at attemptDeadline. It is nil if the request of the message times out at that time anyway.
+	timer *time.Timer
 	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
 	unwatch func() bool
 
-	// users counts the methods that still use this asyncSend. It starts at 2: asyncSend.begin writes the request, and
+	// users counts the methods that still use this asyncSend. It starts at 2: one goroutine writes the request, and
 	// asyncSend.answered receives the outcome on another goroutine. The send is completed only when users reaches 0.
 	//
-	// The outcome of the request, such as a timeout, can arrive while asyncSend.begin is still reading the message
+	// The outcome of the request, such as a timeout, can arrive while the writing goroutine is still reading the message
 	// body. If the send were completed at that moment, the application could overwrite the body too early.
 	users atomic.Int32
 	// onAnswer is the method asyncSend.answered as a function value. Creating that value allocates memory, so it is
@@ -104,7 +120,7 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched begins to send m in a request of its own, for the SendAsync call c. It does not block. If it returns
+// sendUnbatched begins to send m for the call c, without a wait for other messages. It does not block. If it returns
 // nil, the result of the send is passed to Producer.complete later.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
@@ -117,7 +133,7 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	if err := p.cfg.encode(o, m, now); err != nil {
 		return invalid(opSend(m), err)
 	}
-	o.async = true
+	o.async = c.finished == nil
 	r, ok := p.s.routes.Cached(o.topic)
 	// Send the message on its own goroutine if choosing its queue may block, because SendAsync must not block here.
 	// That is the case if the topic's route has to be requested from a name server, or if the application has a
@@ -134,9 +150,10 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a.call = c
 	a.route = r
 	a.deadline = now.Add(p.cfg.sendTimeout)
-	if !a.begin(now, a.chooseQueue(m, now)) {
-		a.trip = trip{}
-		go a.resume()
+	a.noWait = m.NoWait
+	a.attemptDeadline = a.chooseQueue(m, now)
+	if !a.begin(now) {
+		a.resumeUnsent()
 	}
 	return nil
 }
@@ -164,13 +181,12 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
 }
 
-// begin adds the request to the write buffer of the broker's connection. It returns false if that is not possible
-// immediately, for example because no connection is open.
-func (a *asyncSend) begin(now, deadline time.Time) bool {
+// begin starts the first attempt. It returns false if that is not possible immediately, for example because no
+// connection is open.
+func (a *asyncSend) begin(now time.Time) bool {
 	p := a.p
-	ctx := a.call.ctx
 	addr, failed := p.master(a.route, a.queue)
-	if failed != nil || ctx.Err() != nil {
+	if failed != nil || a.call.ctx.Err() != nil {
 		return false
 	}
 	conn := p.s.conns.Current(addr)
@@ -178,55 +194,108 @@ func (a *asyncSend) begin(now, deadline time.Time) bool {
 		return false
 	}
 	a.trip = trip{addr: addr, conn: conn, begin: now, received: conn.Received()}
+	if !p.merger.add(a) {
+		a.write()
+		p.flusher.add(conn)
+	}
+	return true
+}
+
+// write adds a request with only this message to the write buffer of the connection. The caller must flush the
+// connection, and must not use a afterwards.
+func (a *asyncSend) write() {
+	ctx := a.call.ctx
+	conn := a.trip.conn
 	a.request = a.out.request(a.queue)
 	a.users.Store(2)
-	id, err := conn.Begin(p.cfg.cluster.credentials.sign(&a.request), deadline, a.onAnswer)
+	id, err := conn.Begin(a.p.cfg.cluster.credentials.sign(&a.request), a.attemptDeadline, a.onAnswer)
 	if err != nil {
-		return false
+		a.resumeUnsent()
+		return
 	}
-	p.flusher.add(conn)
 	if ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { conn.Cancel(id, ctx.Err()) })
 	}
 	a.leave()
-	return true
 }
 
-// answered is called with the response to the request, or with its error. It must not block. resp is valid only
-// until answered returns.
+// message returns the message as a part of a merged request.
+func (a *asyncSend) message() multisend.Message {
+	h := &a.out.header
+	return multisend.Message{
+		QueueID:       int32(a.queue.ID),
+		SysFlag:       h.SysFlag,
+		Flag:          h.Flag,
+		BornTimestamp: h.BornTimestamp,
+		Properties:    h.Properties,
+		Body:          a.out.body,
+	}
+}
+
+// answered is called with the response to the message, or with the error of its request. It must not block. resp is
+// valid only until answered returns.
 func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	defer a.leave()
 	a.trip.err = err
 	if err != nil {
 		return
 	}
-	p := a.p
-	addr := a.trip.addr
-	if resp.Code == protocol.Success {
-		// A decoding error can be ignored here, because it leaves a.result.Stored() false. The send then continues in
-		// asyncSend.resume, which decodes the response again and handles the error.
-		a.result, _ = sendResult(addr, &a.out, p.cfg.cluster.shortQueue(a.queue), resp)
-	}
-	if !a.result.Stored() {
+	// After a decoding error, the send continues in asyncSend.resume, which decodes the response again and handles the
+	// error.
+	var h protocol.SendResponse
+	if resp.Code != protocol.Success || h.Decode(resp.Fields) != nil || !a.succeed(resp, &h, time.Now()) {
 		a.trip.resp = resp.Clone()
 		return
 	}
-	took := time.Since(a.trip.begin)
-	p.s.noteForwarded(addr, resp)
-	p.tracer.messageSent(&a.out, addr, took, resp, &a.result)
-	p.attempted(a.out.topic, a.queue.Broker, addr, took, nil)
+	a.p.s.noteForwarded(a.trip.addr, resp)
+	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// leave ends the first attempt of a send, once the request is written and its outcome is known. The methods
-// asyncSend.begin and asyncSend.answered each call leave once, in any order, and only the second call acts.
+// succeed sets the result of a message that the broker has stored. h is the part of the response resp that concerns
+// this message. succeed returns false, and does nothing, if h is malformed.
+func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
+	p := a.p
+	var err error
+	if a.result, err = storedResult(&a.out, p.cfg.cluster.shortQueue(a.queue), protocol.Success, h); err != nil {
+		return false
+	}
+	took := now.Sub(a.trip.begin)
+	p.tracer.messageSent(&a.out, a.trip.addr, took, resp, &a.result)
+	p.attempted(a.out.topic, a.queue.Broker, a.trip.addr, took, nil)
+	return true
+}
+
+// decline is called in place of asyncSend.answered if the broker wants the message in a request of its own. The broker
+// has not stored the message, so writing it again is part of the same attempt, and uses up no retry.
+func (a *asyncSend) decline() {
+	a.declined = true
+	a.leave()
+}
+
+// leave ends the first attempt of a send, once the request is written and its outcome is known. The writer of the
+// request and the receiver of the outcome each call leave once, in any order, and only the second call acts.
 //
-// If the broker has stored the message, leave completes the send. If not, it continues the send on a new goroutine.
+// If the broker has stored the message, leave completes the send. If the broker has declined the message, leave has it
+// written again. Otherwise leave continues the send on a new goroutine.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {
 		return
 	}
 	if a.unwatch != nil {
 		a.unwatch()
+		a.unwatch = nil
+	}
+	if a.timer != nil {
+		a.timer.Stop()
+		a.timer = nil
+	}
+	if a.declined {
+		a.declined = false
+		a.alone = true
+		if !a.begin(time.Now()) {
+			a.resumeUnsent()
+		}
+		return
 	}
 	if !a.result.Stored() {
 		go a.resume()
@@ -242,6 +311,12 @@ func (a *asyncSend) leave() {
 	a.out.keys = keys
 	a.onAnswer = onAnswer
 	asyncSends.Put(a)
+}
+
+// resumeUnsent continues a send whose request could not be written, on a new goroutine.
+func (a *asyncSend) resumeUnsent() {
+	a.trip = trip{}
+	go a.resume()
 }
 
 // resume continues a send that SendAsync could not complete in its first attempt. It uses the same retry logic as

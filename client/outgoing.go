@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
@@ -64,7 +65,7 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 func (o *outgoing) request(q Queue) remoting.Command {
 	o.header.QueueID = int32(q.ID)
 	o.header.BrokerName = readOnly(q.Broker)
-	return remoting.Command{Code: o.code, Header: &o.header, Body: o.body}
+	return remoting.Command{Code: o.code, Flag: multisend.FlagAsk, Header: &o.header, Body: o.body}
 }
 
 // nextQueue returns the queue for the next attempt to send the message. If SendAsync has already begun that attempt,

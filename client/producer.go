@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -34,9 +35,13 @@ type Producer struct {
 	checks   *checks      // nil unless the option CheckTransaction is set
 	replies  *replies
 
-	// SendAsync uses flusher to write its requests, and callbacks to call the application's done functions.
+	// SendAsync uses merger to write to brokers that accept merged requests, and flusher to write to other brokers. It
+	// uses callbacks to call the application's done functions.
+	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
+	// blocked counts the calls of Send that wait for their result. If there are many, they use merger too.
+	blocked atomic.Int32
 
 	// mu guards the field closed. Each send holds mu for reading while it adds itself to the WaitGroup below. So no
 	// send can start after Close has begun to wait for that WaitGroup.
@@ -211,6 +216,11 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 			return SendResult{}, failed
 		}
 		return b.wait(ctx, i)
+	}
+	concurrent := p.blocked.Add(1)
+	defer p.blocked.Add(-1)
+	if concurrent >= mergeSendsFrom && q == (Queue{}) && p.cfg.selectQueue == nil && p.merger.offered.Load() {
+		return p.sendMerged(ctx, m)
 	}
 	o, err := p.cfg.outgoing(m, time.Now())
 	if err != nil {
@@ -504,6 +514,7 @@ func (p *Producer) sendOnce(
 	}
 	if res.Stored() {
 		p.tracer.messageSent(o, addr, took, resp, &res)
+		p.merger.noteOffer(o.topic, q, p.s.conns.Current(addr), resp)
 	}
 	p.attempted(o.topic, q.Broker, addr, took, failed)
 	return res, failed

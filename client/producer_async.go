@@ -11,8 +11,9 @@ import (
 )
 
 // SendAsync sends a message like [Producer.Send], but does not wait for the result. It blocks only while
-// [MaxInFlight] messages have no result yet. Requests that are waiting for the same broker are written to the
-// connection together, but no message is delayed for that purpose.
+// [MaxInFlight] messages have no result yet. Messages that are waiting for the same broker are sent together, but no
+// message is delayed for that purpose. With a Goddard broker, the messages for one topic share a request, and those
+// without a sharding key then go to the same queue.
 //
 // SendAsync calls done exactly once, on another goroutine. If done is nil, the result is ignored. Calls of done may
 // run concurrently, and a call that blocks does not delay the others. done must not call Flush or Close, because

@@ -57,26 +57,37 @@ func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (Send
 		failed.MaybeStored = h.MaybeStored
 		return SendResult{}, failed
 	}
+	var res SendResult
 	if err == nil {
-		o.places, err = protocol.ParseSentPlaces(string(h.Duplicates))
+		res, err = storedResult(o, q, resp.Code, &h)
 	}
 	if err != nil {
 		return SendResult{}, &Error{Code: CodeConnect, Op: opQueue(q), Addr: addr, Err: err, MaybeStored: true}
 	}
+	if resp.Code != protocol.Success {
+		stored := res
+		return res, &Error{Code: Code(resp.Code), Op: opQueue(q), Addr: addr, Err: ErrNotDurable, MaybeStored: true, Result: &stored}
+	}
+	return res, nil
+}
+
+// storedResult returns the result of sending o to q, which the broker has stored and has answered with code and h. It
+// returns an error if h is malformed.
+func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (SendResult, error) {
+	var err error
+	if o.places, err = protocol.ParseSentPlaces(string(h.Duplicates)); err != nil {
+		return SendResult{}, err
+	}
 	q.ID = int(h.QueueID)
 	res := SendResult{
 		ID: o.id, OffsetID: string(h.MessageID), Queue: q, Offset: h.QueueOffset,
-		RecallHandle: string(h.RecallHandle), Region: h.Region, Status: statusOf(resp.Code),
+		RecallHandle: string(h.RecallHandle), Region: h.Region, Status: statusOf(code),
 	}
 	if len(o.places) == 1 && !o.header.Batch {
 		res.setPlace(o.places[0])
 	}
 	if o.half { // brokers return an id for every message
 		res.TransactionID = string(h.TransactionID)
-	}
-	if resp.Code != protocol.Success {
-		stored := res
-		return res, &Error{Code: Code(resp.Code), Op: opQueue(q), Addr: addr, Err: ErrNotDurable, MaybeStored: true, Result: &stored}
 	}
 	return res, nil
 }

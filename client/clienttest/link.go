@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 )
 
 // link is a connection of a client to a server. It forwards frames in both directions, except those with a fault.
@@ -90,6 +91,13 @@ func (l *link) forwardRequests() {
 		req, err := decode(frame)
 		if err != nil {
 			return
+		}
+		// Keep the producer from merging its sends, so that a fault hits one message, whatever the timing of the test.
+		if req.Flag&multisend.FlagAsk != 0 {
+			req.Flag &^= multisend.FlagAsk
+			if frame, err = remoting.AppendFrame(nil, req); err != nil {
+				return
+			}
 		}
 		switch f := l.c.faultOf(l.name, req); {
 		case f.Close:

@@ -41,8 +41,11 @@ func TestOldRoute(t *testing.T) {
 	next.until("the master has the offset", func() bool {
 		return next.call(protocol.QueryConsumerOffset, ext{"topic": g.topic, "consumerGroup": c.GroupName, "queueId": 0}).ext("offset") == "2"
 	})
-	g.has(next, "before", "after", "forwarded", "committed")
-	g.has(old, "before", "after", "forwarded", "committed")
+	if got := old.sendMerged(g.topic, part(0, "merged", ""), part(0, "too", "")); got[1].Code != protocol.Success {
+		t.Errorf("merged request: %+v", got)
+	}
+	g.has(next, "before", "after", "forwarded", "committed", "merged", "too")
+	g.has(old, "before", "after", "forwarded", "committed", "merged", "too")
 
 	// While there is no master, requests wait for one.
 	next.stop()

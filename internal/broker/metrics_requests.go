@@ -52,7 +52,10 @@ func newRequestMetrics() *requestMetrics {
 var _ router.Observer = (*requestMetrics)(nil)
 
 // Route implements router.Observer. It returns the counters of a request code, which both ports of the broker share.
-func (m *requestMetrics) Route(code int32, _, _ string) remoting.Observer {
+func (m *requestMetrics) Route(code int32, _, _ string) remoting.Observer { return m.of(code) }
+
+// of returns the counters of a request code. It must be called before the first request.
+func (m *requestMetrics) of(code int32) *routeMetrics {
 	if m.routes[code] == nil {
 		m.routes[code] = &routeMetrics{request: strings.ToLower(protocol.CodeName(code))}
 	}

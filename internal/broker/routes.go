@@ -54,6 +54,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Handle: h.send.serveOnLane,
 			Lane:   l.send,
 		},
+		b.mergedRoute(d),
 		{
 			Code:   protocol.ConsumerSendMsgBack,
 			Name:   "send back",

@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -101,6 +102,7 @@ func (h *sendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	req.MayWait = x.Large
 	w := sendWaiters.Get().(*sendWaiter)
 	w.reply = x.ReplyTo()
+	w.offersMerging = x.Request.Flag&multisend.FlagAsk != 0
 	refused, err := h.sender.Start(&req, &w.pending, w)
 	if refused == nil && err == nil {
 		return nil, nil
@@ -143,6 +145,8 @@ func sendResponse(r *produce.Result) *remoting.Command {
 type sendWaiter struct {
 	pending produce.Pending
 	reply   remoting.ReplyTo
+	// offersMerging is true if the client has asked whether it may send merged requests.
+	offersMerging bool
 }
 
 var _ store.Waiter = (*sendWaiter)(nil)
@@ -166,6 +170,9 @@ func (w *sendWaiter) Appended(a *store.Appended) {
 	r := sendAnswers.Get().(*sendAnswer)
 	w.pending.Finish(a, &r.result)
 	r.command = remoting.Command{Code: r.result.Code, Remark: r.result.Remark, Header: &r.result.Header}
+	if w.offersMerging {
+		r.command.Fields = mergeOffer
+	}
 	w.reply.Queue(&r.command)
 	if cap(r.result.Header.MessageID) <= maxKeptIDs {
 		sendAnswers.Put(r)

@@ -95,6 +95,7 @@ func sweep(t *testing.T, p *process, nobody, other signing.Credentials, id strin
 			{"own names in the body", other, served(byBody[:7]), ofOthers, own, served(byBody[:7])},
 			{"own names", other, served([]int32{protocol.SendMessageV2, protocol.PullMessage, protocol.PopMessage, protocol.QueryMessage}), own, own,
 				served([]int32{protocol.SendMessageV2, protocol.PullMessage, protocol.PopMessage, protocol.QueryMessage})},
+			{"own names in a merged send", other, served([]int32{protocol.SendMessages}), own, own, served([]int32{protocol.SendMessages})},
 		} {
 			if got := admitted(t, addr, row.keys, row.routes, row.inHeader, row.inBody, id); !slices.Equal(got, row.want) {
 				t.Errorf("%s, %s: admitted are %v, want %v", port, row.name, got, row.want)

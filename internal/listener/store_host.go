@@ -52,7 +52,7 @@ func (l *Listener) sharesMainPort(groups []*group) bool {
 // editorFor returns the editor for the response to a request with the code, or nil if that response has no store host.
 func (l *link) editorFor(code int32) remoting.Editor {
 	switch code {
-	case protocol.SendMessage, protocol.SendMessageV2, protocol.SendBatchMessage,
+	case protocol.SendMessage, protocol.SendMessageV2, protocol.SendBatchMessage, protocol.SendMessages,
 		protocol.SendReplyMessage, protocol.SendReplyMessageV2:
 		return idEditor{l}
 	case protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.PopLiteMessage,

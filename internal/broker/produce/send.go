@@ -66,6 +66,12 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	if err := h.prepare(s); err != nil {
 		return s.refuse(err), nil
 	}
+	return h.appendPrepared(s, p, w)
+}
+
+// appendPrepared appends the message that Sender.build has put into s. Its arguments p and w, and its results, are those
+// of Sender.Start.
+func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
 	}
@@ -77,7 +83,7 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	h.d.Store.Append(&s.message, w)
 	// Store.Commit starts writing the appended messages. For an inline request, the connection calls it later, after
 	// handling all the requests that it has received. One write then stores the messages of many requests.
-	if !req.Inline {
+	if !s.req.Inline {
 		h.d.Store.Commit()
 	}
 	return nil, nil
@@ -103,6 +109,11 @@ func (h *Sender) prepare(s *sending) error {
 	if err != nil {
 		return err
 	}
+	return h.build(s, t)
+}
+
+// build checks a message for the topic t, which Sender.check has returned, and builds the message to store in s.message.
+func (h *Sender) build(s *sending, t *topic.Config) error {
 	s.topic = t
 	s.queueID = s.req.QueueID
 	if s.queueID < 0 {
@@ -196,10 +207,18 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 	if err := h.d.Topics.WaitDurable(t); err != nil {
 		return nil, err
 	}
-	if req.QueueID >= t.Queues() {
-		return nil, illegalQueue(req.QueueID, t, s.req.Addr.String())
+	if err := s.checkQueue(t); err != nil {
+		return nil, err
 	}
 	return t, nil
+}
+
+// checkQueue returns an error if the topic t does not have the queue that the request names.
+func (s *sending) checkQueue(t *topic.Config) error {
+	if s.req.QueueID >= t.Queues() {
+		return illegalQueue(s.req.QueueID, t, s.req.Addr.String())
+	}
+	return nil
 }
 
 // create auto-creates the topic of a send that names an unknown topic.

@@ -118,6 +118,11 @@ func (h *Sender) admit() error {
 	if refusal := h.d.Role.Refusal(); refusal != nil {
 		return refusal
 	}
+	return h.admitLoad()
+}
+
+// admitLoad returns an error if the store cannot keep up.
+func (h *Sender) admitLoad() error {
 	c := h.d.Settings()
 	if waiting := h.inFlight.Load(); waiting >= int64(c.Capacity) {
 		return protocol.Errorf(protocol.SystemBusy,

@@ -97,6 +97,7 @@ var requestNames = map[int32]string{
 	UpdateNameServerConfig:               "UPDATE_NAMESRV_CONFIG",
 	GetNameServerConfig:                  "GET_NAMESRV_CONFIG",
 	SendBatchMessage:                     "SEND_BATCH_MESSAGE",
+	SendMessages:                         "SEND_MESSAGES",
 	QueryConsumeQueue:                    "QUERY_CONSUME_QUEUE",
 	QueryDataVersion:                     "QUERY_DATA_VERSION",
 	ResumeCheckHalfMessage:               "RESUME_CHECK_HALF_MESSAGE",

@@ -102,6 +102,7 @@ const (
 	UpdateNameServerConfig               int32 = 318    // sent from admin to name server
 	GetNameServerConfig                  int32 = 319    // sent from admin to name server
 	SendBatchMessage                     int32 = 320    // sent from producer to broker
+	SendMessages                         int32 = 9310   // sent from producer to broker (Goddard only)
 	QueryConsumeQueue                    int32 = 321    // sent from admin to broker
 	QueryDataVersion                     int32 = 322    // sent from broker to name server
 	ResumeCheckHalfMessage               int32 = 323    // sent from admin to broker

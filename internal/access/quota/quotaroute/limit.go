@@ -103,6 +103,24 @@ func (l limited) send(x *remoting.Exchange) error {
 	return refusal(x, err)
 }
 
+// PerMessage returns a function that applies the quotas to one message of the merged request x, as to a single send
+// with that number of bytes. It returns nil if there are no quotas. l may be nil.
+//
+// Limit leaves merged requests alone, because a quota may admit some of their messages and refuse the others.
+func PerMessage(l *quota.Limiter, gate router.Gate, x *remoting.Exchange, topic []byte) func(bytes int) error {
+	if !l.Active() {
+		return nil
+	}
+	p := limited{l, gate}.pass(x, string(topic))
+	return func(bytes int) error {
+		err := p.Connect(x.Arrived)
+		if err == nil {
+			err = p.Send(1, bytes, x.Arrived)
+		}
+		return refusal(x, err)
+	}
+}
+
 func (l limited) read(x *remoting.Exchange) error {
 	var topic string
 	for _, f := range x.Request.Fields { // as for the handler, the last one counts

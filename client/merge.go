@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+// A producer merges the messages that wait for the same topic at the same broker into one request (SEND_MESSAGES, see
+// package multisend):
+//
+//  1. The producer sends single messages until the broker offers to accept merged requests. An offer is valid for one
+//     connection, because the next connection may lead to another release.
+//  2. From then on, the first attempt of a send goes into an outbox, and the merger's goroutine is started.
+//  3. That goroutine takes all sends that are in the outbox at that moment, and writes them in their order. It never
+//     waits for further sends or for a response. A send that is alone in its outbox becomes a normal request.
+//  4. Each send gets its own result. If that is a failure, the send continues alone, like any failed first attempt.
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
+)
+
+// merger holds the sends that wait to be written to brokers that accept merged requests. The zero value is empty.
+type merger struct {
+	offered atomic.Bool // whether any broker has made an offer
+
+	mu       sync.Mutex
+	outboxes map[outboxKey]*outbox
+	ready    []*outbox // the outboxes that have sends
+	running  bool      // whether a goroutine executes merger.run
+}
+
+type outboxKey struct{ topic, broker string }
+
+// outbox holds the sends for one topic at one broker group.
+type outbox struct {
+	// These fields are guarded by merger.mu.
+	offeredOn uint64 // the id of the connection on which the broker has made its offer, or 0
+	waiting   []*asyncSend
+
+	// These fields are used only by the merger's goroutine.
+	writing []*asyncSend
+	shares  queueShares
+}
+
+// noteOffer records the offer in the response to a single send to q, if there is one. conn may be nil.
+func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
+	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
+		return
+	}
+	key := outboxKey{topic, q.Broker}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.outboxes == nil {
+		m.outboxes = map[outboxKey]*outbox{}
+		m.offered.Store(true)
+	}
+	if m.outboxes[key] == nil {
+		m.outboxes[key] = new(outbox)
+	}
+	m.outboxes[key].offeredOn = conn.ID()
+}
+
+// withdrawOffer stops the merging for an outbox until the broker makes its next offer.
+func (m *merger) withdrawOffer(box *outbox) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	box.offeredOn = 0
+}
+
+// add puts a send into its outbox. It returns false if the broker has made no offer on the send's connection. It does
+// not block.
+func (m *merger) add(a *asyncSend) bool {
+	if !m.offered.Load() {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	box := m.outboxes[outboxKey{a.out.topic, a.queue.Broker}]
+	if box == nil {
+		return false
+	}
+	// Without an offer, a send must still queue behind the sends that are waiting, so that it does not overtake them.
+	if box.offeredOn != a.trip.conn.ID() {
+		if len(box.waiting) == 0 && !a.alone {
+			return false
+		}
+		a.alone = true
+	}
+	if len(box.waiting) == 0 {
+		m.ready = append(m.ready, box)
+	}
+	box.waiting = append(box.waiting, a)
+	if !m.running {
+		m.running = true
+		go m.run()
+	}
+	return true
+}
+
+// run writes the sends of the ready outboxes until there are none. A write does not block, so a slow broker delays no
+// other broker.
+func (m *merger) run() {
+	var boxes []*outbox
+	var conns []*remoting.Conn
+	for {
+		boxes = m.takeReady(boxes[:0])
+		if len(boxes) == 0 {
+			return
+		}
+		for _, box := range boxes {
+			conns = box.write(conns)
+		}
+		for _, conn := range conns {
+			conn.Flush()
+		}
+		conns = conns[:0]
+	}
+}
+
+// takeReady appends the ready outboxes to boxes, and moves the waiting sends of each to its field writing. If no outbox
+// is ready, the merger's goroutine must end.
+func (m *merger) takeReady(boxes []*outbox) []*outbox {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, box := range m.ready {
+		box.waiting, box.writing = box.writing, box.waiting
+	}
+	boxes = append(boxes, m.ready...)
+	m.ready = m.ready[:0]
+	m.running = len(boxes) > 0
+	return boxes
+}
+
+// write adds the sends in b.writing to the buffers of their connections. It appends these connections to conns.
+func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
+	for rest := b.writing; len(rest) > 0; {
+		if conn := rest[0].trip.conn; len(conns) == 0 || conns[len(conns)-1] != conn {
+			conns = append(conns, conn)
+		}
+		n := mergeable(rest)
+		if n == 1 {
+			rest[0].write()
+		} else {
+			b.shares.gather(rest[:n])
+			writeMerged(b, rest[:n])
+		}
+		rest = rest[n:]
+	}
+	b.writing = emptied(b.writing)
+	return conns
+}
+
+// mergeable returns how many of the sends, from the first on, go into the next request. The result is at least 1.
+func mergeable(sends []*asyncSend) int {
+	first := sends[0]
+	size := 0
+	for n, a := range sends {
+		m := a.message()
+		size += m.Size()
+		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
+		// A message with NoWait must not wait for the response to a message that waits for the disk.
+		similar := a.trip.conn == first.trip.conn && a.noWait == first.noWait
+		if !fits || !similar || a.alone || !m.Mergeable() {
+			return max(n, 1)
+		}
+	}
+	return len(sends)
+}
+
+// queueShares lets the messages of a request stay at one queue, and keeps the load of the queues even. Brokers and
+// consumers handle a run of messages in one queue at a lower cost than the same messages in several queues.
+//
+// The round robin has given each message a queue. The value for a queue id is the number of messages that the round
+// robin has given to that queue, minus the number of messages that were really sent there.
+type queueShares map[int]int
+
+// gather moves all sends that need no particular queue to one queue. Among the queues that the round robin has given
+// to these sends, it chooses the queue that is furthest behind its share.
+func (s *queueShares) gather(sends []*asyncSend) {
+	if *s == nil {
+		*s = queueShares{}
+	}
+	owed := *s
+	var chosen, most, count int
+	for _, a := range sends {
+		if a.selected != (Queue{}) {
+			continue
+		}
+		id := a.queue.ID
+		owed[id]++
+		if count == 0 || owed[id] > most {
+			chosen = id
+			most = owed[id]
+		}
+		count++
+	}
+	owed[chosen] -= count
+	for _, a := range sends {
+		if a.selected == (Queue{}) {
+			a.queue.ID = chosen
+		}
+	}
+}
+
+// mergeSendsFrom is the number of concurrent calls of Send from which their messages are merged. With fewer calls, the
+// handover to the merger's goroutine costs more than the merging saves.
+const mergeSendsFrom = 8
+
+// sendMerged sends m like SendAsync, so that it can share a request with other messages, and waits for the result.
+func (p *Producer) sendMerged(ctx context.Context, m *Message) (SendResult, error) {
+	c := &asyncCall{ctx: ctx, finished: make(chan struct{})}
+	if failed := p.sendUnbatched(c, m); failed != nil {
+		return SendResult{}, failed
+	}
+	<-c.finished
+	return c.result, c.err
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// mergedRequest is a request with the first attempts of several sends, which waits for its response.
+type mergedRequest struct {
+	p      *Producer
+	box    *outbox
+	addr   string
+	header multisend.Header
+	// sends has an element for each message of the request. A send can end before the response arrives, because of its
+	// context or its deadline. So whoever has an outcome for a send first swaps the element for nil, and passes the
+	// outcome on only if the element was not nil already.
+	sends []atomic.Pointer[asyncSend]
+}
+
+// mergeBuffer is the reusable memory in which a request is encoded, or a response is decoded.
+type mergeBuffer struct {
+	body    []byte
+	results []multisend.Result
+}
+
+var mergeBuffers = sync.Pool{New: func() any { return new(mergeBuffer) }}
+
+// writeMerged adds one request with the given sends to the write buffer of their connection. It does not block.
+func writeMerged(box *outbox, sends []*asyncSend) {
+	first := sends[0]
+	r := &mergedRequest{
+		p:    first.p,
+		box:  box,
+		addr: first.trip.addr,
+		header: multisend.Header{
+			ProducerGroup: first.out.header.ProducerGroup,
+			Topic:         first.out.header.Topic,
+			BrokerName:    readOnly(first.queue.Broker),
+		},
+		sends: make([]atomic.Pointer[asyncSend], len(sends)),
+	}
+	buffer := mergeBuffers.Get().(*mergeBuffer)
+	defer mergeBuffers.Put(buffer)
+	buffer.body = buffer.body[:0]
+	deadline := first.attemptDeadline
+	for i, a := range sends {
+		m := a.message()
+		buffer.body = multisend.AppendMessage(buffer.body, &m)
+		a.users.Store(2)
+		r.sends[i].Store(a)
+		if a.attemptDeadline.After(deadline) {
+			deadline = a.attemptDeadline
+		}
+	}
+	req := &remoting.Command{Code: protocol.SendMessages, Header: &r.header, Body: buffer.body}
+	if _, err := first.trip.conn.Begin(r.p.cfg.cluster.credentials.sign(req), deadline, r.answered); err != nil {
+		for _, a := range sends {
+			a.resumeUnsent()
+		}
+		return
+	}
+	for i, a := range sends {
+		r.watch(i, a, deadline)
+		a.leave()
+	}
+}
+
+// deadlineSlack is how much later than its own deadline an attempt may time out, because it shares the deadline of its
+// request. The sends of a request begin at almost the same time, so most of them need no timer of their own.
+const deadlineSlack = 10 * time.Millisecond
+
+// watch ends the attempt of a, which is message i of the request, when its context ends. It also does so at the
+// attempt's own deadline, if that is earlier than the deadline of the request.
+func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
+	if ctx := a.call.ctx; ctx.Done() != nil {
+		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
+	}
+	if deadline.Sub(a.attemptDeadline) > deadlineSlack {
+		a.timer = time.AfterFunc(time.Until(a.attemptDeadline), func() { r.fail(i, remoting.ErrTimeout) })
+	}
+}
+
+// fail ends the attempt of message i with an error, unless it has ended already. The broker may still store the message.
+func (r *mergedRequest) fail(i int, cause error) {
+	if a := r.sends[i].Swap(nil); a != nil {
+		a.answered(nil, fmt.Errorf("%s: %w", r.addr, cause))
+	}
+}
+
+// answered is called with the response to the request, or with its error. It must not block. resp is valid only until
+// answered returns.
+func (r *mergedRequest) answered(resp *remoting.Command, err error) {
+	switch {
+	case err == nil && resp.Code == protocol.Success:
+		r.passResults(resp)
+	case err == nil && resp.Code == multisend.Declined:
+		// For example, the connection leads to a listener, and the new master behind it runs an earlier release.
+		r.p.merger.withdrawOffer(r.box)
+		r.each(func(_ int, a *asyncSend) { a.decline() })
+	default:
+		r.each(func(_ int, a *asyncSend) { a.answered(resp, err) })
+	}
+}
+
+// each calls f for the sends that have no outcome yet, with their positions in the request. f must give them one.
+func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
+	for i := range r.sends {
+		if a := r.sends[i].Swap(nil); a != nil {
+			f(i, a)
+		}
+	}
+}
+
+// passResults gives each send its result from the response.
+func (r *mergedRequest) passResults(resp *remoting.Command) {
+	buffer := mergeBuffers.Get().(*mergeBuffer)
+	defer mergeBuffers.Put(buffer)
+	buffer.results = slices.Grow(buffer.results[:0], len(r.sends))[:len(r.sends)]
+	results := buffer.results
+	defer clear(results)
+	if err := multisend.DecodeResults(results, resp.Fields, resp.Body); err != nil {
+		r.each(func(_ int, a *asyncSend) { a.answered(nil, err) })
+		return
+	}
+	r.p.s.noteForwarded(r.addr, resp)
+	now := time.Now()
+	r.each(func(i int, a *asyncSend) {
+		result := &results[i]
+		switch {
+		case result.Code == multisend.Declined:
+			a.decline()
+		case result.Code == protocol.Success && a.succeed(resp, &result.Header, now):
+			a.leave()
+		default:
+			single := remoting.Command{Code: result.Code, Remark: result.Remark, Fields: header.Collect(&result.Header)}
+			a.answered(&single, nil)
+		}
+	})
+}

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package produce
+
+// This file stores the messages of a merged request (see package multisend). Each message passes the checks of a single
+// send, gets the same record, and has a result of its own. The role and the topic are checked once for the request, and
+// the messages for one queue are appended with one call of the store.
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// MergedRequest holds independent messages for one topic.
+type MergedRequest struct {
+	multisend.Header
+	Origin
+	Messages []multisend.Message
+	// Quota counts a message with the given number of bytes, or returns the error that refuses the message. It is nil
+	// if there are no quotas.
+	Quota func(bytes int) error
+}
+
+// ErrDeclined asks the client to send messages in requests of their own. A merged request never waits for anything but
+// the store, because the wait of one message would delay the results of all others.
+var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each message in a request of its own"}
+
+// StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
+// to req. As after an inline request, the caller must call Store.Commit.
+//
+// If StartMerged returns nil, it calls reply once, when all messages have their results. That may happen before
+// StartMerged returns. If it returns an error, it has stored nothing and never calls reply.
+func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
+	if refusal := h.d.Role.Refusal(); refusal != nil {
+		return refusal
+	}
+	single := Request{Origin: req.Origin}
+	single.Inline = true
+	single.ProducerGroup = req.ProducerGroup
+	single.Topic = req.Topic
+	single.QueueID = protocol.AnyQueue
+	if h.mustNotRunInline(&single.SendRequest) {
+		return ErrDeclined
+	}
+	s := newSending(h, &single)
+	t, err := h.check(s)
+	s.done()
+	if err != nil {
+		return err
+	}
+	if !multisend.MergeableTopic(t.TopicName) {
+		return ErrDeclined
+	}
+
+	results := newMergedResults(len(req.Messages), reply)
+	held := heldAppendsPool.Get().(*heldAppends)
+	held.sender = h
+	for i := range req.Messages {
+		m := &req.Messages[i]
+		slot := &results.slots[i]
+		if err := h.admitMerged(req, m); err != nil {
+			slot.refuse(err)
+			continue
+		}
+		single.QueueID = m.QueueID
+		single.SysFlag = m.SysFlag
+		single.Flag = m.Flag
+		single.BornTimestamp = m.BornTimestamp
+		single.Properties = m.Properties
+		single.Body = m.Body
+		h.startSlot(&single, t, slot, held)
+	}
+	held.appendAll()
+	heldAppendsPool.Put(held)
+	results.leave(false)
+	return nil
+}
+
+// admitMerged returns an error if the message m of a merged request is refused before its content is checked.
+func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
+	if !m.Mergeable() {
+		return ErrDeclined
+	}
+	if req.Quota != nil {
+		if err := req.Quota(len(m.Body) + len(m.Properties)); err != nil {
+			return err
+		}
+	}
+	return h.admitLoad()
+}
+
+// startSlot checks one message for the topic t. It then refuses the message, appends it, or adds it to held.
+func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) {
+	s := newSending(h, req)
+	defer s.done()
+	err := s.checkQueue(t)
+	if err == nil {
+		err = h.build(s, t)
+	}
+	if err != nil {
+		slot.refuse(err)
+		return
+	}
+	if s.sharesAppend() {
+		slot.pending.set(s)
+		h.inFlight.Add(1)
+		held.add(&s.message, slot)
+		return
+	}
+	held.appendAll() // the messages of a queue must be stored in the order of the request
+	slot.owner.waiting.Add(1)
+	refused, err := h.appendPrepared(s, &slot.pending, slot)
+	switch {
+	case err != nil: // the message would have to wait
+		slot.refuse(ErrDeclined)
+	case refused != nil:
+		slot.result = *refused
+	default:
+		return
+	}
+	slot.owner.waiting.Add(-1)
+}
+
+// sharesAppend reports whether the message may be appended together with others. The store accepts or refuses such
+// messages together, and reports only the first queue offset. So the message must be a plain one, which the store has
+// no reason of its own to refuse, and which takes the next offset of its queue.
+func (s *sending) sharesAppend() bool {
+	m := &s.message
+	redirected := m.Topic != s.topic.TopicName
+	return !redirected && !s.cancels() && !s.topic.Dedup.On() && s.sent.lmqs == nil &&
+		message.Transaction(m.SysFlag) == 0
+}
+
+// heldAppends holds checked messages of one topic until they are appended, with one call of the store for each queue.
+type heldAppends struct {
+	sender     *Sender
+	messages   []store.Message
+	slots      []*mergedSlot // slots[i] gets the result of messages[i]
+	properties []byte        // holds the properties of the messages
+
+	// These buffers are used only by appendAll.
+	order []int
+	run   []store.Message
+}
+
+var heldAppendsPool = sync.Pool{New: func() any { return new(heldAppends) }}
+
+// add holds a copy of m. The body of m must stay valid until appendAll is called.
+func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
+	if len(a.messages) > 0 && a.messages[0].NoWait != m.NoWait {
+		a.appendAll() // NoWait applies to a whole append
+	}
+	from := len(a.properties)
+	a.properties = append(a.properties, m.Properties...)
+	a.messages = append(a.messages, *m)
+	a.messages[len(a.messages)-1].Properties = a.properties[from:]
+	a.slots = append(a.slots, slot)
+}
+
+// appendAll appends the held messages. Within each queue they keep their order.
+func (a *heldAppends) appendAll() {
+	if len(a.messages) == 0 {
+		return
+	}
+	a.order = a.order[:0]
+	for i := range a.messages {
+		a.order = append(a.order, i)
+	}
+	slices.SortStableFunc(a.order, func(i, j int) int {
+		return cmp.Compare(a.messages[i].QueueID, a.messages[j].QueueID)
+	})
+	for rest := a.order; len(rest) > 0; {
+		n := a.runLength(rest)
+		a.appendRun(rest[:n])
+		rest = rest[n:]
+	}
+	clear(a.messages)
+	clear(a.slots)
+	a.messages = a.messages[:0]
+	a.slots = a.slots[:0]
+	a.properties = a.properties[:0]
+}
+
+// runLength returns how many of the messages with the given indexes, from the first on, go into one append.
+func (a *heldAppends) runLength(indexes []int) int {
+	// The records of an append must fit into one log file. If the files are small, a long append would be refused, or
+	// would leave much of the previous file empty.
+	room := a.sender.d.Settings().Store.LogFileBytes / 16
+	queueID := a.messages[indexes[0]].QueueID
+	for n, i := range indexes {
+		room -= int64(RecordSize(&a.messages[i]))
+		if n > 0 && (room < 0 || a.messages[i].QueueID != queueID) {
+			return n
+		}
+	}
+	return len(indexes)
+}
+
+// appendRun appends the messages with the given indexes together. The slot of the first message waits for all.
+func (a *heldAppends) appendRun(indexes []int) {
+	for n, i := range indexes {
+		a.run = append(a.run, a.messages[i])
+		if n > 0 {
+			a.slots[indexes[n-1]].next = a.slots[i]
+		}
+	}
+	first := a.slots[indexes[0]]
+	first.owner.waiting.Add(1)
+	a.sender.d.Store.AppendTogether(a.run, first)
+	clear(a.run)
+	a.run = a.run[:0]
+}
