@@ -158,6 +158,9 @@ func (c producerConn) NetConn() net.Conn { return c.Conn }
 
 func (c producerConn) Write(data []byte) (int, error) {
 	c.model.locked(func() {
+		if isMergedRequest(data) {
+			c.model.mergedRequests++
+		}
 		for _, m := range c.model.findLocked(data) {
 			m.requests, m.lastRequest = m.requests+1, time.Now()
 		}

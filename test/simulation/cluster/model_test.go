@@ -35,6 +35,8 @@ type model struct {
 	removedAt     time.Time // when a broker has last removed a log file
 	notices       []string  // that the last command has given
 	applied       map[*rule]map[*message]bool
+
+	mergedRequests int // how many requests with several messages the producers have sent
 	events
 	rollBacks atomic.Int32 // calls of rollBack
 }

@@ -19,7 +19,7 @@ import (
 
 // besideKey leaves out the features that add servers or sites, which would need copies of the key files.
 var besideKey = []string{
-	"normal", "pop", "ordered", "by-key", "timed", "transactions", "dedup", "idle", "dead-letters", "grpc", "latency",
+	"normal", "pop", "ordered", "by-key", "timed", "transactions", "dedup", "merged", "idle", "dead-letters", "grpc", "latency",
 	"http-consumers", "listener", "settings", "definitions", "users", "elect", "recreate", "resize", "reset", "kill",
 	"restart", "power-loss", "crash-point", "cut", "one-way-cut", "lost-disk", "distant-link", "slow-disk",
 }
