@@ -96,7 +96,7 @@ func requestRights() map[int32]router.Rights {
 		protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo,
 		protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
-	set(router.Rights{Group: []string{"groupName"}}, protocol.DeleteSubscriptionGroup)
+	set(router.Rights{Group: []string{"groupName"}, Note: noteLane}, protocol.DeleteSubscriptionGroup)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)
 	set(router.Rights{Group: consumerGroup}, protocol.GetConsumerRunningInfo)
 	set(router.Rights{Group: consumerGroup, Stored: true}, protocol.ConsumeMessageDirectly)
@@ -108,13 +108,17 @@ func requestRights() map[int32]router.Rights {
 	}, protocol.GetConsumeStats)
 	set(router.Rights{
 		Find: inBody(func(n needs, b *protocol.SubscriptionGroupConfig) { n.group(b.GroupName) }),
+		Note: noteLane,
 	}, protocol.UpdateAndCreateSubscriptionGroup)
-	set(router.Rights{Find: inBody(needGroupList)}, protocol.UpdateAndCreateSubscriptionGroupList)
+	set(router.Rights{Find: inBody(needGroupList), Note: noteLane}, protocol.UpdateAndCreateSubscriptionGroupList)
 	set(router.Rights{
 		Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.both(b.Topic, b.ConsumerGroup) }),
 	}, protocol.SetMessageRequestMode)
 	return all
 }
+
+// noteLane describes the right that laneChanges.checkRights requires.
+const noteLane = "a consumer lane also needs Create on its base group"
 
 // needs is a helper for building the access check of a request. Each of its methods adds a requirement: the caller must
 // have the permission needs.actions on the named topic or consumer group. An empty name stands for all topics or all

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/canary"
 	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/dedup"
@@ -172,6 +173,7 @@ type Broker struct {
 	offsets      *offset.Table
 	retries      *retry.Owners
 	subgroups    *subgroup.Table
+	canary       *canary.Service
 	delay        *delay.Scheduler
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
@@ -286,6 +288,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.addComparisons,
 		b.openAgreements,
 		b.openSubgroups,
+		b.openCanary,
 		b.openPop,
 		b.createLite,
 		// startRole replays the changes that are recorded in the log into the tables of b.state. So it must come after
@@ -423,6 +426,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Lite:        b.lite,
 		Backlog:     backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
 		Locks:       b.locks,
+		Sides:       b.canary.Sides(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 	}
 	tables := &groupcheck.Tables{
@@ -437,6 +441,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Pops:        b.view.Pops,
 		Unordered:   b.pop.Unordered,
 		RateLimited: b.rates.Limits,
+		OtherSides:  b.view.OtherSides,
 	}
 	b.checker = groupcheck.New(groupcheck.Config{
 		Logger:   b.log,
@@ -445,6 +450,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Limits:   func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
 		Heads:    b.pop.Heads,
 		InParent: b.view.InParent,
+		Lanes:    b.canary.Faults,
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()

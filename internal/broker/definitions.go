@@ -82,6 +82,13 @@ func (h *definitionHandler) apply(x *remoting.Exchange) (*remoting.Command, erro
 	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
 		values = append(values, config.KV{Key: key, Value: d.Settings[key]})
 	}
+	groups := make([]*group.Config, len(d.Groups))
+	for i, g := range d.Groups {
+		groups[i] = g.Config
+	}
+	if err := h.groups.lanes.checkRights(x, groups...); err != nil {
+		return nil, err
+	}
 	checked := jsonAnswer(protocol.DefinitionFaults{})
 	if faults := h.check(x, &d, values); len(faults) > 0 {
 		return jsonAnswer(protocol.DefinitionFaults{Faults: faults[:min(len(faults), maxFaults)]}), nil
@@ -93,6 +100,9 @@ func (h *definitionHandler) apply(x *remoting.Exchange) (*remoting.Command, erro
 		},
 		await: func(ctx context.Context, p metadata.Position) error {
 			if err := h.sharing.master.AwaitEdits(ctx, p, h.edits(&d)); err != nil {
+				return err
+			}
+			if err := h.groups.lanes.await(ctx, groupNames(groups)); err != nil {
 				return err
 			}
 			h.topics.registrar.Wait(ctx)
@@ -128,6 +138,12 @@ func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 		add(metadata.Topics, c.TopicName, err)
 	}
+	defined := map[string]*group.Config{}
+	for _, g := range d.Groups {
+		if next, err := group.Preview(nil, g.Config); err == nil {
+			defined[next.GroupName] = next
+		}
+	}
 	for _, g := range d.Groups {
 		err := cmp.Or(protocol.CheckGroup(g.Config.GroupName), h.groups.check(g.Config))
 		if err == nil && !h.sharing.master.Shares(metadata.Groups, g.Config.GroupName) {
@@ -135,6 +151,9 @@ func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 		if err == nil {
 			_, err = group.Preview(nil, g.Config)
+		}
+		if err == nil {
+			err = h.groups.lanes.canary.Check(defined[g.Config.GroupName], defined)
 		}
 		add(metadata.Groups, g.Config.GroupName, err)
 	}

@@ -9,6 +9,7 @@ package broker
 
 import (
 	"math"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/role"
@@ -32,6 +33,7 @@ type groupHandler struct {
 	sharing *sharing
 	inUse   func(group string) bool           // it has members or offsets
 	check   func(list ...*group.Config) error // see Broker.checkGroups
+	lanes   *laneChanges
 }
 
 func (b *Broker) newGroupHandler() *groupHandler {
@@ -45,6 +47,7 @@ func (b *Broker) newGroupHandler() *groupHandler {
 		sharing: b.sharing,
 		inUse:   inUse,
 		check:   b.checkGroups,
+		lanes:   b.newLaneChanges(),
 	}
 }
 
@@ -59,7 +62,12 @@ func (h *groupHandler) update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := h.check(c); err != nil {
 		return nil, err
 	}
-	return h.sharing.serve(x, h.sharing.define(metadata.Groups, c.GroupName, editGroup(c), func() error { return h.apply([]*protocol.SubscriptionGroupConfig{c}) }))
+	if err := h.lanes.checkRights(x, c); err != nil {
+		return nil, err
+	}
+	apply := func() error { return h.apply([]*group.Config{c}) }
+	change := h.sharing.define(metadata.Groups, c.GroupName, editGroup(c), apply)
+	return h.sharing.serve(x, h.lanes.around(change, func() error { return h.lanes.checkUpdates(c) }, c.GroupName))
 }
 
 func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, error) {
@@ -73,7 +81,23 @@ func (h *groupHandler) updateList(x *remoting.Exchange) (*remoting.Command, erro
 	if err := h.check(req.GroupConfigList...); err != nil {
 		return nil, err
 	}
-	return h.sharing.reported(h.apply(req.GroupConfigList))
+	list := req.GroupConfigList
+	if slices.Contains(list, nil) {
+		return nil, protocol.CheckGroup("")
+	}
+	if err := h.lanes.checkRights(x, list...); err != nil {
+		return nil, err
+	}
+	change := scoped{execute: func() (*remoting.Command, error) { return h.sharing.reported(h.apply(list)) }}
+	return h.lanes.around(change, func() error { return h.lanes.checkUpdates(list...) }, groupNames(list)...).execute()
+}
+
+func groupNames(list []*group.Config) []string {
+	names := make([]string, len(list))
+	for i, c := range list {
+		names[i] = c.GroupName
+	}
+	return names
 }
 
 func (h *groupHandler) apply(list []*protocol.SubscriptionGroupConfig) error {
@@ -81,9 +105,6 @@ func (h *groupHandler) apply(list []*protocol.SubscriptionGroupConfig) error {
 		return err
 	}
 	for _, c := range list {
-		if c == nil {
-			return protocol.CheckGroup("")
-		}
 		if err := protocol.CheckGroup(c.GroupName); err != nil {
 			return err
 		}
@@ -187,8 +208,13 @@ func (h *groupHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := refuseOnSlave(h.role); err != nil {
 		return nil, err
 	}
+	name := req.GroupName
+	if err := h.lanes.checkRights(x, &group.Config{GroupName: name}); err != nil {
+		return nil, err
+	}
 	clean := req.CleanOffset || req.RemoveOffset
-	return h.sharing.serve(x, h.sharing.deletion(metadata.Groups, req.GroupName, clean, func() error { return h.state.RemoveGroup(req.GroupName, clean) }))
+	change := h.sharing.deletion(metadata.Groups, name, clean, func() error { return h.lanes.canary.RemoveGroup(name, clean) })
+	return h.sharing.serve(x, h.lanes.around(change, func() error { return h.lanes.canary.CheckDeletion(name) }, name))
 }
 
 func (h *groupHandler) forbidden(x *remoting.Exchange) (*remoting.Command, error) {

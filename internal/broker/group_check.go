@@ -6,6 +6,7 @@ package broker
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/broker/canary"
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
@@ -20,6 +21,7 @@ type groupCheckHandler struct {
 	checker *groupcheck.Checker
 	rates   *grouprate.Limiter
 	pop     *pop.Service
+	canary  *canary.Service
 }
 
 func (h *groupCheckHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
@@ -33,6 +35,7 @@ func (h *groupCheckHandler) serve(x *remoting.Exchange) (*remoting.Command, erro
 	}
 	result := h.checker.Faults(req.Group)
 	result.Throttled = h.rates.Throttled(req.Group)
+	result.Lanes = h.canary.Status(req.Group)
 	return jsonAnswer(result), nil
 }
 

@@ -84,6 +84,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			state:  b.state,
 		},
 		offsets: &offsetHandler{
+			sides:   b.canary.Sides(),
 			cfg:     b.cfg,
 			tier:    b.tier,
 			topics:  b.topics,
@@ -115,7 +116,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			topics:   b.newTopicHandler(),
 			settings: b.settings,
 		},
-		check: &groupCheckHandler{checker: b.checker, rates: b.rates, pop: b.pop},
+		check: &groupCheckHandler{checker: b.checker, rates: b.rates, pop: b.pop, canary: b.canary},
 		calls: &clientCallHandler{
 			cfg:     b.cfg,
 			members: b.members,

@@ -25,6 +25,7 @@ type metrics struct {
 	registry       prometheus.Registerer
 	requests       *requestMetrics
 	deadLetters    prometheus.Counter
+	laneReturns    prometheus.Counter
 	filterFaults   prometheus.Counter
 	droppedDelayed prometheus.Counter
 	unconsumed     *prometheus.CounterVec // messages deleted before they were consumed, by group and topic
@@ -41,6 +42,10 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		deadLetters: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "goddard_broker_dead_letters_total",
 			Help: "Messages stored in dead-letter topics.",
+		}),
+		laneReturns: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "goddard_broker_lane_returned_messages_total",
+			Help: "Unfinished messages of consumer lanes that went to the base group after a fallback or a deletion.",
 		}),
 		filterFaults: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "goddard_broker_filter_failures_total",
@@ -67,7 +72,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m.rolledBack = transactions.WithLabelValues("rolled_back")
 	m.undecided = transactions.WithLabelValues("undecided")
 	return m, m.register(m.requests, m.deadLetters, m.filterFaults, m.droppedDelayed, m.unconsumed, m.timers.enqueued,
-		m.timers.delivered, m.timers.delays, transactions)
+		m.timers.delivered, m.timers.delays, transactions, m.laneReturns)
 }
 
 func (m *metrics) register(all ...prometheus.Collector) error {

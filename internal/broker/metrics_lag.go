@@ -76,7 +76,7 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
-		estimator: m.b.view.Backlog}
+		estimator: m.b.view.Backlog, sides: estimateTime}
 	for _, c := range atMost(m.limit, m.consumed(), func(c consumed) [2]string { return [2]string{c.topic, c.group} }) {
 		l, ok := r.lag(c)
 		if !ok {
@@ -150,6 +150,8 @@ type lagReader struct {
 	// summing is the time spent so far on lite groups. It is counted separately, so that lite groups do not use up the
 	// time for other groups.
 	summing time.Duration
+	// sides is the time that is left for telling the messages of consumer lanes from those of their bases.
+	sides time.Duration
 }
 
 // lag returns the lag of a group in a topic. ok is false if the topic does not exist.
@@ -176,8 +178,12 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	l.matchingKnown = true
 	selecting := r.estimator.Filter(c.group, c.topic)
 	for q := range r.b.view.Queues(c.group, c.topic) {
+		q = r.b.view.AtSide(c.group, q, &r.sides)
+		if q.Unread() == 0 && q.OtherSides+q.OtherSidesPulled > 0 {
+			continue // the messages of other sides must not give the group a latency
+		}
 		l.messages += q.Unread()
-		l.ready += q.Unread() - q.InFlight
+		l.ready += q.Ready()
 		switch {
 		case selecting == nil || q.Unread() == 0:
 			l.matching += q.Unread()
@@ -204,7 +210,7 @@ func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	if !ok {
 		stored, ok = r.seen[at]
 	}
-	if !ok && time.Since(r.now)-r.estimating-r.summing < lagTime {
+	if !ok && time.Since(r.now)-r.estimating-r.summing-(estimateTime-r.sides) < lagTime {
 		stored = r.b.store.TimeOf(at.topic, at.queue, at.offset)
 		ok = true
 	}

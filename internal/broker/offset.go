@@ -15,6 +15,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -28,8 +30,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods query, update and
-// bounds never block. The methods search, earliest and all may read from disk or take long.
+// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods queryInline, update
+// and bounds never block. The methods search, earliest and all may read from disk or take long.
 type offsetHandler struct {
 	cfg     *config.Live[Config]
 	topics  *topic.Table
@@ -39,6 +41,7 @@ type offsetHandler struct {
 	tier    compact.Tiers
 	state   *state.State
 	role    *role.Role
+	sides   *split.Sides
 }
 
 // query returns the offset at which a consumer group continues in a queue.
@@ -46,7 +49,10 @@ type offsetHandler struct {
 // If the group has no committed offset and the queue is new, query returns 0. The group then also gets the messages
 // that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
 // exists and was stored recently (see store.Store.Recent).
-func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
+//
+// A consumer lane without an offset starts at its cut-over. Finding that offset may need the disk, so with inline the
+// error is router.ErrWouldBlock.
+func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
@@ -59,6 +65,16 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 		// This broker has not copied the master's consumer offsets yet. If it answered "not found", the consumer group
 		// would start at the end of the queue and miss messages.
 		return nil, role.ErrFollower
+	}
+	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
+		if inline {
+			return nil, router.ErrWouldBlock
+		}
+		start, _, err := h.sides.StartOffset(group, string(req.Topic), req.QueueID)
+		if err != nil {
+			return nil, err
+		}
+		return offsetAnswer(start), nil
 	}
 	if !req.SetZeroIfNotFound {
 		return refusal(protocol.QueryNotFound, "Not found, do not set to zero, maybe this group boot first"), nil
@@ -73,6 +89,14 @@ func (h *offsetHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 		return offsetAnswer(0), nil
 	}
 	return refusal(protocol.QueryNotFound, "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"), nil
+}
+
+func (h *offsetHandler) queryInline(x *remoting.Exchange) (*remoting.Command, error) {
+	return h.query(x, true)
+}
+
+func (h *offsetHandler) queryOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+	return h.query(x, false)
 }
 
 func offsetAnswer(offset int64) *remoting.Command {

@@ -37,6 +37,7 @@ func (b *Broker) newPullHandler() *pullHandler {
 		Stats:        b.stats,
 		Rates:        b.rates,
 		Broadcast:    b.broadcast,
+		Sides:        b.canary.Sides(),
 		KeepStart:    b.state.KeepStart,
 	})}
 }

@@ -177,7 +177,9 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Code:   protocol.QueryConsumerOffset,
 			Name:   "query offset",
 			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
-			Handle: h.offsets.query,
+			Inline: h.offsets.queryInline,
+			Handle: h.offsets.queryOnLane,
+			Lane:   l.query,
 		},
 		{
 			Code:   protocol.UpdateConsumerOffset,

@@ -89,7 +89,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			return <-committed
 		},
 		RemoveTopics: func(names []string) error { return b.newTopicHandler().removeAll(names...) },
-		RemoveGroup:  b.state.RemoveGroup,
+		RemoveGroup:  func(name string, offsets bool) error { return b.canary.RemoveGroup(name, offsets) },
 	})
 	b.state.Add(state.Table{
 		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,
@@ -142,10 +142,10 @@ type scoped struct {
 // errApplying is the response while a broker does not have a decided change yet.
 var errApplying = protocol.Errorf(protocol.SystemBusy, "the change is decided, and this broker is still applying it")
 
-// failedRemoval is the error of a decided deletion that has failed at this broker. The tool gets it instead of errApplying.
-type failedRemoval struct{ error }
+// failedChange is the error of a decided change that has failed at this broker. The tool gets it instead of errApplying.
+type failedChange struct{ error }
 
-func (e failedRemoval) Unwrap() error { return e.error }
+func (e failedChange) Unwrap() error { return e.error }
 
 // serve serves a request that may have a protocol.Scope.
 func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command, error) {
@@ -165,7 +165,7 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 		switch err := await(ctx, metadata.ParsePosition(scope.Decided)); {
 		case err == nil && change.await != nil:
 			return okAnswer, nil
-		case errors.As(err, new(failedRemoval)):
+		case errors.As(err, new(failedChange)):
 			return nil, errors.Unwrap(err)
 		case errors.Is(err, converge.ErrRemoved):
 			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
@@ -229,7 +229,7 @@ func (s *sharing) deletion(kind metadata.Kind, name string, offsets bool, execut
 		await: func(ctx context.Context, p metadata.Position) error {
 			return s.master.AwaitDeletion(ctx, kind, name, p, func() error {
 				if err := execute(); err != nil {
-					return failedRemoval{err}
+					return failedChange{err}
 				}
 				return nil
 			})

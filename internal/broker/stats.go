@@ -108,8 +108,9 @@ func (h *statsHandler) consume(x *remoting.Exchange) (*remoting.Command, error) 
 		}
 	}
 	body := protocol.ConsumeStats{OffsetTable: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
+	budget := estimateTime
 	for _, t := range topics {
-		h.addProgress(x.Context(), &body, req.ConsumerGroup, t, t.ReadQueueNums)
+		h.addProgress(x.Context(), &body, req.ConsumerGroup, t, t.ReadQueueNums, &budget)
 	}
 	if req.Estimate {
 		h.addEstimates(&body, req.ConsumerGroup)
@@ -136,8 +137,10 @@ func tooManyQueues(remedy string) error {
 	return protocol.Errorf(protocol.InvalidParameter, "the answer would show more than %d queues and not fit into a frame: %s", maxQueuesShown, remedy)
 }
 
-// addProgress adds the progress of a group in the queues of a topic to s.
-func (h *statsHandler) addProgress(ctx context.Context, s *protocol.ConsumeStats, group string, t *topic.Config, queues int32) {
+// addProgress adds the progress of a group in the queues of a topic to s. For budget, see groupview.View.AtSide.
+func (h *statsHandler) addProgress(
+	ctx context.Context, s *protocol.ConsumeStats, group string, t *topic.Config, queues int32, budget *time.Duration,
+) {
 	name := t.TopicName
 	s.ConsumeTps += h.stats.GetRate(group, name)
 	if h.progress.IsLite(group, name) {
@@ -145,7 +148,7 @@ func (h *statsHandler) addProgress(ctx context.Context, s *protocol.ConsumeStats
 		return
 	}
 	for q := range listed(ctx, queues) {
-		w := h.progress.Queue(group, name, q).Wire()
+		w := h.progress.AtSide(group, h.progress.Queue(group, name, q), budget).Wire()
 		if w.ConsumerOffset > 0 {
 			w.LastTimestamp = max(h.store.TimeOf(name, q, w.ConsumerOffset-1), 0)
 		}
@@ -163,6 +166,7 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 	body := protocol.ConsumeStatsList{BrokerAddr: h.cfg.Load().Identity.addr(), ConsumeStatsList: []map[string][]protocol.ConsumeStats{}}
 	_, groups := h.groups.All()
 	ctx, queues := x.Context(), 0
+	budget := estimateTime
 	for _, g := range groups {
 		if ctx.Err() != nil {
 			return nil, errClientGone
@@ -181,7 +185,7 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 			if queues += int(shown); queues > maxQueuesShown {
 				return nil, tooManyQueues("ask for one group after another (GET_CONSUME_STATS)")
 			}
-			h.addProgress(ctx, &s, g.GroupName, t, shown)
+			h.addProgress(ctx, &s, g.GroupName, t, shown, &budget)
 			if req.Committed {
 				s.CommittedTps = new(h.stats.CommitRate(g.GroupName, name))
 			}

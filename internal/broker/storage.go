@@ -160,6 +160,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Logger:       b.log,
 		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
 		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
+		Reserved:     b.reservedForLane,
 		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
 		LMQ:          cfg.Store.LMQ.Enable,
 		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
@@ -169,6 +170,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 			if b.role.IsMaster() { // a slave gets the retry topic from its master
 				state.EnsureRetryTopic(b.topics, c)
 				b.pop.GroupChanged(c.GroupName)
+				b.canary.GroupChanged(c)
 				b.lite.CheckBinding(c)
 			}
 		},

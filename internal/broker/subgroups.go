@@ -54,7 +54,10 @@ func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 		return nil
 	}
 	for _, change := range slices.Sorted(maps.Keys(c.Attributes)) {
-		key := strings.TrimPrefix(change, "+")
+		if strings.HasPrefix(change, "-") {
+			continue
+		}
+		key := group.AttributeKey(change)
 		if err := format.Require(attr.Group[key].Format); err != nil {
 			return protocol.Errorf(protocol.SystemError, "group %.255s cannot have the attribute %s yet: %v",
 				c.GroupName, key, err)

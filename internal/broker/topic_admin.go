@@ -29,6 +29,9 @@ import (
 
 // topicHandler serves the requests listed above on the admin lane, because changes wait for the disk.
 type topicHandler struct {
+	// deletesLater reports whether a topic holds the retries of a deleted lane. See canary.Service.DeletesLater.
+	deletesLater func(topic string) bool
+
 	cfg    *config.Live[Config]
 	topics *topic.Table
 	state  *state.State
@@ -41,7 +44,8 @@ type topicHandler struct {
 
 func (b *Broker) newTopicHandler() *topicHandler {
 	return &topicHandler{cfg: b.cfg, topics: b.topics, state: b.state, role: b.role, sharing: b.sharing, registrar: b.registrar,
-		resends: &resendHandler{broker: b.cfg.Load().Identity.Name, sharing: b.sharing, topics: b.topics, store: b.store}}
+		deletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
+		resends:      &resendHandler{broker: b.cfg.Load().Identity.Name, sharing: b.sharing, topics: b.topics, store: b.store}}
 }
 
 // refuseOnSlave returns an error on a slave, whose settings are replaced by those of the master.
@@ -173,6 +177,9 @@ func (h *topicHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	if cfg.Topics.ValidateSystem && h.topics.IsSystem(req.Topic) {
 		return nil, protocol.SystemTopicConflict(req.Topic)
+	}
+	if h.deletesLater(req.Topic) {
+		return okAnswer, nil
 	}
 	return h.sharing.serve(x, h.sharing.deletion(metadata.Topics, req.Topic, false, func() error { return h.removeAll(req.Topic) }))
 }

@@ -38,6 +38,8 @@ type groupPage struct {
 	OrderBy   string         `json:"orderBy,omitempty" enum:"queue|key" doc:"whether an unacknowledged message holds back its whole queue or only messages with the same key; present only for ordered groups"`
 	Resets    []*reset       `json:"resets" doc:"the last offset reset in each topic, the newest first; only resets made through this console since it started"`
 	Throttled int64          `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
+	Lanes     []laneRow      `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
+	LaneOf    string         `json:"laneOf,omitempty" doc:"name of the base group; present only if the group is a lane"`
 }
 
 // MatchingCount returns the value of Matching, which must be set.
@@ -119,9 +121,11 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 		return nil, err
 	}
 	p.setMembers(consumers)
-	var checks map[string]*protocol.GroupCheck
-	if p.Lag > 0 || c.snap.foundFault(p.Name) != "" {
-		checks, _ = groupadmin.CheckGroups(ctx, c.admin, c.target, p.Name) // Java brokers do not know the request
+	checks, _ := groupadmin.CheckGroups(ctx, c.admin, c.target, p.Name) // Java brokers do not know the request
+	p.LaneOf = configs.LaneOf()
+	p.setLanes(checks)
+	if p.Lag == 0 && c.snap.foundFault(p.Name) == "" {
+		checks = nil
 	}
 	for _, check := range checks {
 		p.Throttled = max(p.Throttled, check.Throttled[p.Name])

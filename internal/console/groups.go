@@ -115,16 +115,32 @@ type groupInput struct {
 	Orderly    bool   `json:"orderly" doc:"true delivers messages in order to RocketMQ 5 clients; default: false"`
 	OrderByKey bool   `json:"orderByKey" doc:"true makes an unacknowledged message hold back only messages with the same key, not its whole queue; it also sets orderly; default: false"`
 	Broadcast  bool   `json:"broadcast" doc:"true allows members to consume in broadcasting mode; default: false"`
+	LaneOf     string `json:"laneOf" doc:"name of a base group; it makes the new group a lane, which gets some of the messages instead of the base, and begins with the retries and the order of the base"`
+	laneInput
 }
 
 func createGroup(ctx context.Context, c *call, in *groupInput) (*done, error) {
 	cfg := protocol.NewSubscriptionGroupConfig(in.Name)
+	cfg.Attributes = map[string]string{}
+	if in.LaneOf != "" {
+		err := c.checkBaseRight(in.LaneOf)
+		if err == nil {
+			cfg, err = groupadmin.NewLane(ctx, c.admin, c.target, in.Name, in.LaneOf)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	if in.Retries != nil {
 		cfg.RetryMaxTimes = *in.Retries
 	}
-	cfg.ConsumeMessageOrderly, cfg.ConsumeBroadcastEnable = in.Orderly || in.OrderByKey, in.Broadcast
+	cfg.ConsumeMessageOrderly = cfg.ConsumeMessageOrderly || in.Orderly || in.OrderByKey
+	cfg.ConsumeBroadcastEnable = in.Broadcast
 	if in.OrderByKey {
-		cfg.Attributes = map[string]string{"+" + protocol.AttrOrderBy: protocol.OrderByKey}
+		cfg.Attributes["+"+protocol.AttrOrderBy] = protocol.OrderByKey
+	}
+	if err := in.addTo(cfg); err != nil {
+		return nil, err
 	}
 	_, err := groupadmin.CreateGroup(ctx, c.admin, c.target, cfg)
 	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
@@ -144,11 +160,15 @@ type groupChange struct {
 	groupName
 	Retries *int32 `json:"retries" doc:"maximum number of times that a failed message is delivered again before it becomes a dead letter; default: unchanged"`
 	Enabled string `json:"enabled" enum:"true|false" doc:"the text false stops the delivery of messages to the group, and the text true resumes it; default: unchanged"`
+	laneInput
 }
 
 func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
 	configs, err := groupadmin.Group(ctx, c.admin, c.target, in.Group)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.checkBaseRight(configs.LaneOf()); err != nil {
 		return nil, err
 	}
 	updates, old := groupadmin.GroupConfigs{}, map[string]any{}
@@ -161,7 +181,13 @@ func changeGroup(ctx context.Context, c *call, in *groupChange) (*done, error) {
 		if in.Enabled != "" {
 			next.ConsumeEnable = in.Enabled == "true"
 		}
-		if next.RetryMaxTimes == cfg.RetryMaxTimes && next.ConsumeEnable == cfg.ConsumeEnable {
+		lane, err := in.changes(cfg.Attributes)
+		if err != nil {
+			return nil, err
+		}
+		if len(lane) > 0 {
+			next.Attributes = lane
+		} else if next.RetryMaxTimes == cfg.RetryMaxTimes && next.ConsumeEnable == cfg.ConsumeEnable {
 			continue
 		}
 		updates[broker] = next
@@ -183,6 +209,10 @@ type groupRemoval struct {
 }
 
 func deleteGroup(ctx context.Context, c *call, in *groupRemoval) (*doneWarned, error) {
+	configs, _ := groupadmin.Group(ctx, c.admin, c.target, in.Group) // the change itself reports a missing group
+	if err := c.checkBaseRight(configs.LaneOf()); err != nil {
+		return nil, err
+	}
 	warnings, _ := safety.GroupDeletion(ctx, c.admin, c.target, in.Group) // the change itself reports brokers that fail
 	if _, err := groupadmin.DeleteGroup(ctx, c.admin, c.target, in.Group, in.Offsets); err != nil {
 		return nil, err

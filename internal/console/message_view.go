@@ -72,7 +72,8 @@ type property struct {
 
 type trackRow struct {
 	Group string `json:"group" doc:"name of the consumer group"`
-	State string `json:"state" doc:"state of the message in the group; passed means that the group is past the message, but it is unknown whether the group consumed or skipped it" enum:"consumed|acknowledged|passed|waiting|in-flight|filtered|unknown|dead-letter|broadcast"`
+	State string `json:"state" doc:"state of the message in the group; passed means that the group is past the message, but it is unknown whether the group consumed or skipped it" enum:"consumed|acknowledged|passed|waiting|in-flight|filtered|unknown|dead-letter|broadcast|other-side"`
+	Side  string `json:"side,omitempty" doc:"the lane or base group that gets the message instead; present only with the state other-side"`
 	Path  string `json:"path,omitempty" doc:"path of the console page that shows the dead letter; absent if the message is not a dead letter of the group"`
 }
 
@@ -270,7 +271,7 @@ func (p *messagePage) setGroups(ctx context.Context, c *call, m *messageadmin.St
 	tracks = slices.DeleteFunc(tracks, func(t messageadmin.Track) bool { return isSystemGroup(t.Group) })
 	p.Groups = make([]trackRow, len(tracks))
 	parallel.For(maxParallel, len(tracks), func(i int) {
-		p.Groups[i] = trackRow{Group: tracks[i].Group, State: tracks[i].Status}
+		p.Groups[i] = trackRow{Group: tracks[i].Group, State: tracks[i].Status, Side: tracks[i].Side}
 		if tracks[i].Status != protocol.StatusDeadLetter {
 			return
 		}

@@ -250,6 +250,37 @@ var cases = []tableCase{{
 		s.is("visible message", "first", s.popped())
 	},
 }, {
+	table:  "subgroups",
+	change: func(s *subject) { s.sendAll("early"); s.createLane(); s.send("taken", "env=canary"); s.send("left") },
+	kept: func(s *subject) {
+		s.becomes("messages of the base", "early left", func() string { return s.bodies(s.pull(0, nil).Body) })
+		s.is("messages of the lane", "taken", s.bodies(s.pull(0, fields{"consumerGroup": s.name + "-lane"}).Body))
+	},
+	gone: func(s *subject) { // the lane stays, and its rule applies to the new topic
+		s.send("new", "env=canary")
+		s.is("messages of the lane", "new", s.bodies(s.pull(0, fields{"consumerGroup": s.name + "-lane"}).Body))
+	},
+}, {
+	table: protocol.PendingLanes,
+	change: func(s *subject) { // the retry of a deleted lane still waits for its delay at the event
+		s.createLane()
+		s.send("retried", "env=canary")
+		lane := fields{"consumerGroup": s.name + "-lane", "group": s.name + "-lane", "groupName": s.name + "-lane"}
+		records, err := message.DecodeAll(s.pull(0, lane).Body)
+		s.check(err)
+		s.is("messages of the lane", "1", strconv.Itoa(len(records)))
+		lane["offset"], lane["delayLevel"], lane["commitOffset"] = records[0].PhysicalOffset, 2, 1
+		s.ask(protocol.ConsumerSendMsgBack, lane)
+		s.ask(protocol.UpdateConsumerOffset, lane)
+		s.ask(protocol.DeleteSubscriptionGroup, lane)
+	},
+	kept: func(s *subject) {
+		time.Sleep(waitTime)
+		retries := fields{"topic": protocol.RetryTopic(s.name)}
+		s.becomes("retries of the base", "retried", func() string { return s.bodies(s.pull(0, retries).Body) })
+	},
+	except: map[trait]string{deletes: "the change is a deletion itself"},
+}, {
 	table: "lite topics", attributes: "+message.type=LITE",
 	change: func(s *subject) {
 		s.send("a", message.PropLiteTopic+"=chat")

@@ -29,7 +29,9 @@ var rules = []struct {
 	{with: "Incomplete", needs: "CaughtUp"},
 	{with: "Flush", needs: "Files"},
 	{with: "Journaled", needs: "Backup"}, // a copy of the file would lack the journal
-	{with: "Needs", needs: "Waiting"},
+	{with: "Needs", needs: "Waiting", except: map[string]string{
+		protocol.PendingLanes: "the messages are copied as fast as possible, so there is nothing to move",
+	}},
 	{with: "Waiting", needs: "Move"},
 	{with: "Move", needs: "Needs"},
 	{with: "Needs", needs: "Pending"},

@@ -113,6 +113,13 @@ func (s *subject) create() {
 	s.ask(protocol.UpdateAndCreateSubscriptionGroup, nil, groupadmin.GroupRequest(protocol.NewSubscriptionGroupConfig(s.name)).Body...)
 }
 
+// createLane gives the group a consumer lane for the messages with env=canary.
+func (s *subject) createLane() {
+	c := protocol.NewSubscriptionGroupConfig(s.name + "-lane")
+	c.Attributes = map[string]string{"+lane.of": s.name, "+lane.filter": "env = 'canary'", "+lane.fallback": "never"}
+	s.ask(protocol.UpdateAndCreateSubscriptionGroup, nil, groupadmin.GroupRequest(c).Body...)
+}
+
 // send sends a message with properties of the form NAME=VALUE, and returns the header of the response.
 func (s *subject) send(body string, properties ...string) header.Fields {
 	s.t.Helper()

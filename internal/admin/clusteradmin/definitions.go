@@ -286,16 +286,21 @@ func applyAt(ctx context.Context, a *admin.Conn, b *admin.Broker, old *Defined, 
 			topics = append(topics, cfg)
 		}
 	}
-	var groups []*protocol.SubscriptionGroupConfig
+	var groups, lanes []*protocol.SubscriptionGroupConfig
 	for _, g := range defs.Groups {
 		if slices.Contains(g.Brokers, b.Name) {
 			cfg, before := g.Config.Clone(), old.Groups[g.Config.GroupName][b.Name]
 			if cfg.Attributes = topicadmin.Creation(cfg.Attributes); before != nil {
 				cfg.Attributes = protocol.AttributeChanges(before.Attributes, g.Config.Attributes)
 			}
-			groups = append(groups, cfg)
+			if g.Config.LaneOf() != "" {
+				lanes = append(lanes, cfg)
+			} else {
+				groups = append(groups, cfg)
+			}
 		}
 	}
+	groups = append(groups, lanes...) // a lane needs its base, and a long list is sent in parts
 	err := sendLists(ctx, a, b, groups, func(part []*protocol.SubscriptionGroupConfig) *remoting.Command {
 		return &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroupList, Body: javajson.Marshal(&protocol.SubscriptionGroupListBody{GroupConfigList: part}, javajson.Bare)}
 	}, groupadmin.GroupRequest)

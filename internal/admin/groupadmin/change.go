@@ -25,6 +25,7 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	for _, old := range there {
 		same = same && old.RetryMaxTimes == cfg.RetryMaxTimes && old.RetryQueueNums == cfg.RetryQueueNums && old.ConsumeEnable == cfg.ConsumeEnable &&
 			old.ConsumeBroadcastEnable == cfg.ConsumeBroadcastEnable && old.ConsumeMessageOrderly == cfg.ConsumeMessageOrderly
+		same = same && sameLane(old, cfg)
 	}
 	missing, err := topicadmin.WhereToCreate(ctx, a, t, &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}, func() (bool, error) { return same, nil })
 	if err != nil {

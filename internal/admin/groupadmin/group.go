@@ -138,8 +138,15 @@ func GroupRequest(cfg *protocol.SubscriptionGroupConfig) *remoting.Command {
 // DeleteGroup removes a group from all masters of the target, with its progress if
 // offsets is set, and its retry topic. Its dead-letter topic is removed only when it is empty.
 func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group string, offsets bool) ([]admin.Broker, error) {
-	if _, err := Group(ctx, a, t, group); errors.Is(err, ErrNoGroup) {
+	configs, err := Group(ctx, a, t, group)
+	if errors.Is(err, ErrNoGroup) {
 		return nil, err
+	}
+	isLane := configs.LaneOf() != ""
+	if isLane {
+		if err := checkLaneDeletion(ctx, a, t, group, configs); err != nil {
+			return nil, err
+		}
 	}
 	masters, err := a.Masters(ctx, t)
 	if err != nil {
@@ -152,8 +159,14 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 	if err == nil && d.Position != "" && len(done) < len(masters) {
 		return done, nil // each master removes the retry topic with the group. An empty dead-letter topic stays
 	}
+	if err != nil && len(done) == 0 { // the group still exists, and needs its retry topic
+		return nil, err
+	}
 	errs := []error{err}
-	topics := []string{protocol.RetryTopic(group)}
+	var topics []string
+	if !isLane { // the masters delete the retry topic of a lane when its retries have gone to the base
+		topics = append(topics, protocol.RetryTopic(group))
+	}
 	dead, err := topicadmin.Spans(ctx, a, t, protocol.DeadLetterTopic(group))
 	switch letters := (DeadLetters{Spans: dead}); {
 	case err != nil && !errors.Is(err, admin.ErrNoTopic):

@@ -121,7 +121,7 @@ func askState(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.Me
 var trackStates = map[string]TrackState{
 	protocol.StatusWaiting: TrackNotConsumed, protocol.StatusInFlight: TrackNotConsumed,
 	protocol.StatusAcknowledged: TrackConsumed, protocol.StatusPassed: TrackConsumed, protocol.StatusDeadLetter: TrackConsumed,
-	protocol.StatusFiltered: TrackFiltered, protocol.StatusBroadcast: TrackBroadcast,
+	protocol.StatusFiltered: TrackFiltered, protocol.StatusBroadcast: TrackBroadcast, protocol.StatusOtherSide: TrackFiltered,
 }
 
 // stateByOffset derives the state of a message from the offset and the dead letters of a group, for brokers that do not report it.

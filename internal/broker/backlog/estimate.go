@@ -54,16 +54,41 @@ func (e *Estimator) Filter(groupName, topic string) *filter.Filter {
 // Count returns about how many messages of a queue in [from, end) a filter selects. It may read from the disk. If nothing can be read, it
 // returns the number of all messages.
 func (e *Estimator) Count(f *filter.Filter, topic string, queue int32, from, end int64) int64 {
-	all, limit := max(end-from, 0), int64(maxEntries)
+	limit := int64(maxEntries)
 	if f.NeedsProperties() {
 		limit = maxRecords
 	}
+	var buffer []byte
+	return e.count(topic, queue, from, end, limit, func(u store.QueueEntry) bool { return e.selects(f, u, &buffer) })
+}
+
+// CountRecords is like Count for a function that examines records without their bodies. The result is exact for up to
+// maxRecords messages. For more, it is at least 1, so that nobody takes a sample for the proof that no message is left.
+func (e *Estimator) CountRecords(selects func(*message.Record) bool, topic string, queue int32, from, end int64) int64 {
+	var buffer []byte
+	var r message.Record
+	n := e.count(topic, queue, from, end, maxRecords, func(u store.QueueEntry) bool {
+		if u.Filler() {
+			return false
+		}
+		var err error
+		buffer, err = e.Store.ReadProperties(buffer, u.PhysicalOffset, &r)
+		return err != nil || selects(&r)
+	})
+	if end-from > maxRecords {
+		return max(n, 1)
+	}
+	return n
+}
+
+// count returns about how many entries in [from, end) a function selects. It examines at most limit entries.
+func (e *Estimator) count(topic string, queue int32, from, end, limit int64, selects func(store.QueueEntry) bool) int64 {
+	all := max(end-from, 0)
 	parts, length := int64(1), all
 	if all > limit {
 		parts, length = samples, limit/samples
 	}
 	var seen, selected int64
-	var buffer []byte
 	for i := range parts {
 		first := from + i*all/parts + (all/parts-length)/2 // a sample is in the middle of its part
 		for j, u := range e.Store.Entries(topic, queue, first, int(length)) {
@@ -73,7 +98,7 @@ func (e *Estimator) Count(f *filter.Filter, topic string, queue int32, from, end
 				break
 			}
 			seen += n
-			if e.selects(f, u, &buffer) {
+			if selects(u) {
 				selected += n
 			}
 		}

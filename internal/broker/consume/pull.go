@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
@@ -84,6 +85,8 @@ type pulling struct {
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
 	pause   time.Duration // how long the pull must wait because of the rate limit, or 0
+	// divided is true if the consumer group has consumer lanes, or is a lane.
+	divided bool
 	// wasRead is true if this attempt has called Store.Read, and pulling.result is the outcome of that call.
 	wasRead bool
 	result  store.ReadResult
@@ -228,8 +231,12 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 		p.read.InPlace = &p.inPlace
 	}
 	p.read.Memory = &p.memory
-	p.body, p.result = h.d.Store.Read(p.body[:0], &p.read)
+	var waits bool
+	p.body, p.result, waits = h.d.Sides.Read(h.d.Store, p.body[:0], p.group, &p.read)
 	p.wasRead = true
+	if waits {
+		p.pause = split.Pause
+	}
 	if p.limited {
 		h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
 	}
@@ -347,7 +354,8 @@ func (h *Reader) complete(p *pulling) {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
 		// A consumer that is far behind is normally told to pull from a slave. Do not do that for a consumer group with
 		// a rate limit. The slave would apply the limit separately, so the group would get twice its rate.
-		if r.SuggestSlave && !p.limited {
+		// Slaves do not serve groups with consumer lanes either.
+		if r.SuggestSlave && !p.limited && !p.divided {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}
 	}

@@ -70,6 +70,7 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	if !p.filter.MatchesAll() {
 		p.read.Filter = &p.filter
 	}
+	h.admitSide(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
 		// Several consumer groups can share a retry topic, and each of them must see only its own retried messages.
 		// Other readers, such as tools, see all messages.

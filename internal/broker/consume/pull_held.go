@@ -110,7 +110,7 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 			held.DeadlineOnly = true
 		}
 	case wait && p.pause > 0 && longpoll.Now() < held.until:
-	case held == nil || !p.wasRead || !held.filter.NeedsProperties() || longpoll.Now() >= held.Deadline:
+	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
 		// New messages have arrived, but the SQL92 filter has rejected all of them. Keep holding the pull, and let the

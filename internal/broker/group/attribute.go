@@ -13,6 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// AttributeKey returns the key of the attribute that a change such as "+key" sets or removes.
+func AttributeKey(change string) string { return strings.TrimLeft(change, "+-") }
+
 // applyAttributes returns the attributes after changes: "+key" sets a value, "-key" removes the attribute. A key without a
 // sign is set, too, as in a file.
 func applyAttributes(before *Config, changes map[string]string) (map[string]string, error) {
@@ -21,7 +24,7 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 		maps.Copy(after, before.Attributes)
 	}
 	for _, change := range slices.Sorted(maps.Keys(changes)) {
-		key := strings.TrimLeft(change, "+-")
+		key := AttributeKey(change)
 		if _, known := attr.Group[key]; !known {
 			return nil, fmt.Errorf("unsupported key: %s", key)
 		}

@@ -44,6 +44,8 @@ type Options struct {
 	// (autoCreateSubscriptionGroupLimit). Administrators can still create groups beyond it. If Limit is nil, there is
 	// no limit.
 	Limit func() int
+	// Reserved, if set, reports whether a name must not be used for an auto-created group. It must not block.
+	Reserved func(name string) bool
 	// CreateSystem reports whether system groups are auto-created even if AutoCreate is off (enableCreateSysGroup).
 	CreateSystem func() bool
 	// LMQ enables light message queues (enableLmq). Every consumer group whose name starts with %LMQ% then counts as
@@ -177,7 +179,7 @@ func (t *Table) FindFor(client Asker, name []byte) *Config {
 
 func (t *Table) create(name string) *Config {
 	allowed := t.o.AutoCreate() || (protocol.IsSystemGroup(name) && t.o.CreateSystem())
-	if !allowed || !creatable(name) {
+	if !allowed || !creatable(name) || (t.o.Reserved != nil && t.o.Reserved(name)) {
 		return nil
 	}
 	t.mu.Lock()

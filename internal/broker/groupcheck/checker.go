@@ -30,6 +30,8 @@ type Config struct {
 	// Heads and InParent are the methods of pop.Service and groupview.View. If Heads is nil, no blocking messages are found.
 	Heads    func(minAge time.Duration) []pop.Head
 	InParent func(groupview.Place) (groupview.Place, bool)
+	// Lanes, if set, returns the faults of consumer lanes, which need not have members.
+	Lanes func() []protocol.GroupFault
 }
 
 // Limits are the check interval and the time after which a lack of progress is a fault.
@@ -113,6 +115,7 @@ func (c *Checker) Check(now time.Time) {
 	if limits.Every > 0 {
 		p.checkHeads()
 		c.cfg.Groups(p.checkGroup)
+		p.checkLanes()
 	} else {
 		p.now, c.heads = time.Time{}, nil
 	}

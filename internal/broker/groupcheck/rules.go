@@ -65,6 +65,15 @@ func (p *pass) checkGroup(g *Group) {
 	}
 }
 
+func (p *pass) checkLanes() {
+	if p.cfg.Lanes == nil {
+		return
+	}
+	for _, f := range p.cfg.Lanes() {
+		p.add(f, "")
+	}
+}
+
 // add records a fault. A fault that the last check found, too, keeps its start time.
 func (p *pass) add(f protocol.GroupFault, client string) {
 	k := key{f.Kind, f.Group, f.Topic, client}
@@ -201,6 +210,13 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 	if noProgress < min(p.limits.Unconsumed, p.limits.Stuck) {
 		return
 	}
+	waiting := q.waiting()
+	if g.OtherSides != nil {
+		waiting -= g.OtherSides(g.Name, t.Name, id, q.End-waiting, q.End)
+	}
+	if waiting <= 0 {
+		return
+	}
 	lockOwner := g.LockOwner(g.Name, t.Name, id)
 	consumer := consumerOf(g, q, lockOwner)
 	if lockOwner == "" && slices.ContainsFunc(g.Mismatches, func(m Mismatch) bool { return m.Topic == t.Name && m.lacksSubscriber() }) {
@@ -209,13 +225,13 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 	switch {
 	case slices.Contains(g.Popped, t.Name): // no member owns the queue, and messages in flight may take as long as their invisible time
 		if noProgress >= p.limits.Unconsumed && q.HasCommitted && g.Undelivered(g.Name, t.Name, id) && !p.isBlocked(g.Name, t.Name, id, q) {
-			faults.add(protocol.FaultUnconsumedQueue, "", "", id, q, since)
+			faults.add(protocol.FaultUnconsumedQueue, "", "", id, q, waiting, since)
 		}
 	case g.PullMode && !q.HasCommitted: // the progress may be stored elsewhere
 	case consumer == "" && noProgress >= p.limits.Unconsumed && noPull >= p.limits.Unconsumed:
-		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, since)
+		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, waiting, since)
 	case consumer != "" && noProgress >= p.limits.Stuck:
-		faults.add(protocol.FaultStuckMember, consumer, "", id, q, since)
+		faults.add(protocol.FaultStuckMember, consumer, "", id, q, waiting, since)
 	}
 }
 
@@ -242,7 +258,7 @@ type queueFault struct {
 	pulled       int64     // time of the latest pull, ns; 0: none
 }
 
-func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, since time.Time) {
+func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, waiting int64, since time.Time) {
 	i := slices.IndexFunc(*all, func(f *queueFault) bool { return f.kind == kind && f.client == client })
 	if i < 0 {
 		i = len(*all)
@@ -250,7 +266,7 @@ func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, 
 	}
 	f := (*all)[i]
 	f.queues = append(f.queues, id)
-	f.waiting += q.waiting()
+	f.waiting += waiting
 	f.pulled = max(f.pulled, q.PulledAt)
 	if since.Before(f.since) {
 		f.since = since

@@ -28,6 +28,8 @@ type Tables struct {
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
 	Unordered   func(group, topic string) bool
 	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
+	// OtherSides is Group.OtherSides. It may be nil.
+	OtherSides func(group, topic string, queue int32, from, end int64) int64
 }
 
 // Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
@@ -63,6 +65,7 @@ func (r *reader) read(c *group.Consumers) {
 		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
 		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
 	}
+	g.OtherSides = r.OtherSides
 	for _, m := range c.Members {
 		g.Members = append(g.Members, Member{Client: m.ID, Conn: m.Conn.ID()})
 	}

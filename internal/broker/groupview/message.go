@@ -29,6 +29,9 @@ func (v *View) Message(ctx context.Context, h *protocol.MessageStateHeader) (*pr
 	if _, err := message.DecodeRecord(data, &r, false); err != nil || r.QueueOffset > h.Offset {
 		return nil, protocol.Errorf(protocol.QueryNotFound, "queue %d of topic %.255s has no message at offset %d", h.QueueID, h.Topic, h.Offset)
 	}
+	if state, err := v.messageOfOtherSide(ctx, h.Group, &r); state != nil || err != nil {
+		return state, err
+	}
 	state := &protocol.MessageState{Status: v.status(h.Group, &r), Pops: v.Pops(h.Group, h.Topic)}
 	if state.Status != protocol.StatusAcknowledged && state.Status != protocol.StatusPassed {
 		return state, nil
@@ -40,15 +43,21 @@ func (v *View) Message(ctx context.Context, h *protocol.MessageStateHeader) (*pr
 		return nil, fmt.Errorf("search for retries of the message: %w", err)
 	case !complete:
 		state.Status = protocol.StatusPassed
-	case last == nil:
-	case protocol.IsDeadLetterTopic(string(last.Topic)):
-		state.Status = protocol.StatusDeadLetter
-	case string(last.Topic) == protocol.TopicSchedule:
-		state.Status = protocol.StatusWaiting
-	default:
-		state.Status = v.status(h.Group, last)
+	case last != nil:
+		state.Status = v.statusOfCopy(h.Group, last)
 	}
 	return state, nil
+}
+
+// statusOfCopy returns the status of a message whose newest retry or dead letter is last.
+func (v *View) statusOfCopy(group string, last *message.Record) string {
+	switch topic := string(last.Topic); {
+	case protocol.IsDeadLetterTopic(topic):
+		return protocol.StatusDeadLetter
+	case topic == protocol.TopicSchedule:
+		return protocol.StatusWaiting
+	}
+	return v.status(group, last)
 }
 
 // status returns what a group has done with one record, without regard to its copies.

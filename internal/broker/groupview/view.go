@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -42,6 +43,7 @@ type View struct {
 	Lite    *lite.Service
 	Backlog backlog.Estimator
 	Locks   *group.Locks
+	Sides   *split.Sides
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
 }
@@ -146,14 +148,22 @@ type Queue struct {
 	Delivered  int64 // offset of the first message that no member has received
 	InFlight   int64 // messages before Delivered that are not finished
 	Popped     bool  // the other messages before Delivered are finished
+	// OtherSides is the number of messages from Delivered on that belong to another consumer lane or to the base, and
+	// OtherSidesPulled is the number of such messages in InFlight. Only View.AtSide sets them.
+	OtherSides, OtherSidesPulled int64
 }
 
 // Unread returns the number of messages that the group has not finished, including those in flight.
-func (q Queue) Unread() int64 { return q.End - q.Delivered + q.InFlight }
+func (q Queue) Unread() int64 { return q.Ready() + q.InFlight - q.OtherSidesPulled }
+
+// Ready returns the number of messages that no member of the group has received yet.
+func (q Queue) Ready() int64 { return q.End - q.Delivered - q.OtherSides }
 
 // Wire returns the progress as tools get it. Its Lag is Unread.
 func (q Queue) Wire() protocol.OffsetWrapper {
 	w := protocol.OffsetWrapper{BrokerOffset: q.End, ConsumerOffset: q.Committed, PullOffset: q.Delivered}
+	w.OtherSides = q.OtherSides + q.OtherSidesPulled
+	w.OtherSidesPulled = q.OtherSidesPulled
 	if q.Next > q.Committed {
 		w.MinOffset = &q.Next
 	}

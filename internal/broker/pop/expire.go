@@ -255,7 +255,7 @@ func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
 	q := x.queue
-	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.d.Groups.Exists(q.group)) {
+	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.hasGroup(q.group)) {
 		s.table.do(q, change{op: opDrop})
 		s.ready.forget(q.topic)
 	}

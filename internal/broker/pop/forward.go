@@ -66,6 +66,9 @@ func (p *popping) due(now int64) []string {
 // forwardRetries forwards the next messages of each group that pops.
 func (e *expirer) forwardRetries() (err error) {
 	for _, group := range e.popping.due(e.d.Now()) {
+		if e.d.Sides.IsLane(group) && !e.d.Sides.IsActive(group) { // package canary returns these retries to the base
+			continue
+		}
 		t, members := e.d.Topics.Get(protocol.RetryTopic(group)), e.d.Members.Consumers(group)
 		if t == nil || !protocol.CanRead(t.Perm) || members != nil && members.Subscriptions[t.TopicName] != nil || e.Pops(group, t.TopicName) {
 			continue

@@ -76,6 +76,12 @@ func (s *Service) openLocked(k key, initial int64) *queue {
 // initial returns where a group without an offset starts. It may read the disk.
 func (s *Service) initial(k key, mode int32) int64 {
 	first, end := s.d.Store.QueueRange(k.topic, k.id)
+	if start, isLane, err := s.d.Sides.StartOffset(k.group, k.topic, k.id); isLane {
+		if err != nil {
+			return first // the lane passes over the messages before its cut-over
+		}
+		return start
+	}
 	if mode == protocol.PopFromMin || protocol.IsRetryTopic(k.topic) || end == 0 ||
 		first == 0 && s.d.Config().StartInMemory && s.d.Store.Recent(k.topic, k.id, 0) {
 		return first
@@ -116,7 +122,7 @@ func (s *Service) Lead() error {
 	s.leading, s.leadsSince, s.pulledBefore = true, s.d.Now(), s.findPulledLocked()
 	for _, q := range s.table.queues() {
 		topic, group := q.of.topicBytes, q.of.groupBytes
-		if s.d.Topics.Get(q.topic) == nil || !s.d.Groups.Exists(q.group) || s.d.Offsets.PendingReset(topic, group, q.id) {
+		if s.d.Topics.Get(q.topic) == nil || !s.hasGroup(q.group) || s.d.Offsets.PendingReset(topic, group, q.id) {
 			s.table.do(q, change{op: opDrop})
 			continue
 		}

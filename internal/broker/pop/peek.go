@@ -4,8 +4,10 @@
 package pop
 
 import (
+	"cmp"
 	"errors"
 
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -36,13 +38,24 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 
 // hasMessages reports whether a pop would find a message, before filtering.
 func (s *Service) hasMessages(p *poll, c settings) bool {
+	if s.d.Sides.Waits(c.group) {
+		p.pause = split.Pause
+		return false
+	}
 	if s.d.Rates.Limits(p.group) {
 		return s.allowance(p, c, protocol.MaxPopMessages) > 0
 	}
 	for from := range s.sources(p.request, c) {
-		if s.backlog(from, p.request, c) > 0 {
+		if s.backlog(from, p.request, c) == 0 {
+			continue
+		}
+		// In a queue that waits for another side, a pop may find nothing. The answer is delayed, so that the client
+		// does not ask again and again without a pause.
+		if !s.d.Sides.Holds(from.group, from.topic, from.id) || (p.heldUntil != 0 && s.d.Now() >= p.heldUntil) {
 			return true
 		}
+		p.heldUntil = cmp.Or(p.heldUntil, s.d.Now()+split.Pause.Milliseconds())
+		p.pause = split.Pause
 	}
 	return false
 }
@@ -84,7 +97,7 @@ func (s *Service) Peek(h *protocol.PeekHeader, from Peer, memory *budget.Reserva
 		offset, _, _ := s.position(from.key, r, c)
 		if r.limit > 0 && len(records) < maxResponse {
 			var res store.ReadResult
-			records, res = s.d.Store.Read(records, &store.ReadRequest{
+			records, res, _ = s.d.Sides.Read(s.d.Store, records, c.group, &store.ReadRequest{
 				Topic: from.topic, QueueID: from.id, Offset: offset, MaxCount: r.limit, Filter: r.filterFor(from), Inspection: true, Memory: memory,
 			})
 			if res.Status == store.Unreadable && (len(records) == 0 || !errors.Is(res.Err, budget.ErrNoMemory)) {

@@ -47,11 +47,14 @@ type line struct {
 // poll is a request that may wait.
 type poll struct {
 	*request
-	pause    time.Duration                    // if not 0, the rate of the group has held messages back in the last attempt
+	pause    time.Duration                    // if not 0, the rate of the group or a cut-over has held messages back in the last attempt
 	deadline int64                            // ms
 	done     func(*protocol.PopResult, error) // of a pop
 	notified func(found bool, err error)      // of a notification
 	starts   bool                             // see protocol.NotificationHeader.Start
+
+	// heldUntil is when a notification may report the messages of a queue that waits for another side, in ms, or 0.
+	heldUntil int64
 
 	// Guarded by polls.mu.
 	in      *waiting

@@ -203,6 +203,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(err)
 		return
 	}
+	s.d.Sides.Asked(c.group)
 	s.notePop(p.group, p.deadline)
 	if p.starts {
 		s.startGroup(p.request, c)

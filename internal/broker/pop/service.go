@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -36,6 +37,7 @@ type Deps struct {
 	Retries *retry.Owners
 	Store   *store.Store
 	Rates   *grouprate.Limiter
+	Sides   *split.Sides // nil if there are no consumer lanes
 	Log     Log
 	Config  func() *Config
 	Broker  func() Broker

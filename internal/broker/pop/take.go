@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -37,6 +39,9 @@ type taking struct {
 	allowed    int  // messages in the response: request.limit, or fewer
 	byKey      bool // see request.ordersByKey
 	*buffers
+
+	settings *group.Config
+	waits    bool // a queue waits for a cut-over of consumer lanes
 }
 
 // buffers is the memory that an attempt reads into.
@@ -67,6 +72,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 	if p.ordered {
 		t.result.ReviveQueue = protocol.OrderedReviveQueue
 	}
+	t.settings = c.group
 	t.allowed = p.limit
 	limited := s.d.Rates.Limits(p.group)
 	if limited {
@@ -81,6 +87,9 @@ func (s *Service) take(p *poll, c settings) outcome {
 		s.d.Rates.Delivered(p.group, len(t.result.Messages))
 	}
 	s.saveMoved()
+	if t.waits {
+		p.pause = split.Pause
+	}
 	switch {
 	case len(t.result.Messages) > 0:
 	case t.noMemory && p.exceedsMaxBytes(p.memory.Missing()):
@@ -247,6 +256,12 @@ func (s *Service) spareLocked(q *queue) int {
 
 // read reads messages and leases them. It returns the cursor. q.reading is held, so no other pop moves the cursor.
 func (t *taking) read(q *queue, from source) (cursor int64, err error) {
+	if t.d.Sides.Waits(t.settings) { // not even the messages of an ordered queue are delivered again
+		t.waits = true
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return q.cursor, nil
+	}
 	if t.byKey {
 		return t.readByKey(q, from)
 	}
@@ -293,7 +308,9 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 	r := store.ReadRequest{Topic: from.topic, QueueID: from.id, Offset: cursor, MaxCount: count, Filter: t.filterFor(from), FilterTime: maxScan, Memory: t.memory}
 	for began := time.Now(); ; {
 		var res store.ReadResult
-		t.records, res = t.d.Store.Read(t.records[:0], &r)
+		var waits bool
+		t.records, res, waits = t.d.Sides.Read(t.d.Store, t.records[:0], t.settings, &r)
+		t.waits = t.waits || waits
 		switch {
 		case res.Status == store.Unreadable:
 			return r.Offset, unreadable(from.key, r.Offset, res.Err)

@@ -6,18 +6,10 @@ package subgroup
 import (
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
-
-// Position returns the place of a record in the order of the log. Messages that a tier has imported from another store
-// have no such place, and count as older than all others.
-func Position(r *message.Record) int64 {
-	if r.PhysicalOffset >= store.BeyondLog {
-		return 0
-	}
-	return r.PhysicalOffset
-}
 
 // StartOffset returns the offset of the first message of a queue that is stored at or above a physical offset, or the
 // end of the queue if there is no such message. It may read the disk and the tiered store.
@@ -38,7 +30,7 @@ func (t *Table) StartOffset(topic string, queueID int32, physicalOffset int64) (
 	return low, nil
 }
 
-// positionAt returns the Position of the first message at or behind an offset of a queue. Compaction and damage leave
+// positionAt returns the split.Position of the first message at or behind an offset of a queue. Compaction and damage leave
 // gaps in the offsets, so that message can have a higher offset.
 func (t *Table) positionAt(topic string, queueID int32, offset int64) (position int64, found bool, err error) {
 	entries := t.d.Store.Entries(topic, queueID, offset, 1)
@@ -51,7 +43,7 @@ func (t *Table) positionAt(topic string, queueID int32, offset int64) (position 
 		if result.Status == store.Found {
 			var r message.Record
 			_, err := message.DecodeRecord(records, &r, false)
-			return Position(&r), err == nil, err
+			return split.Position(&r), err == nil, err
 		}
 		if result.Err != nil || result.Next <= request.Offset {
 			return 0, false, result.Err

@@ -104,6 +104,22 @@ func (t *Table) Put(list ...Subgroup) error {
 	})
 }
 
+// Replace is like Put, and also takes the subgroup with the name old out of the table. It deletes no progress. list may
+// be empty.
+func (t *Table) Replace(old string, list ...Subgroup) error {
+	c := &change{Deleted: []string{old}}
+	for _, g := range list {
+		c.Put = append(c.Put, &g)
+	}
+	return t.commit(func(*snapshot) (*change, error) { return c, nil })
+}
+
+// Version identifies the content of a Table. Two versions are equal if the table has not changed between them.
+type Version struct{ content *snapshot }
+
+// Version returns the current version of the table. It takes no lock and does not allocate.
+func (t *Table) Version() Version { return Version{t.now.Load()} }
+
 // commit makes the change that decide returns, and blocks until the change is durable. decide is called with mu held.
 func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
 	if refusal := t.d.Refusal(); refusal != nil {
@@ -126,7 +142,10 @@ func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
 	if err := t.d.Store.Sync(); err != nil {
 		return fmt.Errorf("save a change of subgroups: %w", err)
 	}
-	return t.flush()
+	if err := t.flush(); err != nil { // the next start finds the change in the log
+		t.d.Logger.Warn("cannot write the file of subgroups; it is written again with the consumer offsets", "err", err)
+	}
+	return nil
 }
 
 // record changes the table in memory, and appends the record. wait blocks until the record is committed.

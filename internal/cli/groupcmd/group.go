@@ -26,9 +26,11 @@ type groupSettings struct {
 	retryMax, retryQueues      int32
 	orderBy                    string
 	attributes                 []string
+	lane                       laneSettings
 }
 
-var groupSettingFlags = []string{"enable", "broadcast", "orderly", "order-by", "retry-max", "retry-queues", "attribute"}
+var groupSettingFlags = append(
+	[]string{"enable", "broadcast", "orderly", "order-by", "retry-max", "retry-queues", "attribute"}, laneFlags...)
 
 func (s *groupSettings) addTo(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.enable, "enable", true, "whether the group may consume")
@@ -40,6 +42,7 @@ func (s *groupSettings) addTo(flags *pflag.FlagSet) {
 	flags.Int32Var(&s.retryQueues, "retry-queues", protocol.DefaultRetryQueueNums,
 		"number of queues of the retry topic; with 0, failed messages are dropped")
 	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as lite.bind.topic=chats, or -NAME to remove one; can be repeated")
+	s.lane.addTo(flags)
 }
 
 // apply copies the given flags into cfg.
@@ -75,8 +78,12 @@ func (s *groupSettings) apply(flags *pflag.FlagSet, cfg *protocol.SubscriptionGr
 	case flags.Changed("order-by"):
 		attributes = append(slices.Clip(attributes), protocol.AttrOrderBy+"="+s.orderBy)
 	}
-	if len(attributes) > 0 {
-		cfg.Attributes = map[string]string{} // changes: the others stay
+	changes := map[string]string{}
+	if err := s.lane.addChanges(flags, changes, cfg.Attributes); err != nil {
+		return err
+	}
+	if len(attributes)+len(changes) > 0 {
+		cfg.Attributes = changes // the others stay
 	}
 	return command.AddAttributes(cfg.Attributes, attributes, true)
 }
@@ -96,5 +103,5 @@ func groupText(cfg *protocol.SubscriptionGroupConfig) string {
 	if cfg.ConsumeMessageOrderly {
 		text += ", orderly"
 	}
-	return text
+	return text + laneText(cfg)
 }

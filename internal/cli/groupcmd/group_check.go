@@ -35,6 +35,7 @@ broker found:
                          its handler hangs or runs for long, it is paused, or it does not commit
   offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
+  blocked_lane           a consumer lane cannot fall back or take a change, or its messages wait for nobody
 
 Causes are listed before their symptoms. Groups that are throttled by their quota are listed too,
 but that is not a fault.

@@ -25,8 +25,12 @@ func newGroupCreate() *cobra.Command {
 		Short: "Create consumer groups on all brokers of a cluster",
 		Long: "Create consumer groups on all brokers of a cluster.\n\n" +
 			"If this fails at some brokers, repeat it: a group with the same settings is created where it is\n" +
-			"missing.",
-		Example: "  goddard group create billing --retry-max 5",
+			"missing.\n\n" +
+			"With --lane-of, the group is a lane for a canary release: it gets the messages that --lane-filter or\n" +
+			"--lane-percent selects, and its base group gets the others. A lane begins with the retries and the\n" +
+			"order of its base. Creating it needs the right to change the base.",
+		Example: "  goddard group create billing --retry-max 5\n" +
+			"  goddard group create billing-canary --lane-of billing --lane-filter \"env = 'canary'\"",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -48,8 +52,20 @@ func newGroupCreate() *cobra.Command {
 
 func createGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *groupSettings, group string, ifNotExists bool) error {
 	cfg := protocol.NewSubscriptionGroupConfig(group)
+	if s.lane.base != "" {
+		var err error
+		if cfg, err = groupadmin.NewLane(cmd.Context(), a, f.Target, group, s.lane.base); err != nil {
+			return err
+		}
+	}
+	inherited := cfg.Attributes
 	if err := s.apply(cmd.Flags(), cfg); err != nil {
 		return err
+	}
+	for change, value := range inherited {
+		if _, given := cfg.Attributes[change]; !given {
+			cfg.Attributes[change] = value
+		}
 	}
 	brokers, err := groupadmin.CreateGroup(cmd.Context(), a, f.Target, cfg)
 	switch _, exists := errors.AsType[*topicadmin.ExistsError](err); {

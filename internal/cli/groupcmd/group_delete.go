@@ -28,7 +28,9 @@ func newGroupDelete() *cobra.Command {
 			"letters remain; use 'goddard topic delete %DLQ%GROUP' to delete them.\n\n" +
 			"If a member is still connected, the group is auto-created again at its next heartbeat\n" +
 			"(autoCreateSubscriptionGroup). On a terminal, the command asks for confirmation if the group has\n" +
-			"members or lag.",
+			"members or lag.\n\n" +
+			"The unread messages and retries of a lane go to its base group. A lane keeps no offsets, and is not\n" +
+			"auto-created again. A group that has lanes cannot be deleted.",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.Open()
 			if err != nil {

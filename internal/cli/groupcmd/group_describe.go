@@ -34,7 +34,9 @@ func newGroupDescribe() *cobra.Command {
 			"'goddard client describe' shows more about a member.\n\n" +
 			"Members of a POP group own no queues. Messages in flight have been received but not acknowledged\n" +
 			"yet, and count as lag. A lite group has one row for each broker, with the sums of its lite topics;\n" +
-			"'goddard topic lite' lists them.",
+			"'goddard topic lite' lists them.\n\n" +
+			"The lag of a group with lanes, or of a lane, counts only the messages of its own side. With more than\n" +
+			"2,000 unread messages in a queue, that is an estimate.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -68,6 +70,7 @@ type groupDescription struct {
 	Progress      []progressLine    `json:"progress"`
 	Lag           int64             `json:"lag"`
 	InFlight      *int64            `json:"inFlight,omitempty"` // nil if the group does not pop
+	Lanes         []laneLine        `json:"lanes,omitempty"`    // of the group, or the group itself if it is a lane
 	groupDelays
 }
 
@@ -131,8 +134,9 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	if members != nil {
 		d.addHolders(groupadmin.Consumers(ctx, a, members, group, false))
 	}
+	checks, _ := groupadmin.CheckGroups(ctx, a, f.Target, group) // Java brokers do not know the request
+	d.Lanes = laneLines(checks)
 	if d.Lag > 0 {
-		checks, _ := groupadmin.CheckGroups(ctx, a, f.Target, group) // Java brokers do not know the request
 		d.groupDelays = readDelays(ctx, a, checks)
 	}
 	return d, errors.Join(configErr, membersErr, progressErr, retriesErr)
@@ -245,7 +249,7 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 		lag += fmt.Sprintf(", %d in flight", *d.InFlight)
 	}
 	_, err := fmt.Fprintf(out, "Group %s: %s, %s\n", d.Group, size, lag)
-	for _, t := range []render.Table{brokers, members, subscriptions, progress} {
+	for _, t := range []render.Table{brokers, laneTable(d.Lanes), members, subscriptions, progress} {
 		if err == nil && len(t.Rows) > 0 {
 			_, err = fmt.Fprintln(out)
 		}

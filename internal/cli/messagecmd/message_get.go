@@ -121,6 +121,9 @@ func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadm
 		} else if t.Status == protocol.StatusPassed && t.State == messageadmin.TrackOffline { // its filter is not known
 			state = "consumed or skipped"
 		}
+		if t.Status == protocol.StatusOtherSide {
+			state = "goes to " + t.Side + " instead"
+		}
 		if t.Err != nil {
 			state = "unknown: " + t.Err.Error()
 		}

@@ -41,6 +41,11 @@ var Group = Table{
 	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
 
 	protocol.AttrOrderBy: {Own: true, Check: checkOrder},
+
+	protocol.AttrLaneOf:       {Own: true, Format: laneFormat, Check: protocol.CheckGroup},
+	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter},
+	protocol.AttrLanePercent:  {Own: true, Format: laneFormat, Check: checkLanePercent},
+	protocol.AttrLaneFallback: {Own: true, Format: laneFormat, Check: checkLaneFallback},
 }
 
 func checkLocalTime(text string) error {

@@ -19,6 +19,8 @@ type GroupCheck struct {
 	More      int          `json:"more"` // number of faults left out of Faults
 	// Throttled has the rates, in messages per second, of the groups whose requests have recently waited for their quota. That is no fault.
 	Throttled map[string]int64 `json:"throttled,omitempty"`
+	// Lanes has the consumer lanes of the requested group, or the group itself if it is a lane.
+	Lanes []LaneStatus `json:"lanes,omitempty"`
 }
 
 // Values of GroupFault.Kind, which are also label values of the metric.
@@ -30,11 +32,13 @@ const (
 	FaultOffsetBeyondEnd      = "offset_beyond_end"
 	FaultNotOrderly           = "not_orderly"
 	FaultBlockingMessage      = "blocking_message"
+	FaultBlockedLane          = "blocked_lane"
 )
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
-	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly, FaultUnconsumedQueue, FaultStuckMember,
+	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
+	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
 }
 
 // Rank returns the position of the fault's kind in FaultKinds.

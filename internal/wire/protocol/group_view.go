@@ -21,6 +21,8 @@ type MessageStateHeader struct {
 type MessageState struct {
 	Status string `json:"status"`
 	Pops   bool   `json:"pops"` // the group acknowledges messages one by one
+	// Side is the base group or the consumer lane that gets the message instead. It is set with StatusOtherSide.
+	Side string `json:"side,omitempty"`
 }
 
 // Values of MessageState.Status. A message that was retried or resent has the status of its newest copy.
@@ -30,6 +32,7 @@ const (
 	StatusAcknowledged = "acknowledged"
 	StatusPassed       = "passed" // consumed or skipped: the broker does not know which
 	StatusFiltered     = "filtered"
+	StatusOtherSide    = "other-side" // see MessageState.Side
 	StatusDeadLetter   = "dead-letter"
 	StatusBroadcast    = "broadcast" // the members store their offsets themselves
 	StatusUnknown      = "unknown"

@@ -44,6 +44,10 @@ type OffsetWrapper struct {
 	MinOffset      *int64 `json:"minOffset"`   // of the queue; nil unless retention has removed messages behind ConsumerOffset
 	PopInFlight    *int64 `json:"popInflight"` // unacknowledged messages before PullOffset; nil: the group does not pop
 	PullOffset     int64  `json:"pullOffset"`
+	// OtherSides is the number of unfinished messages that belong to another consumer lane or to the base group, and
+	// OtherSidesPulled is how many of them lie before PullOffset. Both are estimates if many messages are unread.
+	OtherSides       int64 `json:"otherSides,omitempty"`
+	OtherSidesPulled int64 `json:"otherSidesPulled,omitempty"`
 }
 
 // BrokerConsumeStatsHeader is the header of GET_BROKER_CONSUME_STATS (317).

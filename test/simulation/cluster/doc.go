@@ -15,6 +15,7 @@
 //   - The offsets of a queue never go back.
 //   - A consumer that pulls begins at the last commit of its group (model_commits_test.go).
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
+//   - A consumer group and its lane together handle each message, on one side (operation_lanes_test.go).
 //   - No message arrives before it is due.
 //   - Nothing returns that was deleted, recalled or rolled back.
 //   - An operation that has reported success has had its effect.

@@ -60,6 +60,7 @@ type world struct {
 	restored  bool          // the cluster is from a backup, which determines its groups
 	keyDir    string        // on the real disk, with the files of the cluster key; "" if the cluster has none
 	applications
+	families []*laneFamily
 	outages  groupOutages
 	operator *virtual.Process
 	session  atomic.Pointer[admin.Conn]

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupadmin
+
+// Consumer lanes. See docs/develop/canary.md.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// NewLane returns the settings with which a new lane of a group begins: the retries and the order of that base group.
+// The caller adds the lane's filter or share to the attributes, which are changes ("+key").
+func NewLane(
+	ctx context.Context, a *admin.Conn, t admin.Target, lane, base string,
+) (*protocol.SubscriptionGroupConfig, error) {
+	configs, err := Group(ctx, a, t, base)
+	if configs == nil {
+		return nil, fmt.Errorf("the base of lane %s: %w", lane, err)
+	}
+	of := configs[slices.Min(slices.Collect(maps.Keys(configs)))]
+	cfg := protocol.NewSubscriptionGroupConfig(lane)
+	cfg.RetryMaxTimes = of.RetryMaxTimes
+	cfg.GroupRetryPolicy = of.GroupRetryPolicy
+	cfg.ConsumeMessageOrderly = of.ConsumeMessageOrderly
+	cfg.Attributes = map[string]string{"+" + protocol.AttrLaneOf: base}
+	if of.OrdersByKey() {
+		cfg.Attributes["+"+protocol.AttrOrderBy] = protocol.OrderByKey
+	}
+	return cfg, nil
+}
+
+// SetLaneRule adds the changes of attributes that give a lane a filter, or a share if filter is "". before has the
+// attributes of the lane, and is nil for a new lane.
+func SetLaneRule(changes, before map[string]string, filter string, percent int) {
+	set, removed, value := protocol.AttrLaneFilter, protocol.AttrLanePercent, filter
+	if filter == "" {
+		set, removed, value = removed, set, fmt.Sprint(percent)
+	}
+	changes["+"+set] = value
+	if _, found := before[removed]; found {
+		changes["-"+removed] = ""
+	}
+}
+
+// LaneOf returns the base group of a lane, or "" if no broker has the group as a lane.
+func (configs GroupConfigs) LaneOf() (base string) {
+	for _, c := range configs {
+		base = cmp.Or(base, c.LaneOf())
+	}
+	return base
+}
+
+// sameLane reports whether an existing group is the lane that a new group would be, or neither is a lane. The
+// attributes of created are changes.
+func sameLane(existing, created *protocol.SubscriptionGroupConfig) bool {
+	keys := []string{protocol.AttrLaneOf, protocol.AttrLaneFilter, protocol.AttrLanePercent, protocol.AttrLaneFallback}
+	return !slices.ContainsFunc(keys, func(key string) bool {
+		return existing.Attributes[key] != cmp.Or(created.Attributes["+"+key], created.Attributes[key])
+	})
+}
+
+// LaneAtBroker is the state of a lane at one master.
+type LaneAtBroker struct {
+	protocol.LaneStatus
+	Broker string
+}
+
+// LanesIn returns the lanes in the result of CheckGroups for one group, sorted by lane and broker.
+func LanesIn(checks map[string]*protocol.GroupCheck) (lanes []LaneAtBroker) {
+	for broker, check := range checks {
+		for _, status := range check.Lanes {
+			lanes = append(lanes, LaneAtBroker{status, broker})
+		}
+	}
+	slices.SortFunc(lanes, func(a, b LaneAtBroker) int {
+		return cmp.Or(cmp.Compare(a.Lane, b.Lane), cmp.Compare(a.Broker, b.Broker))
+	})
+	return lanes
+}
+
+// checkLaneDeletion returns an error if some master would refuse to delete a lane. The master that has a deletion
+// decided for the cluster knows only its own queues.
+func checkLaneDeletion(ctx context.Context, a *admin.Conn, t admin.Target, lane string, configs GroupConfigs) error {
+	orderly := false
+	for _, c := range configs {
+		orderly = orderly || c.ConsumeMessageOrderly
+	}
+	checks, err := CheckGroups(ctx, a, t, lane)
+	for _, l := range LanesIn(checks) {
+		if l.Lane == lane && l.Undeletable != "" {
+			return admin.Invalid("%s: %s", l.Broker, l.Undeletable)
+		}
+	}
+	if err != nil && orderly && !errors.Is(err, ErrNoCheck) {
+		return fmt.Errorf("an orderly lane is deleted only if it is empty at all brokers: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package canary
+
+// How deleted lanes and old periods leave the table.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/canary/split"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// keptPeriods is how many periods a family keeps although all sides have read their messages. With them, each side
+	// gets the same messages again after an offset reset.
+	keptPeriods = 32
+	// maxPeriods is the number of periods at which the lanes of a family get no new rules.
+	maxPeriods = 128
+	// delayedReads limits how many delayed messages one step examines.
+	delayedReads = 16_384
+)
+
+// retire deletes the offsets and retry topics of a deleted lane, as soon as no retry of the lane is left.
+func (r *reconciler) retire(e *entry) error {
+	lane := e.name()
+	// The delayed retries come first, because they move to the retry topic.
+	waits, err := r.hasDelayedRetries(lane)
+	if waits || err != nil || e.Lane.Hold != 0 {
+		return err
+	}
+	for _, q := range r.queuesOf(r.retryTopicsOf(lane)) {
+		next, err := r.nextOffset(lane, &e.Lane, q)
+		if err != nil || next < r.d.Store.NextOffset(q.Topic, q.QueueID) {
+			return err
+		}
+	}
+	if topics := r.d.Retries.OfGroup(lane); len(topics) > 0 {
+		if err := r.d.State.RemoveTopics(topics...); err != nil {
+			return err
+		}
+	}
+	if err := r.d.Retries.GroupDeleted(lane, true); err != nil {
+		return err
+	}
+	r.d.Offsets.RemoveGroup(lane, false)
+	if err := r.d.State.SaveOffsets(); err != nil {
+		return err
+	}
+	next := e.clone()
+	next.Lane.Retired = true
+	next.row.Name = fmt.Sprintf("%s#%d", lane, r.d.Subgroups.LogEnd()) // no group can have such a name
+	if len(next.Lane.Periods) == 0 {
+		err = r.d.Subgroups.Replace(lane)
+	} else {
+		err = r.d.Subgroups.Replace(lane, next.encode())
+	}
+	if err != nil {
+		return err
+	}
+	r.d.Logger.Info("deleted consumer lane has returned all messages to the base", "lane", lane, "base", e.base())
+	return nil
+}
+
+// hasDelayedRetries reports whether a retry of a lane may still wait for its delay.
+func (r *reconciler) hasDelayedRetries(lane string) (bool, error) {
+	topic := protocol.RetryTopic(lane)
+	if !r.d.Topics.Exists(topic) {
+		return false, nil
+	}
+	searched := r.progressOf(lane).delayed
+	var buffer []byte
+	for _, id := range r.d.Store.QueueIDs(protocol.TopicSchedule) {
+		first, end := r.d.Store.QueueRange(protocol.TopicSchedule, id)
+		from := max(first, r.d.Delay.Offset(int(id)+1), searched[id])
+		searched[id] = from
+		for _, u := range r.d.Store.Entries(protocol.TopicSchedule, id, from, delayedReads) {
+			var m message.Record
+			var err error
+			buffer, err = r.d.Store.ReadProperties(buffer, u.PhysicalOffset, &m)
+			if err != nil && !u.Filler() && !errors.Is(err, store.ErrNoMessage) {
+				return false, err
+			}
+			if target, _ := message.FindProperty(m.Properties, message.PropRealTopic); string(target) == topic {
+				return true, nil
+			}
+			searched[id]++
+		}
+		if searched[id] < end {
+			return true, nil
+		}
+	}
+	// Retention turns delayed messages into timed messages when it needs their log file.
+	return r.d.Timers.Counts()[message.HashString([]byte(topic))] > 0, nil
+}
+
+// dropOldPeriods removes the periods of a family that no side needs. A period stays while the log has its messages,
+// unless the family has more than keptPeriods.
+func (r *reconciler) dropOldPeriods(base string) error {
+	for {
+		e := r.oldestEnded(base)
+		if e == nil {
+			return nil
+		}
+		oldest := e.Lane.Periods[0]
+		logBegin, _ := r.d.Store.LogRange()
+		if oldest.To > logBegin && r.Families().ByBase[base].Periods() <= keptPeriods {
+			return nil
+		}
+		needed, err := r.needsPeriod(base, oldest)
+		if needed || err != nil {
+			return err
+		}
+		next := e.clone()
+		next.Lane.Periods = next.Lane.Periods[1:]
+		if next.Lane.Retired && len(next.Lane.Periods) == 0 {
+			err = r.d.Subgroups.Replace(next.row.Name)
+		} else {
+			err = r.d.Subgroups.Put(next.encode())
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// oldestEnded returns the lane of a family whose first period has ended first, or nil. It leaves out the lanes that
+// still return messages.
+func (r *reconciler) oldestEnded(base string) (oldest *entry) {
+	for _, e := range r.view().entries {
+		if e.base() != base || len(e.Lane.Periods) == 0 || e.Lane.Periods[0].Open || e.returning() {
+			continue
+		}
+		if oldest == nil || e.Lane.Periods[0].To < oldest.Lane.Periods[0].To {
+			oldest = e
+		}
+	}
+	return oldest
+}
+
+// needsPeriod reports whether a side of a family has not yet passed the end of a period in some queue.
+func (r *reconciler) needsPeriod(base string, p split.Period) (bool, error) {
+	for _, side := range r.sidesOf(base) {
+		_, lane := r.sides.Of(side)
+		if lane != nil && lane.Floor >= p.To {
+			continue
+		}
+		topics := r.topicsOf(side)
+		if p.Limited {
+			topics = slices.DeleteFunc(topics, func(topic string) bool { return !slices.Contains(p.Topics, topic) })
+		}
+		for _, q := range r.queuesOf(topics) {
+			next, err := r.nextOffset(side, lane, q)
+			if err != nil {
+				return false, err
+			}
+			end, err := r.d.Subgroups.StartOffset(q.Topic, q.QueueID, p.To)
+			if err != nil || next < end {
+				return true, err
+			}
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package split
+
+import (
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Pause is the time after which a request that had to wait for a cut-over is tried again.
+const Pause = 100 * time.Millisecond
+
+// Source provides the state of the consumer lanes. Package canary implements it.
+type Source interface {
+	// Families returns the current families. It does not block.
+	Families() *Families
+	// Asked records that a member of a lane has asked for messages. It does not block.
+	Asked(lane string)
+	// StartOffset returns the first offset of a lane in a queue. It may read the disk.
+	StartOffset(lane *Lane, topic string, queueID int32) (int64, error)
+}
+
+// Sides gives each reader the messages of its side. Its methods may be called concurrently. The methods for readers
+// also work on a nil *Sides, which has no lanes.
+type Sides struct {
+	source Source
+
+	mu   vsync.Mutex // is held while gate is replaced
+	gate atomic.Pointer[gate]
+}
+
+// gate says which families may be read now. It is never modified.
+type gate struct {
+	// open is true at a master whose rules are committed. Other brokers may have messages without their rules.
+	open bool
+	// paused has the bases whose rules are changing.
+	paused map[string]bool
+	// passed has, by base, the queues in which all sides have reached the Hold of the family.
+	passed map[string]Passed
+}
+
+// Passed is a set of queues in which all sides have finished the messages below Hold.
+type Passed struct {
+	Hold   int64
+	Queues map[store.QueueName]bool
+}
+
+// NewSides returns Sides that give no messages to a family with lanes until SetOpen is called.
+func NewSides(source Source) *Sides {
+	s := &Sides{source: source}
+	s.gate.Store(&gate{paused: map[string]bool{}, passed: map[string]Passed{}})
+	return s
+}
+
+func (s *Sides) change(edit func(*gate)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.gate.Load()
+	next := &gate{open: old.open, paused: maps.Clone(old.paused), passed: maps.Clone(old.passed)}
+	edit(next)
+	s.gate.Store(next)
+}
+
+// SetOpen says whether the broker is a master whose rules are committed.
+func (s *Sides) SetOpen(open bool) { s.change(func(g *gate) { g.open = open }) }
+
+// Pause stops the reads of a base and its lanes. Reads that are in progress return no messages either.
+func (s *Sides) Pause(base string) { s.change(func(g *gate) { g.paused[base] = true }) }
+
+// Resume ends the effect of Pause.
+func (s *Sides) Resume(base string) { s.change(func(g *gate) { delete(g.paused, base) }) }
+
+// Paused reports whether Pause is in effect for a base.
+func (s *Sides) Paused(base string) bool { return s.gate.Load().paused[base] }
+
+// SetPassed lets a family read some queues beyond its Hold. The caller must not modify p afterwards.
+func (s *Sides) SetPassed(base string, p Passed) {
+	s.change(func(g *gate) {
+		g.passed[base] = p
+		if len(p.Queues) == 0 {
+			delete(g.passed, base)
+		}
+	})
+}
+
+// Passed returns the last argument of SetPassed for a base. The caller must not modify it.
+func (s *Sides) Passed(base string) Passed { return s.gate.Load().passed[base] }
+
+// Of returns the family of a group, or nil. lane is nil if the group is the base.
+func (s *Sides) Of(group string) (f *Family, lane *Lane) {
+	if s == nil {
+		return nil, nil
+	}
+	return s.source.Families().Of(group)
+}
+
+// IsLane reports whether a group is a lane. That includes a deleted lane whose progress is still needed.
+func (s *Sides) IsLane(group string) bool {
+	_, lane := s.Of(group)
+	return lane != nil
+}
+
+// IsActive reports whether a group is a lane that takes messages.
+func (s *Sides) IsActive(group string) bool {
+	_, lane := s.Of(group)
+	return lane != nil && lane.Active()
+}
+
+// Asked records that a member of a group has asked for messages. Some members send no heartbeats.
+func (s *Sides) Asked(g *protocol.SubscriptionGroupConfig) {
+	if s != nil && g.LaneOf() != "" {
+		s.source.Asked(g.GroupName)
+	}
+}
+
+// StartOffset returns where a lane without an offset starts in a queue. ok is false if the group is no lane. It may
+// read the disk.
+func (s *Sides) StartOffset(group, topic string, queueID int32) (offset int64, ok bool, err error) {
+	_, lane := s.Of(group)
+	if lane == nil {
+		return 0, false, nil
+	}
+	offset, err = s.source.StartOffset(lane, topic, queueID)
+	return offset, true, err
+}
+
+// Waits reports whether a group gets no messages at all for now.
+func (s *Sides) Waits(g *protocol.SubscriptionGroupConfig) bool {
+	if s == nil || g == nil {
+		return false
+	}
+	f, lane := s.Of(g.GroupName)
+	return s.gate.Load().stops(g, f, lane)
+}
+
+// Holds reports whether a group may have to wait for another side in a queue.
+func (s *Sides) Holds(group, topic string, queueID int32) bool {
+	f, _ := s.Of(group)
+	return f != nil && s.gate.Load().holdIn(f, topic, queueID) != 0
+}
+
+// stops reports whether a group gets no messages at all for now.
+func (g *gate) stops(c *protocol.SubscriptionGroupConfig, f *Family, lane *Lane) bool {
+	if lane != nil {
+		return !g.open || g.paused[f.Base] || !lane.Active() || c.LaneOf() != f.Base
+	}
+	if c.LaneOf() != "" { // the lane has not started, and must not get all messages as an ordinary group would
+		return true
+	}
+	return g.paused[c.GroupName] || (f != nil && len(f.Lanes) > 0 && !g.open)
+}
+
+// holdIn returns the physical offset at which the reads of a family end in a queue, or 0 if there is no such limit.
+func (g *gate) holdIn(f *Family, topic string, queueID int32) int64 {
+	if f.Hold == 0 || !Divides(topic) {
+		return 0
+	}
+	if p := g.passed[f.Base]; p.Hold == f.Hold && p.Queues[store.QueueName{Topic: topic, QueueID: queueID}] {
+		return 0
+	}
+	return f.Hold
+}
+
+// Read is store.Store.Read for a consumer group. It passes over the messages of other sides.
+//
+// If waits is true, the result says that there is no new message, although there may be one. No arrival announces the
+// end of that wait, so the caller must try again after Pause.
+//
+// A read must not judge a message by rules that were replaced before the message was stored. That could happen so:
+//  1. The read gets the rules.
+//  2. The rules change.
+//  3. A message is stored, and the read finds it.
+//
+// Each change of rules therefore replaces the gate first, and Read discards its result if the gate is not the same as
+// before.
+func (s *Sides) Read(
+	st *store.Store, dst []byte, g *protocol.SubscriptionGroupConfig, r *store.ReadRequest,
+) (records []byte, res store.ReadResult, waits bool) {
+	if s == nil {
+		records, res = st.Read(dst, r)
+		return records, res, false
+	}
+	before := s.gate.Load()
+	f, lane := s.Of(g.GroupName)
+	if before.stops(g, f, lane) {
+		return dst, noMessage(st, r), true
+	}
+	var side *sideFilter
+	if subscription := r.Filter; f == nil {
+		records, res = st.Read(dst, r)
+	} else {
+		side = &sideFilter{next: subscription, family: f, lane: lane, topic: r.Topic, heldAt: -1}
+		side.hold = before.holdIn(f, r.Topic, r.QueueID)
+		r.Filter = side
+		records, res = st.Read(dst, r)
+		r.Filter = subscription
+	}
+	if s.gate.Load() != before && (f != nil || s.concerns(g.GroupName)) {
+		r.Memory.Shrink(res.Bytes)
+		r.InPlace.Reset()
+		return records[:len(dst)], noMessage(st, r), true
+	}
+	if side != nil && side.heldAt >= 0 {
+		if side.heldAt <= r.Offset {
+			return records, noMessage(st, r), true
+		}
+		res.Next = side.heldAt
+	}
+	return records, res, false
+}
+
+// concerns reports whether a group has lanes or is a lane, or is about to.
+func (s *Sides) concerns(group string) bool {
+	paused := s.Paused(group) // before the families, which change while the group is paused
+	f, _ := s.Of(group)
+	return paused || f != nil
+}
+
+func noMessage(st *store.Store, r *store.ReadRequest) store.ReadResult {
+	first, end := st.QueueRange(r.Topic, r.QueueID)
+	return store.ReadResult{Status: store.OffsetOverflowOne, Next: r.Offset, Min: first, Max: end}
+}
+
+// Filter returns the filter that selects the messages of a side in a topic. lane is nil for the base. next is a further
+// filter, and may be nil.
+func (f *Family) Filter(lane *Lane, topic string, next store.Filter) store.RecordFilter {
+	return &sideFilter{next: next, family: f, lane: lane, topic: topic}
+}
+
+// sideFilter selects the messages of one side for one read. It implements store.RecordFilter.
+type sideFilter struct {
+	next   store.Filter // the subscription of the reader; may be nil
+	family *Family
+	lane   *Lane
+	topic  string
+	// hold is the physical offset from which the filter selects no message, or 0.
+	hold int64
+	// heldAt is the queue offset of the first message that the filter has seen at or above hold. It begins as -1.
+	heldAt int64
+}
+
+func (f *sideFilter) NeedsProperties() bool { return true }
+
+func (f *sideFilter) MatchTags(code int64) bool { return f.next == nil || f.next.MatchTags(code) }
+
+func (f *sideFilter) MatchProperties(properties []byte) bool {
+	return f.next == nil || !f.next.NeedsProperties() || f.next.MatchProperties(properties)
+}
+
+func (f *sideFilter) MatchRecord(r *message.Record) bool {
+	if f.hold != 0 && Position(r) >= f.hold {
+		if f.heldAt < 0 {
+			f.heldAt, _ = store.OffsetsOf(r)
+		}
+		return false
+	}
+	return f.family.Gets(f.lane, f.topic, r) && f.MatchProperties(r.Properties)
+}
+
+// PropReturnedBy is the property of a message that a lane has returned to its base. It holds the name of the lane.
+const PropReturnedBy = "RETURNED_BY_LANE"

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster"
+)
+
+func TestLaneCommands(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	prints := func(want string, args ...string) {
+		t.Helper()
+		if got := run(t, c, "", args...); !strings.Contains(got.out+got.err, want) {
+			t.Errorf("%v prints %q and %q, want %q", args, got.out, got.err, want)
+		}
+	}
+	const filter = "env IN ('canary', 'a=b')"
+	must(t, c, "", "topic", "create", "orders", "-q", "1")
+	must(t, c, "", "group", "create", "billing", "--retry-max", "3")
+	must(t, c, "", "produce", "orders", "old")
+	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning", "--yes")
+	prints("does not exist", "group", "create", "canary", "--lane-of", "nobody", "--lane-percent", "5")
+	prints("use --lane-filter or --lane-percent", "group", "create", "canary", "--lane-of", "billing")
+	prints("at most 3 retries, lane of billing, takes "+filter,
+		"group", "create", "canary", "--lane-of", "billing", "--lane-filter", filter, "--lane-fallback", "never")
+	must(t, c, "", "produce", "orders", "--keys", "K", "--property", "env=canary", "a")
+	must(t, c, "", "produce", "orders", "b", "c")
+	prints("3 messages behind", "group", "describe", "billing")
+	prints(filter, "group", "describe", "billing")
+	waitFor(t, "the lane has lag", func() bool {
+		return strings.Contains(must(t, c, "", "group", "describe", "canary"), "1 message behind")
+	})
+	prints("goes to canary instead", "message", "get", "--topic", "orders", "--key", "K", "--groups")
+	prints("takes 5%", "group", "update", "canary", "--lane-percent", "5")
+	prints("has lanes: delete canary first", "group", "delete", "billing", "--yes")
+	must(t, c, "", "group", "delete", "canary", "--yes")
+	waitFor(t, "the base gets the message of the lane", func() bool {
+		return strings.Contains(must(t, c, "", "group", "describe", "billing"), "4 messages behind")
+	})
+}
+
+func TestLaneNeedsTheRightToChangeItsBase(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("group create billing")
+	g.do("group create canary-1 --lane-of billing --lane-percent 5")
+	keys := g.keys("user create dev --role viewer")
+	g.do("acl grant dev --resource Group:canary-* --action Create,Delete,Get")
+	const denied = "Group:billing"
+	g.expect(keys, "group create canary-2 --lane-of billing --lane-percent 5", false, denied)
+	g.expect(keys, "group create canary-2 -a lane.of=billing -a lane.percent=5", false, denied)
+	g.expect(keys, "group update canary-1 --lane-percent 100", false, denied)
+	g.expect(keys, "group delete canary-1 --yes", false, denied)
+	g.expect(keys, "group create canary-3", true, "created")
+	g.do("acl grant dev --resource Group:billing --action Create")
+	g.expect(keys, "group update canary-1 --lane-percent 100", true, "takes 100%")
+}

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// The operator creates, changes and deletes consumer lanes, and stops their members. Rules: each message is handled, and
+// by one side only. An orderly family handles the messages of a key in order.
+var _ = register(feature{
+	name: "lanes", share: 0.15, start: startLanes, operation: changeLanes,
+	only: []string{
+		"kill", "restart", "cut", "one-way-cut", "elect", "power-loss", "crash-point", "lost-disk", "lost-file",
+		"stale-file", "normal", "pop",
+	},
+})
+
+var ruleLaneRepeat = newRule("not acknowledged by its side", "develop/canary.md",
+	"A message that the lane has processed but not yet acknowledged also goes to the base")
+
+const laneFallback = 5 * time.Second
+
+// laneFamily is a consumer group with one lane. For the model, both sides together are the group.
+type laneFamily struct {
+	*group
+	lane   string
+	exists bool // the operator has created the lane
+
+	wanted  atomic.Bool // the member of the lane shall run
+	running atomic.Bool // the member of the lane has not stopped yet
+
+	handledAt map[*message][]sideHandling // guarded by the lock of the model
+}
+
+// sideHandling is one success of a handler.
+type sideHandling struct {
+	byLane bool
+	at     time.Time
+	acked  bool // a consumer that pops has got the response to its ack
+}
+
+func startLanes(w *world, _ *rand.Rand) {
+	for _, name := range []string{"pulled", "popped", "orderly-pulled", "orderly-popped"} {
+		ordered := strings.HasPrefix(name, "orderly")
+		t := w.createTopic(topic{name: "canary-" + name, queues: 2})
+		w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+			key, slot := "", rng.IntN(6)
+			if ordered {
+				key = fmt.Sprint("key", slot)
+			}
+			m := w.model.newMessage(t, key, 0)
+			out := m.forSDK()
+			out.Properties = map[string]string{"slot": strconv.Itoa(slot)}
+			return w.sendAs(ctx, p, m, out)
+		})
+		g := w.createGroup("base-"+name, t, func(c *protocol.SubscriptionGroupConfig) { c.ConsumeMessageOrderly = ordered })
+		g.pulls = strings.HasSuffix(name, "pulled")
+		f := &laneFamily{group: g, lane: "lane-" + name, handledAt: map[*message][]sideHandling{}}
+		w.families = append(w.families, f)
+		w.client(func(ctx context.Context) { w.consumeSide(ctx, f, g.name, func() bool { return true }) })
+		w.client(func(ctx context.Context) {
+			for sleep.For(ctx, pace) {
+				f.running.Store(true)
+				w.consumeSide(ctx, f, f.lane, f.wanted.Load)
+				f.running.Store(false)
+			}
+		})
+	}
+}
+
+// consumeSide runs a member of one side while wanted reports true.
+func (w *world) consumeSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
+	for ctx.Err() == nil && wanted() {
+		if f.pulls {
+			w.pullSide(ctx, f, side, wanted)
+		} else {
+			w.popSide(ctx, f, side, wanted)
+		}
+		sleep.For(ctx, pace)
+	}
+}
+
+// startOf returns where a member asks to start. A lane must get its messages although its member asks for the end.
+func (f *laneFamily) startOf(side string) client.Start {
+	if side == f.lane {
+		return client.Latest()
+	}
+	return client.Beginning()
+}
+
+func (w *world) pullSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
+	handle := func(_ context.Context, r *client.Received) error {
+		if w.handleAtSide(f, side, r) == nil {
+			return errors.New("the simulated handler has failed")
+		}
+		return nil
+	}
+	options := []client.ConsumerOption{
+		w.clientOptions(), client.StartAt(f.startOf(side)), client.Subscribe(f.topic.name, client.Tags("*"), handle),
+	}
+	if f.ordered {
+		options = append(options, client.Orderly(0))
+	}
+	c, err := client.NewConsumer(side, options...)
+	w.must(err)
+	defer func() { _ = c.Close() }()
+	if c.Start(ctx) != nil {
+		return // it cannot start during some faults
+	}
+	for wanted() && sleep.For(ctx, pace) {
+	}
+}
+
+func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
+	options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(f.startOf(side))}
+	if f.ordered {
+		options = append(options, client.FIFO())
+	}
+	c, err := client.NewSimpleConsumer(side, f.topic.name, options...)
+	w.must(err)
+	defer func() { _ = c.Close() }()
+	for wanted() && sleep.For(ctx, pace/2) {
+		waiting, cancel := context.WithTimeout(ctx, 5*time.Second)
+		batch, _ := c.Receive(waiting, 32, invisibleTime)
+		cancel()
+		for _, r := range batch {
+			m := w.handleAtSide(f, side, r)
+			if m != nil && c.Ack(ctx, r) == nil {
+				w.model.locked(func() { f.handledAt[m][len(f.handledAt[m])-1].acked = true })
+			} else if f.ordered {
+				break
+			}
+		}
+	}
+}
+
+// handleAtSide passes a message to the model, and returns it unless the handler fails.
+func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *message {
+	o := w.model
+	m := o.seen(f.group, f.topic, r.Body)
+	if m == nil {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := sideHandling{byLane: side == f.lane, at: time.Now()}
+	earlier := f.handledAt[m]
+	if len(earlier) > 0 && !o.allowsLocked(o.sideRepeatLocked(m, earlier, now), m) {
+		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. It was handled: %+v",
+			side, m, r.Attempt, r.Queue, earlier)
+	}
+	if !failSome(7)(m, r.Attempt) {
+		return nil
+	}
+	f.handledAt[m] = append(earlier, now)
+	f.handled[m] = now.at
+	if len(earlier) == 0 && f.ordered && m.owed() {
+		o.checkOrderLocked(f.group, m, r.Queue.String())
+	}
+	return m
+}
+
+// sideRepeatLocked returns the rule by which a side may get a message that was handled before, or nil.
+func (o *model) sideRepeatLocked(m *message, earlier []sideHandling, now sideHandling) *rule {
+	copies, why := o.copiesLocked(m)
+	if len(earlier) < copies {
+		return why
+	}
+	last := earlier[len(earlier)-1]
+	from, to := last.at.Add(-aftermath), last.at.Add(commitTime)
+	switch {
+	case copies == 1 && (last.acked || (now.byLane && !last.byLane)): // no message goes from the base to a lane
+		return o.lossLocked(earlier[0].at, to)
+	case !o.faults.overlap(from, to) && !o.elections.overlap(from, to):
+		return o.lossLocked(earlier[0].at, to)
+	case last.byLane != now.byLane:
+		return ruleLaneRepeat
+	}
+	return ruleNoCommit
+}
+
+// changeLanes makes one change in each family.
+func changeLanes(w *world, rng *rand.Rand) {
+	var changes []func()
+	for _, f := range w.families {
+		choice, size := rng.IntN(4), 1+rng.IntN(5)
+		changes = append(changes, func() {
+			switch {
+			case !f.exists || choice == 0:
+				w.defineLane(f, protocol.AttrLaneFilter, fmt.Sprint("slot < ", size))
+			case choice == 1:
+				w.defineLane(f, protocol.AttrLanePercent, strconv.Itoa(15*size))
+			case choice == 2:
+				w.stopLaneMember(f)
+				w.sleep(time.Duration(size) * laneFallback / 2)
+				f.wanted.Store(true)
+			default:
+				w.deleteLane(f, time.Duration(size)*time.Second/2)
+			}
+		})
+	}
+	together(changes...)
+}
+
+// defineLane creates a lane or changes its rule, and lets its member run.
+func (w *world) defineLane(f *laneFamily, key, value string) {
+	w.do(fmt.Sprintf("give %s the rule %s=%s", f.lane, key, value), func() error {
+		masters, err := w.admin().Masters(w.ctx, everywhere)
+		if err != nil {
+			return err
+		}
+		configs, err := groupadmin.Group(w.ctx, w.admin(), everywhere, f.lane)
+		if err != nil && !errors.Is(err, groupadmin.ErrNoGroup) {
+			return err
+		}
+		c := protocol.NewSubscriptionGroupConfig(f.lane)
+		c.RetryMaxTimes = 1000
+		c.ConsumeMessageOrderly = f.ordered
+		c.Attributes = map[string]string{"+lane.of": f.name, "+lane.fallback": laneFallback.String(), "+" + key: value}
+		if old := configs[masters[0].Name]; old != nil {
+			for _, other := range []string{protocol.AttrLaneFilter, protocol.AttrLanePercent} {
+				if other != key && old.Attributes[other] != "" {
+					c.Attributes["-"+other] = ""
+				}
+			}
+		}
+		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, c))
+	})
+	f.exists = true
+	f.wanted.Store(true)
+}
+
+func (w *world) stopLaneMember(f *laneFamily) {
+	w.logf("stop the member of %s", f.lane)
+	f.wanted.Store(false)
+	for f.running.Load() {
+		w.sleep(pace / 3)
+	}
+}
+
+// deleteLane deletes a lane some time after its member has stopped. An orderly lane is emptied first, as in the manual.
+func (w *world) deleteLane(f *laneFamily, pause time.Duration) {
+	if f.ordered {
+		w.defineLane(f, protocol.AttrLanePercent, "0")
+		w.awaitEmptyLane(f)
+	}
+	w.stopLaneMember(f)
+	w.sleep(pause)
+	w.do("delete "+f.lane, func() error {
+		_, err := groupadmin.DeleteGroup(w.ctx, w.admin(), everywhere, f.lane, true)
+		if errors.Is(err, groupadmin.ErrNoGroup) {
+			return nil
+		}
+		return err
+	})
+	f.exists = false
+}
+
+// awaitEmptyLane waits until a lane has had no lag for so long that no crash can undo its progress.
+func (w *world) awaitEmptyLane(f *laneFamily) {
+	w.eventually(f.lane+" has no lag", func() error {
+		for range 2 {
+			progress, err := groupadmin.Progress(w.ctx, w.admin(), everywhere, f.lane)
+			if err != nil {
+				return err
+			}
+			for q, p := range progress {
+				if p.Lag() > 0 {
+					return fmt.Errorf("the lag in %v is %d", q, p.Lag())
+				}
+			}
+			w.sleep(flushTime)
+		}
+		return nil
+	})
+}
