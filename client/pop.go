@@ -38,12 +38,18 @@ func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32
 	return resp, err
 }
 
+// member returns the header fields with which a Goddard broker recognizes this consumer before its first heartbeat.
+func (c *SimpleConsumer) member() protocol.MemberFields {
+	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
+}
+
 // awaitMessages blocks until a broker may have messages, or for PullHold. It reports whether the broker has responded: a pop then
 // finds the messages, or the reason of a refusal.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
 		Order: c.cfg.fifo, AttemptID: attempt, ExpType: c.subscription.ExpressionType, Exp: c.subscription.SubString,
+		MemberFields: c.member(),
 	}), c.cfg.pull.hold)
 	if err != nil {
 		e := wrap("", "", err)
@@ -66,6 +72,7 @@ func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n in
 	h := protocol.PopHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, MaxMessages: int32(n), InvisibleTime: invisible.Milliseconds(),
 		InitMode: protocol.PopFromMin, ExpType: c.subscription.ExpressionType, Exp: c.subscription.SubString, Order: c.cfg.fifo,
+		MemberFields: c.member(),
 	}
 	if c.cfg.pull.start.kind == startLatest {
 		h.InitMode = protocol.PopFromMax

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -31,6 +32,7 @@ type SimpleConsumer struct {
 	s            *session
 	sources      *popSources
 	routeErrors  limiter
+	firstReceive func() time.Time // returns the time of its first call
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
@@ -52,6 +54,7 @@ func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*S
 	if c.subscription, err = cfg.filter.subscription(c.topic, c.startedAt.UnixMilli()); err != nil {
 		return nil, invalid(op, err)
 	}
+	c.firstReceive = sync.OnceValue(time.Now)
 	c.sources = newPopSources(c.awaitMessages, len(c.subscription.TagsSet) > 0 || c.subscription.ExpressionType == protocol.ExpressionSQL92)
 	c.s, err = newSession(cfg.cluster, roles{group: c.group, consumers: c.heartbeat, handler: simpleRequests{c}, changed: c.sources.routeChanged})
 	if err != nil {
@@ -82,6 +85,7 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 	if err := errors.Join(between("number of messages", n, 1, 1<<30), checkInvisible(invisible, time.Millisecond)); err != nil {
 		return nil, invalid(op, err)
 	}
+	c.firstReceive()
 	for {
 		if c.ctx.Err() != nil {
 			return nil, wrap(op, "", ErrClosed)

@@ -96,6 +96,7 @@ func requestRights() map[int32]router.Rights {
 		protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo,
 		protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
+	set(router.Rights{Group: group}, protocol.PauseMember)
 	set(router.Rights{Group: []string{"groupName"}, Note: noteLane}, protocol.DeleteSubscriptionGroup)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)
 	set(router.Rights{Group: consumerGroup}, protocol.GetConsumerRunningInfo)

@@ -54,13 +54,22 @@ func (h *assignHandler) query(x *remoting.Exchange) (*remoting.Command, error) {
 	if len(queues) == 0 {
 		return jsonAnswer(protocol.QueueAssignments{}), nil // the client keeps its queues
 	}
-	if req.MessageModel != protocol.Broadcasting && cfg.Balance {
+	settings, consumers := h.groups.Get(req.ConsumerGroup), h.members.Consumers(req.ConsumerGroup)
+	switch {
+	case req.MessageModel == protocol.Broadcasting:
+	case settings.DeliversToAll() && protocol.IsRetryTopic(req.Topic): // retries come with the pops of their topic
+		queues = nil
+	case settings.DeliversToAll(): // each member pops from all queues. A paused member must keep its progress alive
+		mode = &protocol.MessageRequestMode{Mode: protocol.ModePop}
+		queues = assignQueues(nil, mode, req.ClientID, queues, nil)
+	case consumers.Paused(settings, req.ClientID):
+		queues = nil
+	case cfg.Balance:
 		strategy, ok := assign.ByName(req.StrategyName)
-		consumers := h.members.Consumers(req.ConsumerGroup)
 		if !ok || consumers == nil || req.ClientID == "" {
 			return jsonAnswer(protocol.QueueAssignments{}), nil
 		}
-		queues = assignQueues(strategy, mode, req.ClientID, queues, consumers.ClientIDs())
+		queues = assignQueues(strategy, mode, req.ClientID, queues, consumers.Active(settings).ClientIDs())
 	}
 	body := protocol.QueueAssignments{MessageQueueAssignments: []protocol.QueueAssignment{}}
 	for _, q := range queues {

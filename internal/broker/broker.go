@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/canary"
 	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/cutover"
@@ -194,6 +195,7 @@ type Broker struct {
 	lite         *lite.Service
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
+	broadcasts   *broadcast.Service
 	pendingPulls *longpoll.PendingPulls
 	longPolls    *longPolls
 	rates        *grouprate.Limiter
@@ -289,6 +291,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openAgreements,
 		b.openSubgroups,
 		b.openCanary,
+		b.createBroadcasts,
 		b.openPop,
 		b.createLite,
 		// startRole replays the changes that are recorded in the log into the tables of b.state. So it must come after
@@ -428,6 +431,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Locks:       b.locks,
 		Sides:       b.canary.Sides(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
+		Slowest:     b.broadcasts.Slowest,
 	}
 	tables := &groupcheck.Tables{
 		Broker:      b.cfg.Load().Identity.Name,

@@ -190,7 +190,7 @@ func (h *definitionHandler) edits(d *protocol.Definitions) (edits []converge.Edi
 	}
 	for _, g := range d.Groups {
 		edits = append(edits, converge.Edit{Kind: metadata.Groups, Name: g.Config.GroupName, Groups: g.Brokers, All: g.All,
-			Settings: func([]byte) ([]byte, error) { return metadata.GroupSettings(g.Config), nil }})
+			Settings: keepingPauses(g.Config)})
 	}
 	return edits
 }

@@ -208,6 +208,9 @@ func (h *groupHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := refuseOnSlave(h.role); err != nil {
 		return nil, err
 	}
+	if protocol.IsMemberGroup(req.GroupName) {
+		return nil, protocol.CheckGroup(req.GroupName)
+	}
 	name := req.GroupName
 	if err := h.lanes.checkRights(x, &group.Config{GroupName: name}); err != nil {
 		return nil, err

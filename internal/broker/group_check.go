@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/canary"
+	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
@@ -19,6 +20,7 @@ import (
 // check of consumer groups found.
 type groupCheckHandler struct {
 	checker *groupcheck.Checker
+	groups  *group.Table
 	rates   *grouprate.Limiter
 	pop     *pop.Service
 	canary  *canary.Service
@@ -36,6 +38,7 @@ func (h *groupCheckHandler) serve(x *remoting.Exchange) (*remoting.Command, erro
 	result := h.checker.Faults(req.Group)
 	result.Throttled = h.rates.Throttled(req.Group)
 	result.Lanes = h.canary.Status(req.Group)
+	result.Paused = pausedMembers(h.groups, req.Group)
 	return jsonAnswer(result), nil
 }
 

@@ -21,10 +21,12 @@ import (
 
 // lockHandler serves the requests above.
 type lockHandler struct {
-	broker string // name
-	topics *topic.Table
-	locks  *group.Locks
-	state  *state.State
+	broker  string // name
+	topics  *topic.Table
+	groups  *group.Table
+	members *group.Members
+	locks   *group.Locks
+	state   *state.State
 }
 
 func (h *lockHandler) lock(x *remoting.Exchange) (*remoting.Command, error) {
@@ -37,6 +39,10 @@ func (h *lockHandler) lock(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	if !nametable.ValidGroup(req.ConsumerGroup) {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "%.64q is not the name of a group", req.ConsumerGroup)
+	}
+	if h.members.Consumers(req.ConsumerGroup).Paused(h.groups.Get(req.ConsumerGroup), req.ClientID) {
+		// The locks that the member has stay until it releases them or they expire, because it may still be consuming.
+		req.MQSet = nil
 	}
 	held := h.locks.Lock(req.ConsumerGroup, req.ClientID, h.lockable(req.MQSet), x.Arrived)
 	return h.whenCommitted(x, jsonAnswer(protocol.LockBatchResponse{LockOKMQSet: held})), nil

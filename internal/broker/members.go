@@ -24,6 +24,7 @@ import (
 type membersHandler struct {
 	view    *groupview.View
 	cfg     *config.Live[Config]
+	groups  *group.Table
 	members *group.Members
 	offsets *offset.Table
 }
@@ -37,7 +38,9 @@ func (h *membersHandler) list(x *remoting.Exchange) (*remoting.Command, error) {
 	if consumers == nil {
 		return refusal(protocol.SystemError, "no consumer for this group, "+req.ConsumerGroup), nil
 	}
-	answer := jsonAnswer(protocol.ConsumerIDList{ConsumerIDList: consumers.ClientIDs()})
+	// A paused member is left out. It then gives up its queues, and the other members take them.
+	active := consumers.Active(h.groups.Get(req.ConsumerGroup))
+	answer := jsonAnswer(protocol.ConsumerIDList{ConsumerIDList: active.ClientIDs()})
 	answer.EmptyFields = true
 	return answer, nil
 }

@@ -103,6 +103,7 @@ func (m *metrics) registerGauges(b *Broker) error {
 		b.transactionMetrics(limit),
 		b.dedupMetrics(limit),
 		groupFaultMetrics(func() []protocol.GroupFault { return b.checker.Faults("").Faults }),
+		b.memberMetrics(),
 		gauge("goddard_broker_held_pulls", "Pulls that wait for new messages.", func() float64 {
 			return float64(b.pendingPulls.Held())
 		}),

@@ -129,6 +129,10 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	switch {
 	case isBrokerGroup(req.ConsumerGroup):
 		return nil, errBrokerGroup
+	case h.groups.GetBytes(req.ConsumerGroup).DeliversToAll():
+		return nil, errSharedOffsets(string(req.ConsumerGroup))
+	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
+		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
 			Topic:      string(req.Topic),

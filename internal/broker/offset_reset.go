@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/broker/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/compact"
 	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
@@ -42,6 +43,8 @@ type resetHandler struct {
 	wake    func(topic string) // resumes held pulls
 	state   *state.State
 	role    *role.Role
+
+	broadcasts *broadcast.Service
 }
 
 func (h *resetHandler) reset(x *remoting.Exchange) (*remoting.Command, error) {
@@ -110,6 +113,12 @@ func (h *resetHandler) resetHere(ctx context.Context, cfg *Config, t *topic.Conf
 	if ctx.Err() != nil {
 		return nil, errClientGone // some queues may be missing
 	}
+	toAll := h.groups.Get(req.Group).DeliversToAll()
+	if toAll {
+		if err := h.broadcasts.Reset(req.Group, req.Topic, offsets); err != nil {
+			return nil, err
+		}
+	}
 	table := make(map[protocol.MessageQueue]int64, len(offsets))
 	h.state.NewGeneration(req.Topic, req.Group)
 	for q, offset := range offsets {
@@ -117,7 +126,7 @@ func (h *resetHandler) resetHere(ctx context.Context, cfg *Config, t *topic.Conf
 		table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = offset
 	}
 	err = h.state.SaveOffsets()
-	if c := h.members.Consumers(req.Group); req.Notify && c != nil && c.Model != protocol.Broadcasting {
+	if c := h.members.Consumers(req.Group); req.Notify && !toAll && c != nil && c.Model != protocol.Broadcasting {
 		_ = sendOffsets(c, req, table) // a member that is too old for the request gets the offsets with a pull
 	}
 	h.wake(req.Topic) // so that members receive the reset now, not when their pulls time out
@@ -222,6 +231,9 @@ func (h *resetHandler) clone(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	if isBrokerGroup(req.DestGroup) {
 		return nil, errBrokerGroup
+	}
+	if h.groups.Get(req.DestGroup).DeliversToAll() {
+		return nil, errSharedOffsets(req.DestGroup)
 	}
 	if h.topics.Get(req.Topic) == nil {
 		return okAnswer, nil

@@ -12,6 +12,7 @@ import (
 	"errors"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -24,6 +25,18 @@ import (
 type popHandler struct {
 	service *pop.Service
 	lite    *liteHandler
+	members *group.Members
+	gate    router.Gate
+}
+
+// identify adds the client id and the address of a classic client to its request, which names neither.
+func (h popHandler) identify(x *remoting.Exchange, group string, member *protocol.MemberFields, addr *string) {
+	if member.MemberID == "" {
+		member.MemberID = h.members.Consumers(group).OnConn(x.Conn.ID())
+	}
+	if *addr == "" && x.Request.Remark == role.ForwardedMark {
+		*addr = h.gate.Caller(x).Addr.String()
+	}
 }
 
 // inline returns a handler that leaves a request to its lane while the service may block.
@@ -60,6 +73,7 @@ func (h popHandler) pop(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	limitForwarded(x, &req.BornTime, &req.PollTime)
+	h.identify(x, req.ConsumerGroup, &req.MemberFields, &req.ClientAddr)
 	reply := x.ReplyTo()
 	if req.PollTime > 0 {
 		reply = reply.Held()
@@ -146,6 +160,7 @@ func (h popHandler) notification(x *remoting.Exchange) (*remoting.Command, error
 	if req.LiteClient != "" {
 		return h.lite.notification(x, &req)
 	}
+	h.identify(x, req.ConsumerGroup, &req.MemberFields, &req.ClientAddr)
 	reply := x.ReplyTo().Held()
 	h.service.StartNotification(&req, popPeer(x.Conn), func(found bool, err error) { reply.Send(notificationAnswer(found, err)) })
 	return nil, nil

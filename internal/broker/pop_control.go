@@ -7,6 +7,7 @@ package broker
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -85,6 +86,8 @@ func (h popControlHandler) checkSkip(req *protocol.SkipHeader, preview bool) err
 	switch {
 	case isBrokerGroup(req.Group):
 		return errBrokerGroup
+	case h.view.Groups.Get(req.Group).DeliversToAll():
+		return errSharedOffsets(req.Group)
 	case req.Count < 1 || req.Offset < protocol.NextUnfinished || req.Offset < 0 && !preview || req.QueueID < 0:
 		return protocol.Errorf(protocol.InvalidParameter, "a skip needs a queue id and an offset of 0 or more, and a count of 1 or more")
 	case req.DeadLetter && req.Count > 1, req.CopyOnly && !req.DeadLetter:
@@ -115,7 +118,8 @@ func (h popControlHandler) pullMembers(group, topic string) []string {
 	if requestMode(h.modes, &h.cfg.Load().Pop, topic, group).Mode == protocol.ModePop && h.view.Pop.Pops(group, topic) {
 		return nil
 	}
-	return h.view.Members.PullMembers(group)
+	settings, consumers := h.view.Groups.Get(group), h.view.Members.Consumers(group)
+	return slices.DeleteFunc(h.view.Members.PullMembers(group), func(id string) bool { return consumers.Paused(settings, id) })
 }
 
 func (h popControlHandler) renewHeld(x *remoting.Exchange) (*remoting.Command, error) {
@@ -137,11 +141,24 @@ func (h popControlHandler) mode(x *remoting.Exchange) (*remoting.Command, error)
 			return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "group %.255s does not exist: create it first", req.Group)
 		}
 		members := h.pullMembers(req.Group, req.Topic)
-		awaited := len(members) == 0 && h.view.Pop.AwaitsPullMembers(req.Group, req.Topic) // a pop would take messages that they have
-		return &protocol.ConsumeMode{
+		awaited := len(members) == 0 && !g.DeliversToAll() && h.view.Pop.AwaitsPullMembers(req.Group, req.Topic) // a pop would take messages that they have
+		mode := &protocol.ConsumeMode{
 			Poppable: t.QueueType != topic.BatchQueue && !t.IsRetry() && !holdsWaiting(req.Topic) && g.LiteParent() == "",
 			Paused:   awaited || !g.ConsumeEnable || !protocol.CanRead(t.Perm&h.cfg.Load().Identity.Perm) || !h.view.Groups.Readable([]byte(req.Group), []byte(req.Topic)),
 			Orderly:  g.ConsumeMessageOrderly, Retries: g.RetryMaxTimes, PullMembers: members,
-		}, nil
+			MemberPaused: req.MemberID != "" && g.Pauses(req.MemberID, req.ClientAddr), DeliversToAll: g.DeliversToAll(),
+		}
+		if !mode.DeliversToAll {
+			return mode, nil
+		}
+		if !mode.Poppable {
+			return nil, protocol.Errorf(protocol.InvalidParameter,
+				"group %s has deliver.to=all, which needs POP, and topic %s cannot be popped", req.Group, req.Topic)
+		}
+		mode.PullMembers = nil // they are refused
+		if mode.Paused || req.MemberSince == 0 {
+			return mode, nil
+		}
+		return mode, h.view.Pop.StartMember(x.Context(), req)
 	})
 }

@@ -22,7 +22,7 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes
-	pops := popHandler{b.Pop(), b.newLiteHandler()}
+	pops := popHandler{b.Pop(), b.newLiteHandler(), b.members, b.Gate()}
 	sendV1 := router.Rights{Find: needSend(b.topics, "topic", "properties", "batch")}
 	sendV2 := router.Rights{Find: needSend(b.topics, "b", "i", "m")}
 
@@ -236,6 +236,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d),
 		b.upgrade.Routes(l.rebalance), b.scrubber.Routes(l.admin), b.adminRoutes(h))
 	both = append(both, popControlHandler{b.view, b.modes, b.cfg, b.log}.routes(l)...)
+	both = append(both, b.pauseRoute())
 	both = append(both, useradmin.Routes(d.Users, b.gate, b.storeHost().String())...)
 	main = append(both[:len(both):len(both)],
 		router.Route{

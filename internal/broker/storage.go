@@ -165,6 +165,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		LMQ:          cfg.Store.LMQ.Enable,
 		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
 		Committed:    func() error { return b.state.WaitCommitted() },
+		Replaced:     b.groupReplaced,
 		Changed: func(c *group.Config) {
 			b.sharing.changed(metadata.Groups, c.GroupName)
 			if b.role.IsMaster() { // a slave gets the retry topic from its master
@@ -240,7 +241,7 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 		Sync:         func() error { return b.state.Sync() },
 		Recorded:     func() bool { return b.state.Recording() },
 		LogOffset:    func() int64 { return b.state.LogOffset() },
-		Exists:       func(topic, group string) bool { return b.topics.Exists(topic) && b.groups.Exists(group) },
+		Exists:       func(topic, group string) bool { return b.topics.Exists(topic) && b.hasProgress(group) },
 		AllowJournal: func() error { return b.state.AllowJournal() },
 		ReadsLite: func(group string) bool {
 			g := b.groups.Get(group)

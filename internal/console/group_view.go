@@ -40,6 +40,9 @@ type groupPage struct {
 	Throttled int64          `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
 	Lanes     []laneRow      `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
 	LaneOf    string         `json:"laneOf,omitempty" doc:"name of the base group; present only if the group is a lane"`
+
+	Paused []string `json:"pausedMembers" doc:"client ids and hosts that are paused, also if no such member is connected"`
+	ToAll  bool     `json:"deliversToAll" doc:"true if the group has the attribute deliver.to=all, so that each member gets every message"`
 }
 
 // MatchingCount returns the value of Matching, which must be set.
@@ -78,6 +81,7 @@ type memberRow struct {
 	Started       time.Time `json:"started,omitzero" doc:"time at which the member started; absent if the member does not report it"`
 	Subscriptions []string  `json:"subscriptions" doc:"subscriptions of the member, each in the form TOPIC: FILTER"`
 	Odd           bool      `json:"differs" doc:"true if the member's subscriptions differ from those of most members; set only in the member list of a group"`
+	PausedBy      string    `json:"pausedBy,omitempty" doc:"client id or host with which the member was paused; set only in the member list of a group"`
 }
 
 // askMembers limits the time to wait for reports of members. One that hangs must not delay the page for long.
@@ -121,6 +125,7 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 		return nil, err
 	}
 	p.setMembers(consumers)
+	p.setPauses(configs)
 	checks, _ := groupadmin.CheckGroups(ctx, c.admin, c.target, p.Name) // Java brokers do not know the request
 	p.LaneOf = configs.LaneOf()
 	p.setLanes(checks)
@@ -307,6 +312,7 @@ func (p *groupPage) explain(c *call, faults []protocol.GroupFault, pops bool) {
 	}
 	for _, m := range p.Consumers {
 		switch {
+		case m.PausedBy != "":
 		case m.Error != "":
 			add(levelWarning, "Member %s does not report its state: %s.", m.Client, m.Error)
 		case slices.ContainsFunc(p.Blocked, func(b blockedQueue) bool { return b.Member == m.Client }):

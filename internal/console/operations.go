@@ -41,6 +41,8 @@ func operations() []*operation {
 		operate("DELETE /groups/{group}", manager, "delete a consumer group", deleteGroup),
 		operate("GET /groups/{group}/members/{client}", viewer, "show a member of a consumer group", showMember).
 			shownBy("member").fromBrokers(),
+		operate("POST /groups/{group}/pause", operator, "pause a member of a consumer group", pauseMember),
+		operate("POST /groups/{group}/resume", operator, "resume a member of a consumer group", resumeMember),
 		operate("GET /groups/{group}/offsets", viewer, "preview a reset of offsets", previewReset).
 			shownBy("reset").fromBrokers(),
 		operate("PUT /groups/{group}/offsets", operator, "reset offsets", resetOffsets),

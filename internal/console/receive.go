@@ -21,10 +21,11 @@ const longestPoll = 30 * time.Second
 
 type receiveInput struct {
 	groupName
-	Topic string `json:"topic" need:"true" doc:"topic to receive messages from"`
-	Tag   string `json:"tag" doc:"receive only messages with one of these tags, separated by ||; all members of the group must send the same value; default: all messages"`
-	Max   int    `json:"max" doc:"maximum number of messages to return, 1 to 256; default: 32"`
-	Wait  *int   `json:"waitSeconds" doc:"how long to wait for the first message, in seconds, 0 to 30; default: 20"`
+	Topic  string `json:"topic" need:"true" doc:"topic to receive messages from"`
+	Tag    string `json:"tag" doc:"receive only messages with one of these tags, separated by ||; all members of the group must send the same value; default: all messages"`
+	Member string `json:"member" doc:"name of this program as a member of the group, with which it can be paused; in a group with deliver.to=all, each name gets every message, and the default is the IP address"`
+	Max    int    `json:"max" doc:"maximum number of messages to return, 1 to 256; default: 32"`
+	Wait   *int   `json:"waitSeconds" doc:"how long to wait for the first message, in seconds, 0 to 30; default: 20"`
 }
 
 type received struct {
@@ -66,7 +67,8 @@ func receiveMessages(ctx context.Context, c *call, in *receiveInput) (*received,
 			return nil, err
 		}
 	}
-	messages, err := c.receivers.Receive(ctx, httpconsumer.Subscription{Group: in.Group, Topic: in.Topic, Tag: in.Tag}, limit, wait, c.memory)
+	from := httpconsumer.Program{Name: in.Member, Addr: c.remote.String()}
+	messages, err := c.receivers.Receive(ctx, httpconsumer.Subscription{Group: in.Group, Topic: in.Topic, Tag: in.Tag}, from, limit, wait, c.memory)
 	if other, ok := errors.AsType[*httpconsumer.ConflictError](err); ok {
 		return nil, refused(http.StatusConflict, "group %s receives topic %s with tag %q over HTTP, until two minutes after the last request: use another group for each topic and tag",
 			other.Group, other.Topic, other.Tag)

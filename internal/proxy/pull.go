@@ -223,6 +223,6 @@ func (s *service) checkPull(ctx context.Context, req *pb.PullMessageRequest) (h 
 		Group: []byte(req.Group.Name), Topic: []byte(q.Topic.Name), QueueID: q.Id, QueueOffset: req.Offset,
 		MaxMessages: min(req.BatchSize, protocol.MaxPopMessages), SysFlag: protocol.PullSuspend | protocol.PullSubscription,
 		SuspendTimeout: time.Until(until).Milliseconds(), Subscription: []byte(subscription.SubString), ExpressionType: []byte(subscription.ExpressionType),
-		MaxBytes: s.cfg.MaxBodyBytes,
+		MaxBytes: s.cfg.MaxBodyBytes, ProxyClientID: []byte(headerOf(ctx, headerClientID)),
 	}, subscription.TagsSet, nil
 }

@@ -35,6 +35,9 @@ type receiving struct {
 	maxAttempts int32
 	until       time.Time // end of the wait for messages
 	renewing    *session  // nil: the client sets invisible times itself
+
+	alone bool      // the client does not wait for the same messages as the other members of its group
+	since time.Time // see session.firstReceives; zero in other groups
 }
 
 var errNoMessage = &refusal{pb.Code_MESSAGE_NOT_FOUND, "no new message"}
@@ -145,6 +148,9 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 		Order: group.ConsumeMessageOrderly, AttemptID: req.GetAttemptId(), ClientAddr: from.addr.String(),
 		OneKey: req.AutoRenew, // a push consumer retries locally, while the rest of the response waits
 	}
+	if err := s.identify(r, group); err != nil {
+		return nil, err
+	}
 	if req.AutoRenew {
 		if r.renewing, err = s.sessions.touch(from); err != nil {
 			return nil, err
@@ -248,6 +254,7 @@ func (s *service) wait(call context.Context, r *receiving, memory *metered.Fetch
 func (s *service) popAt(ctx context.Context, r *receiving, memory *metered.Fetch, route *topicRoute, broker string) (b batch, err error) {
 	req := r.pop
 	req.MaxBytes = int32(memory.Limit())
+	req.MemberFields = s.memberFields(r.from.id, r.since)
 	defer func() { memory.Received(b.bytes) }()
 	if r.lite {
 		master, err := s.cluster.remoteMaster(ctx, route, req.Topic, broker)

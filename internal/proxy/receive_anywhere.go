@@ -135,6 +135,9 @@ func (s *service) popFrom(receive context.Context, r *receiving, memory *metered
 // startNotification implements notifier.
 func (s *service) startNotification(w *watch, from *source, wait bool, shortest time.Duration) {
 	req := protocol.NotificationHeader{ConsumerGroup: w.group, Topic: w.topic, QueueID: protocol.AnyQueue, Order: w.ordered, LiteClient: w.liteClient}
+	if w.member.id != "" {
+		req.MemberFields, req.ClientAddr = s.memberFields(w.member.id, w.since), w.member.addr.String()
+	}
 	if req.Start = !wait; wait {
 		req.PollTime = s.cfg.Timings.MaxPoll.Milliseconds()
 	}

@@ -32,6 +32,8 @@ type session struct {
 	liteParent string            // topic of its last subscription to lite topics
 	renewing   []groupKey        // what it reads as a push consumer
 	detached   bool              // the telemetry stream has ended, and no call has followed
+	// firstReceives holds when the client first received from each topic, for groups with deliver.to=all.
+	firstReceives map[groupKey]time.Time
 }
 
 // consumer describes the membership of a client in a group. It is immutable.

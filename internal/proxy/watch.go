@@ -34,6 +34,10 @@ type watchKey struct {
 	group, topic string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "".
 	liteClient string
+	// member is the client if its ReceiveMessage calls share their watch with no other client, otherwise zero. since
+	// is receiving.since.
+	member caller
+	since  time.Time
 	// filter is a checksum of the consumer's filter expression, or 0 if all messages match. Calls that share a watch
 	// also share the errors of its requests. So each filter gets its own watch, and one consumer's invalid filter
 	// cannot fail the calls of consumers with other filters.
@@ -121,6 +125,9 @@ func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {
 		key.liteClient = r.from.id
+	}
+	if r.alone {
+		key.member, key.since = r.from, r.since
 	}
 	if len(r.tags) > 0 || r.pop.ExpType == protocol.ExpressionSQL92 {
 		key.filter = crc32.ChecksumIEEE([]byte(r.pop.ExpType + r.pop.Exp))

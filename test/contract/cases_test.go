@@ -231,6 +231,28 @@ var cases = []tableCase{{
 }, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {
+	table: "members of broadcasting groups", ofGroup: true,
+	change: func(s *subject) {
+		s.ask(protocol.UpdateAndCreateSubscriptionGroup, nil,
+			fmt.Appendf(nil, `{"groupName":%q,"attributes":{"+deliver.to":"all"}}`, s.name)...)
+		s.popAs("first", time.Hour, 0)
+		s.popAs("second", time.Hour, 0)
+		s.sendAll("acknowledged new")
+		_, ack := s.popAs("first", time.Hour, 0)
+		s.ask(protocol.AckMessage, ack)
+	},
+	kept: func(s *subject) {
+		for member, want := range map[string]string{"first": "new", "second": "acknowledged"} {
+			body, _ := s.popAs(member, time.Hour, 0)
+			s.is("next message of member "+member, want, body)
+		}
+	},
+	gone: func(s *subject) {
+		s.becomes("the members have offsets", "false", func() string {
+			return s.mentions(s.name+"#", protocol.GetAllConsumerOffset, nil)
+		})
+	},
+}, {
 	table: "leases of POP consumers",
 	change: func(s *subject) {
 		s.sendAll("leased acknowledged new")

@@ -179,9 +179,14 @@ func (s *subject) messages() string {
 
 // pop pops one message, and returns its body and the fields of its acknowledgement.
 func (s *subject) pop(invisible, poll time.Duration) (body string, ack fields) {
+	return s.popAs("", invisible, poll)
+}
+
+// popAs is pop for the member with a client id.
+func (s *subject) popAs(member string, invisible, poll time.Duration) (body string, ack fields) {
 	resp := s.call(protocol.PopMessage, fields{
 		"queueId": -1, "maxMsgNums": 1, "invisibleTime": invisible.Milliseconds(), "pollTime": poll.Milliseconds(), "initMode": protocol.PopFromMin,
-		"bornTime": time.Now().UnixMilli(),
+		"bornTime": time.Now().UnixMilli(), "memberId": member,
 	})
 	if resp.Code == protocol.PollingTimeout {
 		return "", nil

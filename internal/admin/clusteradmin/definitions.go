@@ -59,7 +59,7 @@ func ReadDefined(ctx context.Context, a *admin.Conn, t admin.Target) (*Defined, 
 		}
 		for group, cfg := range p.groups {
 			if cfg != nil && !protocol.IsPredefinedGroup(group) {
-				addAt(d.Groups, group, name, cfg)
+				addAt(d.Groups, group, name, cfg.WithPausedList("")) // a pause is no part of a definition
 			}
 		}
 		if p.changed == nil {

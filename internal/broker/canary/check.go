@@ -99,7 +99,7 @@ func checkPair(base, lane *group.Config) error {
 			kind = "belongs to the broker"
 		case protocol.IsLMQ(c.GroupName), c.LiteParent() != "":
 			kind = "consumes lite topics or light queues"
-		case c.Attributes["deliver.to"] == "all":
+		case c.DeliversToAll():
 			kind = "delivers each message to all members"
 		case c == base && c.LaneOf() != "":
 			kind = "is a lane itself"

@@ -228,7 +228,8 @@ func ruleOf(d protocol.LaneDefinition, orderly bool) split.Rule {
 
 // hasMember reports whether a lane has a member at this broker.
 func (s *Service) hasMember(lane string) bool {
-	if s.d.Members.Consumers(lane) != nil {
+	// A lane whose members are all paused counts as having no member.
+	if members := s.d.Members.Consumers(lane).Active(s.d.Groups.Get(lane)); members != nil && len(members.Members) > 0 {
 		s.Asked(lane)
 		return true
 	}

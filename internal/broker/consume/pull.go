@@ -84,7 +84,7 @@ type pulling struct {
 	cold    bool
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
-	pause   time.Duration // how long the pull must wait because of the rate limit, or 0
+	pause   time.Duration // how long the pull must wait because of the rate limit or a paused member, or 0
 	// divided is true if the consumer group has consumer lanes, or is a lane.
 	divided bool
 	// wasRead is true if this attempt has called Store.Read, and pulling.result is the outcome of that call.
@@ -201,6 +201,11 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 	heldSlow := !first && p.held.Slow
 	peerNotReading := !p.req.Inline && p.req.Peer.Backlogged()
 	if peerNotReading || (heldSlow && h.d.PendingPulls.Closing()) {
+		h.setNoMessage(p)
+		return false, nil
+	}
+	if h.isPaused(p) {
+		p.pause = pausedRecheck
 		h.setNoMessage(p)
 		return false, nil
 	}

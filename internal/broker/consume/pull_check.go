@@ -114,6 +114,9 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 			p.req.QueueID, p.req.Topic, p.topic.ReadQueueNums, p.req.Peer.RemoteAddr())
 	}
 	consumers := h.d.Members.ConsumersBytes(p.req.Group)
+	if refusal := h.checkDeliversToAll(p, consumers); refusal != nil {
+		return refusal
+	}
 	if refusal := h.subscription(p, consumers); refusal != nil {
 		return refusal
 	}
@@ -155,6 +158,9 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 		return forbidPull(protocol.ForbiddenBroker, "the broker[%s] pulling message is forbidden", cfg.IP)
 	}
 	if refusal := readable(p); refusal != nil {
+		return refusal
+	}
+	if refusal := h.checkDeliversToAll(p, h.d.Members.Consumers(p.held.group)); refusal != nil {
 		return refusal
 	}
 	if p.filter.NeedsProperties() && !cfg.FilterProperties {

@@ -39,6 +39,8 @@ type heldPull struct {
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
 	proxied bool
+	// proxyClient is the id of the client for which a proxy pulls, or "".
+	proxyClient string
 
 	// requested is the queue offset that the client has asked for. It never changes. In contrast, the embedded
 	// Pull.Offset advances past the messages that the SQL92 filter rejects while the pull is held.
@@ -57,18 +59,19 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		timeout = p.cfg.ShortPolling
 	}
 	held := &heldPull{
-		reader:     h,
-		peer:       p.req.Peer,
-		account:    p.req.Account,
-		reply:      p.reply,
-		group:      p.group.GroupName,
-		filter:     p.filter,
-		maxCount:   p.req.MaxMessages,
-		large:      p.req.LargeMessages,
-		client:     p.puller.Client,
-		proxied:    p.puller.Proxied,
-		requested:  p.req.QueueOffset,
-		maySuspend: p.req.SysFlag&protocol.PullSuspend != 0,
+		reader:      h,
+		peer:        p.req.Peer,
+		account:     p.req.Account,
+		reply:       p.reply,
+		group:       p.group.GroupName,
+		filter:      p.filter,
+		maxCount:    p.req.MaxMessages,
+		large:       p.req.LargeMessages,
+		client:      p.puller.Client,
+		proxied:     p.puller.Proxied,
+		proxyClient: p.proxyClient(),
+		requested:   p.req.QueueOffset,
+		maySuspend:  p.req.SysFlag&protocol.PullSuspend != 0,
 	}
 	held.Pull = longpoll.Pull{
 		Topic:        p.topic.TopicName,

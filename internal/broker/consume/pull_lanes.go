@@ -14,7 +14,9 @@ import (
 
 // admitSide prepares the read of a group that has lanes, or is a lane.
 func (h *Reader) admitSide(p *pulling) {
-	h.d.Sides.Asked(p.group)
+	if !h.isPaused(p) {
+		h.d.Sides.Asked(p.group)
+	}
 	family, lane := h.d.Sides.Of(p.group.GroupName)
 	p.divided = family != nil
 	if p.divided && lane == nil && p.topic.IsRetry() && protocol.GroupOfRetryTopic(p.topic.TopicName) == family.Base {

@@ -28,6 +28,10 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 		if _, known := attr.Group[key]; !known {
 			return nil, fmt.Errorf("unsupported key: %s", key)
 		}
+		if change == protocol.AttrPausedMembers && before != nil {
+			// A tool has sent back the settings that it had read. Its list must not undo a later pause or resume.
+			continue
+		}
 		if _, known := after[key]; strings.HasPrefix(change, "-") {
 			switch {
 			case before == nil:
@@ -47,6 +51,10 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 	}
 	if after[protocol.AttrOrderBy] == protocol.OrderByKey && after["lite.bind.topic"] != "" {
 		return nil, fmt.Errorf("a lite group cannot have %s=key: each lite topic has its own order already", protocol.AttrOrderBy)
+	}
+	if after[protocol.AttrDeliverTo] == protocol.DeliverToAll && after["lite.bind.topic"] != "" {
+		return nil, fmt.Errorf("a lite group cannot have %s=all: use one lite group for each receiver",
+			protocol.AttrDeliverTo)
 	}
 	return after, nil
 }

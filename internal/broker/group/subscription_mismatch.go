@@ -62,6 +62,9 @@ func sharedIDs(byID map[string][]*member) map[string][]string {
 		}
 		slices.SortFunc(same, func(a, b *member) int { return cmp.Compare(a.Conn.ID(), b.Conn.ID()) })
 		newest := same[len(same)-1]
+		if newest.Relayed && newest.Language == "HTTP" { // one program may send its requests to several servers
+			continue
+		}
 		var addrs []string
 		for _, c := range same[:len(same)-1] {
 			if c.seen.After(newest.joined) {

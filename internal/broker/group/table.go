@@ -64,6 +64,9 @@ type Options struct {
 
 	// Changed, if set, is called after a group was created or its settings were changed. It must not block.
 	Changed func(c *Config)
+	// Replaced, if set, is called when a group gets new settings, also at a slave. before is nil for a new group.
+	// Replaced must not block or call methods of the Table that take its lock.
+	Replaced func(before, after *Config)
 }
 
 // Table holds the settings of the consumer groups of a broker. All methods may be called concurrently. Lookups take no
@@ -295,7 +298,11 @@ func (t *Table) Delete(name string) (bool, error) {
 // putLocked stores the settings of a consumer group in memory and appends the change to the journal. It returns the
 // sequence number of this change, with which the caller can wait until the change is on disk.
 func (t *Table) putLocked(c *Config) uint64 {
+	before := t.names.Get(c.GroupName)
 	t.names.Put(c.GroupName, c)
+	if t.o.Replaced != nil {
+		t.o.Replaced(before, c)
+	}
 	return t.appendLocked(change{Group: c})
 }
 

@@ -35,6 +35,15 @@ func (p *pass) checkGroup(g *Group) {
 		}
 	}
 	s.mismatched = len(g.Mismatches) > 0
+	if len(g.Members) == 0 && len(g.Paused) > 0 {
+		p.add(protocol.GroupFault{
+			Kind:    protocol.FaultAllMembersPaused,
+			Group:   g.Name,
+			Clients: slices.Clone(g.Paused[:min(len(g.Paused), maxNamed)]),
+			Text: "all members are paused, so the group gets no messages: start another member, " +
+				"or run 'goddard group resume " + g.Name + " --member MEMBER'",
+		}, "")
+	}
 	for _, shared := range g.SharedIDs {
 		effect := "they are assigned the same queues, so each of them receives every message of these queues"
 		if g.NoOwners {

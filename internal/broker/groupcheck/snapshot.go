@@ -6,7 +6,8 @@ package groupcheck
 // Group is the state of a consumer group with members at one point in time.
 type Group struct {
 	Name    string
-	Members []Member
+	Members []Member // without the paused ones
+	Paused  []string // the client ids of the paused members
 	// CheckProgress is set if the broker stores the group's progress and the group may consume. Only then are its queues
 	// checked.
 	CheckProgress bool

@@ -66,7 +66,14 @@ func (r *reader) read(c *group.Consumers) {
 		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
 	}
 	g.OtherSides = r.OtherSides
+	settings := r.Groups.Get(c.Group)
+	g.Broadcasts = g.Broadcasts || settings.DeliversToAll()
+	g.NoOwners = g.NoOwners || g.Broadcasts
 	for _, m := range c.Members {
+		if c.Paused(settings, m.ID) {
+			g.Paused = append(g.Paused, m.ID)
+			continue
+		}
 		g.Members = append(g.Members, Member{Client: m.ID, Conn: m.Conn.ID()})
 	}
 	if len(c.Members) > 1 {
@@ -77,8 +84,10 @@ func (r *reader) read(c *group.Consumers) {
 			g.OutOfOrder = append(g.OutOfOrder, name)
 		}
 	}
+	if len(g.Members) == 0 || settings.DeliversToAll() { // nobody may consume, or each member has its own progress
+		return
+	}
 	// Broadcasting clients store their progress themselves.
-	settings := r.Groups.Get(c.Group)
 	g.CheckProgress = r.Master() && settings != nil && settings.ConsumeEnable && c.Model == protocol.Clustering && settings.LiteParent() == ""
 	if !g.CheckProgress {
 		return
@@ -126,7 +135,13 @@ func (g *Group) setMismatch(d group.SubscriptionMismatch) {
 	for topic, subscriptions := range d.Topics {
 		m := Mismatch{Topic: topic}
 		for expression, clients := range subscriptions {
-			m.Subscriptions = append(m.Subscriptions, Subscription{Expression: expression, Clients: clients})
+			clients = slices.DeleteFunc(clients, func(id string) bool { return slices.Contains(g.Paused, id) })
+			if len(clients) > 0 {
+				m.Subscriptions = append(m.Subscriptions, Subscription{Expression: expression, Clients: clients})
+			}
+		}
+		if len(m.Subscriptions) < 2 { // only paused members differ, and they take no messages
+			continue
 		}
 		slices.SortFunc(m.Subscriptions, func(a, b Subscription) int { return slices.Compare(a.Clients, b.Clients) })
 		g.Mismatches = append(g.Mismatches, m)

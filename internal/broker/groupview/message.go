@@ -71,7 +71,7 @@ func (v *View) status(group string, r *message.Record) string {
 		}
 	}
 	members := v.Members.Consumers(group)
-	if members != nil && members.Model == protocol.Broadcasting {
+	if (members != nil && members.Model == protocol.Broadcasting) || v.Groups.Get(group).DeliversToAll() {
 		return protocol.StatusBroadcast
 	}
 	status, selecting := v.Pop.Status(group, topic, id, offset)

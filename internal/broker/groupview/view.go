@@ -46,6 +46,8 @@ type View struct {
 	Sides   *split.Sides
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
+	// Slowest is broadcast.Service.Slowest. It is called only for groups with deliver.to=all.
+	Slowest func(group, topic string, queueID int32) string
 }
 
 // IsLite reports whether a group consumes the lite topics of a topic.
@@ -56,6 +58,9 @@ func (v *View) IsLite(group, topic string) bool {
 
 // Pops reports whether a group acknowledges the messages of a topic one by one.
 func (v *View) Pops(group, topic string) bool {
+	if v.Groups.Get(group).DeliversToAll() {
+		return true
+	}
 	c := v.Members.Consumers(group)
 	return c != nil && c.Type == protocol.ConsumePop || v.IsLite(group, topic) || v.Pop.Pops(group, topic)
 }
@@ -173,8 +178,12 @@ func (q Queue) Wire() protocol.OffsetWrapper {
 	return w
 }
 
-// Queue returns the progress of a group in a queue. It does not read the disk.
+// Queue returns the progress of a group in a queue. It does not read the disk. With deliver.to=all, the result is the
+// progress of the slowest member.
 func (v *View) Queue(group, topic string, id int32) Queue {
+	if v.Groups.Get(group).DeliversToAll() {
+		group = v.Slowest(group, topic, id)
+	}
 	committed, _ := v.Offsets.Query(topic, group, id)
 	pulled, _ := v.Offsets.Pulled(topic, group, id)
 	popped, pops := v.Pop.Progress(group, topic, id)

@@ -31,7 +31,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 	defer s.change(func() { c.polls-- })
 	timeout := time.NewTimer(time.Duration(min(h.PollTime, maxPoll.Milliseconds())) * time.Millisecond)
 	defer timeout.Stop()
-	for ctx.Err() == nil {
+	for s.awaitResume(ctx, who, h.ClientAddr, timeout.C) {
 		s.mu.Lock()
 		queue, in := c.nextReady(), c.inbox
 		s.mu.Unlock()
@@ -45,6 +45,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 		result, err := s.d.Pop(ctx, &protocol.PopHeader{
 			ConsumerGroup: who.Group, Topic: queue, MaxMessages: h.MaxMessages, InvisibleTime: h.InvisibleTime,
 			InitMode: protocol.PopFromMin, Order: true, AttemptID: h.AttemptID, ClientAddr: h.ClientAddr, MaxBytes: h.MaxBytes,
+			MemberFields: protocol.MemberFields{MemberID: who.ClientID},
 		})
 		switch {
 		case err == nil && len(result.Messages) > 0:
@@ -80,7 +81,24 @@ func (s *Service) Await(ctx context.Context, h *protocol.NotificationHeader) (bo
 		return false, err
 	}
 	defer s.change(func() { c.polls-- })
-	return s.await(ctx, c, time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds()))*time.Millisecond)), nil
+	timeout := time.After(time.Duration(min(max(h.PollTime, 0), maxPoll.Milliseconds())) * time.Millisecond)
+	return s.awaitResume(ctx, who, h.ClientAddr, timeout) && s.await(ctx, c, timeout), nil
+}
+
+// pausedRecheck is the interval at which the request of a paused client looks whether the client was resumed.
+const pausedRecheck = time.Second
+
+// awaitResume blocks while the group has paused a client. It returns false after the timeout, or when ctx ends.
+func (s *Service) awaitResume(ctx context.Context, who protocol.LiteSubscriber, addr string, timeout <-chan time.Time) bool {
+	for ctx.Err() == nil && s.d.Groups.Get(who.Group).Pauses(who.ClientID, addr) {
+		select {
+		case <-timeout:
+			return false
+		case <-ctx.Done():
+		case <-time.After(pausedRecheck):
+		}
+	}
+	return ctx.Err() == nil
 }
 
 // admitPoll is like admit, and subscribes a new client of a wildcard group. Such a client has nothing to choose, and may send its first

@@ -24,10 +24,14 @@ func parse(h *protocol.AckHeader) (key, protocol.ReceiptHandle, error) {
 	if err != nil {
 		return key{}, handle, protocol.Errorf(protocol.MessageIllegal, "extraInfo %.200q is no receipt handle", h.ExtraInfo)
 	}
-	if h.LiteTopic != "" {
-		return key{name{h.ConsumerGroup, protocol.LiteQueue(h.Topic, h.LiteTopic)}, 0}, handle, nil
+	group, err := groupOfHandle(h.ConsumerGroup, handle.ReviveQueue)
+	if err != nil {
+		return key{}, handle, err
 	}
-	return key{name{h.ConsumerGroup, h.Topic}, h.QueueID}, handle, nil
+	if h.LiteTopic != "" {
+		return key{name{group, protocol.LiteQueue(h.Topic, h.LiteTopic)}, 0}, handle, nil
+	}
+	return key{name{group, h.Topic}, h.QueueID}, handle, nil
 }
 
 // checkPlace returns an error if there is no such queue. It also returns the offsets of the queue.
@@ -166,7 +170,11 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 	for i := range acks {
 		a := &acks[i]
 		mark, _ := protocol.ParseRetryMark(a.Retry)
-		k, offsets := key{name{a.ConsumerGroup, mark.Topic(a.ConsumerGroup, a.Topic)}, a.QueueID}, ackedOffsets(a)
+		group, err := groupOfHandle(a.ConsumerGroup, a.ReviveQueue)
+		if err != nil {
+			return err
+		}
+		k, offsets := key{name{group, mark.Topic(a.ConsumerGroup, a.Topic)}, a.QueueID}, ackedOffsets(a)
 		if err := s.lockForChange(); err != nil {
 			return err
 		}

@@ -29,8 +29,8 @@
 // Idle queues cost almost nothing. A pop skips the queues that have no new messages (ready.go). A lite topic that has
 // no leases and is not being popped is removed from memory (idle.go).
 //
-// Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. polls.mu is never
-// held together with another lock. No lock is acquired while readySets.mu is held.
+// Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
+// the lock of broadcast.Service is taken. No lock is acquired while readySets.mu is held.
 //
 // RocketMQ: PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor, PopLongPollingService,
 // ConsumerOrderInfoManager. There is no counterpart of PopReviveService. The file revive.go only imports the

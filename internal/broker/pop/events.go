@@ -34,7 +34,7 @@ type Event struct {
 
 // traces reports whether the deliveries of a subscription are events.
 func (s *Service) traces(n name) bool {
-	topic, _ := protocol.SplitPopRetryTopic(n.group, n.topic)
+	topic, _ := protocol.SplitPopRetryTopic(n.base(), n.topic)
 	if parent, _, ok := protocol.SplitLiteQueue(topic); ok {
 		topic = parent
 	}
@@ -43,7 +43,7 @@ func (s *Service) traces(n name) bool {
 }
 
 func (s *Service) eventOf(kind EventKind, k key, l lease) Event {
-	return Event{Kind: kind, Group: k.group, Topic: k.topic, QueueID: k.id, Offset: l.offset, Redeliveries: l.redeliveries, PopTime: l.popTime, Time: s.d.Now()}
+	return Event{Kind: kind, Group: k.base(), Topic: k.topic, QueueID: k.id, Offset: l.offset, Redeliveries: l.redeliveries, PopTime: l.popTime, Time: s.d.Now()}
 }
 
 // traceEnd reports the end of a lease.
@@ -61,7 +61,7 @@ func (s *Service) traceDelivered(r *request, messages []protocol.PoppedMessage) 
 	client, _ := netip.ParseAddrPort(cmp.Or(r.client, r.peer.String()))
 	for _, m := range messages {
 		h := &m.Handle
-		e := s.eventOf(Delivered, key{name{r.group, h.StoredTopic(r.group, r.topic)}, h.QueueID}, lease{offset: h.Offset, popTime: h.PopTime, redeliveries: m.Redeliveries})
+		e := s.eventOf(Delivered, key{name{r.group, h.StoredTopic(r.base(), r.topic)}, h.QueueID}, lease{offset: h.Offset, popTime: h.PopTime, redeliveries: m.Redeliveries})
 		e.Client = client
 		s.d.Trace(e)
 	}

@@ -4,6 +4,7 @@
 package pop
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -44,14 +45,15 @@ func (s *Service) Run(ctx context.Context) error {
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
-// dropOrphans periodically cancels the long-polling requests whose clients are gone, until ctx ends.
+// dropOrphans periodically cancels the long-polling requests that are outdated or whose clients are gone, until ctx
+// ends.
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
 			background.Wait(ctx, time.Hour, s.polls.held)
 		}
 		background.Wait(ctx, checkPause, nil)
-		s.polls.cancelIf(func(p *poll) bool { return p.peer.Gone() })
+		s.polls.cancelIf(func(p *poll) bool { return p.peer.Gone() || s.outdated(p) })
 	}
 	return nil
 }
@@ -65,13 +67,20 @@ type expirer struct {
 	//
 	// The key of the inner map identifies the original message: it is the message's physical offset plus 1. The value
 	// is the time when the earlier master stored the copy.
-	found map[store.QueueName]map[int64]int64
+	found map[copyQueue]map[int64]int64
 	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
 	//
 	// The expiry task forwards the messages of %RETRY%GROUP to the retry topics of the POP consumers, who do not read
 	// %RETRY%GROUP themselves (forward.go). Normally it forwards each message only once. But an offset reset asks for a
 	// redelivery, so in the queues listed in wasReset, the task forwards the messages again.
 	wasReset map[key]bool
+}
+
+// copyQueue is a retry or dead-letter queue, as one group or member sees it. The members of a group with deliver.to=all
+// share these queues, and each of them makes its own copy of a message.
+type copyQueue struct {
+	store.QueueName
+	group string
 }
 
 func (e *expirer) run(ctx context.Context) error {
@@ -122,7 +131,7 @@ func (e *expirer) sleep(ctx context.Context) {
 
 // retries returns the maximum number of retries of a message in the given consumer group.
 func (s *Service) retries(group string) int32 {
-	if g := s.d.Groups.Get(group); g != nil {
+	if g := s.d.Groups.Get(name{group: group}.base()); g != nil {
 		return g.RetryMaxTimes
 	}
 	return protocol.DefaultRetryMaxTimes
@@ -187,8 +196,8 @@ func (c *copying) Appended(a *store.Appended) {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
 	}
-	topic, _ := protocol.SplitPopRetryTopic(c.queue.group, c.queue.topic)
-	c.s.d.Copied(c.queue.group, topic, &c.message)
+	topic, _ := protocol.SplitPopRetryTopic(c.queue.base(), c.queue.topic)
+	c.s.d.Copied(c.queue.base(), topic, &c.message)
 	c.s.traceEnd(Expired, c.queue.key, c.lease)
 }
 
@@ -255,7 +264,7 @@ func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
 	q := x.queue
-	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.hasGroup(q.group)) {
+	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name)) {
 		s.table.do(q, change{op: opDrop})
 		s.ready.forget(q.topic)
 	}
@@ -265,7 +274,7 @@ func (s *Service) isDue(x *expiry) bool {
 // copyOf returns the copy of the record r for the retry or dead-letter topic. It creates that topic if necessary.
 func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	b := s.d.Broker()
-	group := x.queue.group
+	group := x.queue.base()
 	topic, _ := protocol.SplitPopRetryTopic(group, x.queue.topic)
 	m := store.Message{
 		Flag:           r.Flag,
@@ -277,7 +286,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		PreparedOffset: r.PhysicalOffset + 1,
 		Body:           r.Body,
 		Copy:           true,
-		Properties:     message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup),
+		Properties: message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup,
+			message.PropOriginMember),
 	}
 	_, claimed := message.FindProperty(m.Properties, message.PropRetryTopic)
 	if claimed && !redelivery.HoldsCopies(topic) {
@@ -294,6 +304,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	own := len(m.Properties)
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
+	if group != x.queue.group {
+		setDefault(message.PropOriginMember, s.d.Broadcast.Label(x.queue.group))
+	}
 	if len(m.Properties) > b.PropertyLimit {
 		// With PropFirstPopTime and PropOriginGroup, which were just added, the properties exceed their size limit. So
 		// store the message without these two. Also remove PropRetryTopic, because a message that has only this one of
@@ -309,7 +322,7 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		redelivery.DropLMQs(&m)
 		setDefault(message.PropRetryTopic, topic)
 		setDefault(message.PropOriginID, message.OffsetID(r.StoreHost, r.PhysicalOffset))
-	} else if err := s.toRetryTopic(&m, name{group, topic}, x.queue.id); err != nil {
+	} else if err := s.toRetryTopic(&m, name{x.queue.group, topic}, x.queue.id); err != nil {
 		return m, err
 	}
 	return m, redelivery.Fit(&m, b.PropertyLimit)
@@ -326,7 +339,7 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	if origin := s.d.Topics.Get(n.topic); origin != nil && cfg.RetryQueues {
 		queues = max(origin.Queues(), 1)
 	}
-	t, err := s.d.Retries.Ensure(protocol.RetryOwner{Group: n.group, Topic: n.topic}, queues, cfg.RetryV2)
+	t, err := s.d.Retries.Ensure(protocol.RetryOwner{Group: n.base(), Topic: n.topic}, queues, cfg.RetryV2)
 	if err != nil {
 		return err
 	}
@@ -353,13 +366,14 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false
 	}
-	to := store.QueueName{Topic: c.message.Topic, QueueID: c.message.QueueID}
+	to := copyQueue{store.QueueName{Topic: c.message.Topic, QueueID: c.message.QueueID}, c.queue.group}
 	if e.found[to] == nil {
 		if e.found == nil {
-			e.found = map[store.QueueName]map[int64]int64{}
+			e.found = map[copyQueue]map[int64]int64{}
 		}
 		e.found[to] = map[int64]int64{}
 		first, end := e.d.Store.QueueRange(to.Topic, to.QueueID)
+		ownMember, _ := message.FindProperty(c.message.Properties, message.PropOriginMember)
 		var buffer []byte
 		for offset := max(first, end-expiryBatch); offset < end; offset++ {
 			var r message.Record
@@ -369,7 +383,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 				continue
 			}
 			group, _ := message.FindProperty(r.Properties, message.PropOriginGroup)
-			if string(group) == c.queue.group && r.StoreTimestamp <= e.leadsSince {
+			member, _ := message.FindProperty(r.Properties, message.PropOriginMember)
+			if string(group) == c.queue.base() && bytes.Equal(member, ownMember) && r.StoreTimestamp <= e.leadsSince {
 				e.found[to][r.PreparedOffset] = r.StoreTimestamp
 			}
 		}

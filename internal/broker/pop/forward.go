@@ -70,11 +70,12 @@ func (e *expirer) forwardRetries() (err error) {
 			continue
 		}
 		t, members := e.d.Topics.Get(protocol.RetryTopic(group)), e.d.Members.Consumers(group)
-		if t == nil || !protocol.CanRead(t.Perm) || members != nil && members.Subscriptions[t.TopicName] != nil || e.Pops(group, t.TopicName) {
+		toAll := e.d.Groups.Get(group).DeliversToAll() // such a group cannot pull its retry topic
+		if t == nil || !protocol.CanRead(t.Perm) || !toAll && members != nil && members.Subscriptions[t.TopicName] != nil || e.Pops(group, t.TopicName) {
 			continue
 		}
 		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
-			err = errors.Join(err, e.forward(key{name{group, t.TopicName}, id}, members != nil && members.Type == protocol.ConsumePop))
+			err = errors.Join(err, e.forward(key{name{group, t.TopicName}, id}, toAll || members != nil && members.Type == protocol.ConsumePop))
 		}
 	}
 	return err

@@ -32,7 +32,7 @@ func (s *Service) Heads(minAge time.Duration) (heads []Head) {
 	active := slices.Clone(s.table.active)
 	s.mu.Unlock()
 	for _, q := range active {
-		g := s.d.Groups.Get(q.group)
+		g := s.d.Groups.Get(q.base())
 		_, end := s.d.Store.QueueRange(q.topic, q.id)
 		s.mu.Lock()
 		if s.leading && q.ordered && g != nil && g.ConsumeEnable && s.currentLocked(q.key) == q {
@@ -51,7 +51,7 @@ func (s *Service) headsLocked(q *queue, byKey bool, end int64, minAge time.Durat
 		if !leased || l.isPlaceholder() || now-l.visibleAt > abandonedAfter || l.redeliveries == 0 && now-l.popTime < minAge.Milliseconds() {
 			return
 		}
-		heads = append(heads, Head{Group: q.group, Topic: q.topic, popTime: l.popTime, BlockingMessage: protocol.BlockingMessage{
+		heads = append(heads, Head{Group: q.base(), Topic: q.topic, popTime: l.popTime, BlockingMessage: protocol.BlockingMessage{
 			QueueID: q.id, Offset: offset, Deliveries: min(l.redeliveries, math.MaxInt32-1) + 1, Client: q.holders[offset], Waiting: waiting, Beyond: beyond,
 		}})
 	}

@@ -32,10 +32,10 @@ func (t *table) applyToHolders(q *queue, c *change) {
 		if q.holders == nil {
 			q.holders = map[int64]string{}
 		}
-		if t.held[q.group] == nil {
-			t.held[q.group] = map[*queue]struct{}{}
+		if t.held[q.base()] == nil {
+			t.held[q.base()] = map[*queue]struct{}{}
 		}
-		q.holders[c.offset], t.held[q.group][q] = c.holder, struct{}{}
+		q.holders[c.offset], t.held[q.base()][q] = c.holder, struct{}{}
 	case opLease, opRemove:
 		delete(q.holders, c.offset)
 	case opDrop:
@@ -43,8 +43,8 @@ func (t *table) applyToHolders(q *queue, c *change) {
 	}
 	if len(q.holders) == 0 {
 		q.holders = nil
-		if delete(t.held[q.group], q); len(t.held[q.group]) == 0 {
-			delete(t.held, q.group)
+		if delete(t.held[q.base()], q); len(t.held[q.base()]) == 0 {
+			delete(t.held, q.base())
 		}
 	}
 }

@@ -76,6 +76,9 @@ func (s *Service) openLocked(k key, initial int64) *queue {
 // initial returns where a group without an offset starts. It may read the disk.
 func (s *Service) initial(k key, mode int32) int64 {
 	first, end := s.d.Store.QueueRange(k.topic, k.id)
+	if protocol.IsMemberGroup(k.group) { // the queue was added after startMember
+		return first
+	}
 	if start, isLane, err := s.d.Sides.StartOffset(k.group, k.topic, k.id); isLane {
 		if err != nil {
 			return first // the lane passes over the messages before its cut-over
@@ -122,7 +125,7 @@ func (s *Service) Lead() error {
 	s.leading, s.leadsSince, s.pulledBefore = true, s.d.Now(), s.findPulledLocked()
 	for _, q := range s.table.queues() {
 		topic, group := q.of.topicBytes, q.of.groupBytes
-		if s.d.Topics.Get(q.topic) == nil || !s.hasGroup(q.group) || s.d.Offsets.PendingReset(topic, group, q.id) {
+		if s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name) || s.d.Offsets.PendingReset(topic, group, q.id) {
 			s.table.do(q, change{op: opDrop})
 			continue
 		}

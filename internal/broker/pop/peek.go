@@ -42,7 +42,7 @@ func (s *Service) hasMessages(p *poll, c settings) bool {
 		p.pause = split.Pause
 		return false
 	}
-	if s.d.Rates.Limits(p.group) {
+	if s.d.Rates.Limits(p.base()) {
 		return s.allowance(p, c, protocol.MaxPopMessages) > 0
 	}
 	for from := range s.sources(p.request, c) {
@@ -80,7 +80,7 @@ func (s *Service) allowance(p *poll, c settings, want int) (n int) {
 		backlog += s.backlog(from, p.request, c)
 	}
 	if backlog > 0 {
-		n, p.pause = s.d.Rates.Allow(p.group, grouprate.Queue{Topic: p.topic, ID: p.queueID}, backlog, want)
+		n, p.pause = s.d.Rates.Allow(p.base(), grouprate.Queue{Topic: p.topic, ID: p.queueID}, backlog, want)
 	}
 	return n
 }

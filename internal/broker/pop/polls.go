@@ -41,6 +41,7 @@ type line struct {
 	queueID int32
 	ordered bool
 	notify  bool
+	paused  bool  // the requests of paused members must not stand before those of others
 	starved *poll // a pop that waits for memory has a line of its own, so that it delays no other
 }
 
@@ -68,7 +69,7 @@ type poll struct {
 }
 
 func (p *poll) line() line {
-	l := line{queueID: p.queueID, ordered: p.ordered, notify: p.notified != nil}
+	l := line{queueID: p.queueID, ordered: p.ordered, notify: p.notified != nil, paused: p.paused}
 	if p.starved {
 		l.starved = p
 	}
@@ -85,7 +86,7 @@ func (p *poll) end(err error) {
 	case err != nil:
 		p.done(nil, err)
 	default:
-		r := &protocol.PopResult{PopResponse: protocol.PopResponse{InvisibleTime: p.invisible}, Throttled: p.pause > 0 || missing > 0}
+		r := &protocol.PopResult{PopResponse: protocol.PopResponse{InvisibleTime: p.invisible}, Throttled: p.pause > 0 || missing > 0 || p.paused}
 		if p.exceedsMaxBytes(missing) {
 			r.NeedBytes = int32(missing)
 		}
@@ -113,7 +114,7 @@ func (ps *polls) init(try func(*poll) outcome) {
 }
 
 func (n name) storedTopics() [3]string {
-	return [3]string{n.topic, protocol.RetriedV1.Topic(n.group, n.topic), protocol.RetriedV2.Topic(n.group, n.topic)}
+	return [3]string{n.topic, protocol.RetriedV1.Topic(n.base(), n.topic), protocol.RetriedV2.Topic(n.base(), n.topic)}
 }
 
 // hold lets a request wait for a time. The request is tried again at once, because a message may have arrived since the last attempt.

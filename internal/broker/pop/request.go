@@ -42,6 +42,10 @@ type request struct {
 	filter      store.Filter
 	memory      *budget.Reservation // of the messages of a pop
 	maxBytes    int                 // see protocol.PopHeader
+
+	member protocol.MemberFields
+	label  string // broadcast.Admission.Label in a group with deliver.to=all, otherwise ""
+	paused bool   // the group had paused the sender when the request arrived
 }
 
 // settings are those of the topic and the group of a request, at the time of an attempt.
@@ -68,16 +72,25 @@ func (s *Service) check(r *request, find func(string) *group.Config) (settings, 
 	case protocol.IsSystemGroup(r.group):
 		return settings{}, protocol.Errorf(protocol.NoPermission, "group %s belongs to the broker and cannot pop", r.group)
 	}
-	g := find(r.group)
+	group := r.group
+	if r.label != "" { // only then, because a client must not reach a member by its internal name
+		group = r.base()
+	}
+	g := find(group)
 	switch {
 	case g == nil:
-		return settings{}, protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group [%.255s] does not exist, %s", r.group, protocol.HelpSuffix)
+		return settings{}, groupMissing(group)
 	case !g.ConsumeEnable:
-		return settings{}, protocol.Errorf(protocol.NoPermission, "subscription group no permission, %s", r.group)
-	case !s.d.Groups.Readable([]byte(r.group), []byte(r.topic)):
-		return settings{}, protocol.Errorf(protocol.NoPermission, "the consumer group[%s] is forbidden for topic[%s]", r.group, r.topic)
+		return settings{}, protocol.Errorf(protocol.NoPermission, "subscription group no permission, %s", group)
+	case !s.d.Groups.Readable([]byte(group), []byte(r.topic)):
+		return settings{}, protocol.Errorf(protocol.NoPermission, "the consumer group[%s] is forbidden for topic[%s]", group, r.topic)
 	}
-	return settings{t, g}, nametable.CheckRetries(r.group)
+	return settings{t, g}, nametable.CheckRetries(group)
+}
+
+func groupMissing(name string) error {
+	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group [%.255s] does not exist, %s", name,
+		protocol.HelpSuffix)
 }
 
 func topicMissing(name string) error {
@@ -123,7 +136,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, memory *budget.Rese
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
 		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey, retriesOnly: h.RetriesOnly, takes: true,
-		memory: memory, maxBytes: int(h.MaxBytes),
+		memory: memory, maxBytes: int(h.MaxBytes), member: h.MemberFields,
 	}}
 	memory.SetMost(p.maxBytes)
 	if p.limit == 0 { // no message could end its wait
@@ -173,6 +186,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopHeader) (result *proto
 func (s *Service) StartNotification(h *protocol.NotificationHeader, from Peer, done func(found bool, err error)) {
 	s.serve(&poll{notified: done, starts: h.Start, deadline: pollEnd(h.BornTime, h.PollTime, s.d.Now()), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), ordered: h.Order, attempt: h.AttemptID,
+		client: h.ClientAddr, member: h.MemberFields,
 	}}, h.ExpType, h.Exp)
 }
 
@@ -199,13 +213,18 @@ func (s *Service) serve(p *poll, kind, expression string) {
 	if err == nil {
 		p.filter, err = s.d.Filter(p.group, p.topic, kind, expression)
 	}
+	if err == nil {
+		err = s.admitMember(p, c)
+	}
 	if err != nil {
 		p.end(err)
 		return
 	}
-	s.d.Sides.Asked(c.group)
-	s.notePop(p.group, p.deadline)
-	if p.starts {
+	if !p.paused {
+		s.d.Sides.Asked(c.group)
+		s.notePop(p.base(), p.deadline)
+	}
+	if p.starts && p.label == "" {
 		s.startGroup(p.request, c)
 	}
 	result := s.try(p)
@@ -256,6 +275,11 @@ func (s *Service) try(p *poll) outcome {
 	case err != nil:
 		p.end(err)
 		return answered
+	case s.outdated(p):
+		p.end(nil)
+		return answered
+	case p.paused:
+		return nothing
 	case p.notified == nil:
 		return s.take(p, c)
 	case s.hasMessages(p, c):

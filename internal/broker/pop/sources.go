@@ -39,7 +39,7 @@ func (s *Service) sources(r *request, c settings) iter.Seq[source] {
 		for _, mark := range marks {
 			t, first := c.topic, int32(0)
 			if mark != protocol.NotRetried {
-				if t = s.d.Topics.Get(mark.Topic(r.group, r.topic)); t == nil || !protocol.CanRead(t.Perm) || !s.d.Retries.Owns(t, r.group) {
+				if t = s.d.Topics.Get(mark.Topic(r.base(), r.topic)); t == nil || !protocol.CanRead(t.Perm) || !s.d.Retries.Owns(t, r.base()) {
 					continue
 				}
 			} else if r.retriesOnly {
@@ -83,5 +83,9 @@ func (r *request) filterFor(from source) store.Filter {
 	if from.mark == protocol.NotRetried {
 		return r.filter
 	}
-	return &retry.Filter{Topic: from.topic, Group: r.group, Next: r.filter}
+	retries := &retry.Filter{Topic: from.topic, Group: r.base(), Next: r.filter}
+	if r.label != "" {
+		return memberFilter{retries, r.label}
+	}
+	return retries
 }

@@ -69,12 +69,10 @@ func (s *Service) take(p *poll, c settings) outcome {
 		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryMaxTimes, popTime: now, visibleAt: now + p.invisible}}
 	defer t.buffers.release()
 	t.result.PopTime, t.result.InvisibleTime = now, p.invisible
-	if p.ordered {
-		t.result.ReviveQueue = protocol.OrderedReviveQueue
-	}
+	t.result.ReviveQueue = p.reviveQueue()
 	t.settings = c.group
 	t.allowed = p.limit
-	limited := s.d.Rates.Limits(p.group)
+	limited := s.d.Rates.Limits(p.base())
 	if limited {
 		t.allowed = s.allowance(p, c, p.limit)
 	}
@@ -84,7 +82,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 	}
 	failed := t.takeFromAll(c, repeated)
 	if limited {
-		s.d.Rates.Delivered(p.group, len(t.result.Messages))
+		s.d.Rates.Delivered(p.base(), len(t.result.Messages))
 	}
 	s.saveMoved()
 	if t.waits {
@@ -120,7 +118,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 			p.end(err)
 			return
 		}
-		s.d.Delivered(p.group, p.topic, len(t.result.Messages), len(t.result.Body))
+		s.d.Delivered(p.base(), p.topic, len(t.result.Messages), len(t.result.Body))
 		s.traceDelivered(p.request, t.result.Messages)
 		p.done(&t.result, nil)
 	}))
@@ -146,7 +144,7 @@ func (s *Service) giveBack(n name, messages []protocol.PoppedMessage) {
 	defer s.unlock()
 	for _, m := range messages {
 		h := &m.Handle
-		s.table.renew(s.table.get(key{name{n.group, h.StoredTopic(n.group, n.topic)}, h.QueueID}), h.Offset, h.PopTime, renewal{uncounted: true}, s.d.Now())
+		s.table.renew(s.table.get(key{name{n.group, h.StoredTopic(n.base(), n.topic)}, h.QueueID}), h.Offset, h.PopTime, renewal{uncounted: true}, s.d.Now())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 func NewGroup() *cobra.Command {
 	cmd := &cobra.Command{Use: "group", Short: "Create, list, describe, check, change and delete consumer groups"}
 	cmd.AddCommand(newGroupCreate(), newGroupUpdate(), newGroupList(), newGroupDescribe(), newGroupCheck(), newGroupDelete())
+	cmd.AddCommand(newGroupPause(), newGroupResume())
 	return cmd
 }
 

@@ -26,6 +26,7 @@ func newGroupCheck() *cobra.Command {
 		Long: `Show the faults of one consumer group, or of all groups with members, that the last check of each
 broker found:
 
+  all_members_paused     every connected member is paused, so the group gets no messages
   unequal_subscriptions  members subscribe to different topics, so that queues wait, or with different filters, so that
                          messages are skipped
   shared_client_id       two processes have the same client id, so that both receive all messages of their queues
@@ -37,11 +38,11 @@ broker found:
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
   blocked_lane           a consumer lane cannot fall back or take a change, or its messages wait for nobody
 
-Causes are listed before their symptoms. Groups that are throttled by their quota are listed too,
-but that is not a fault.
+Causes are listed before their symptoms. Groups that are throttled by their quota or have paused
+members are listed too, but that is not a fault.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
-offsets, and only the first two faults are detected. The exit code is 1 if there are faults.`,
+offsets, and only the first three faults are detected. The exit code is 1 if there are faults.`,
 		Example: "  goddard group check\n  goddard group check billing -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -20,8 +20,9 @@ import (
 
 // groupDelays is a part of the JSON forms of 'group check' and 'group describe'.
 type groupDelays struct {
-	Blocking  []blockingLine   `json:"blockingMessages,omitempty"`
-	Throttled map[string]int64 `json:"throttled,omitempty"` // messages per second, by group
+	Blocking  []blockingLine      `json:"blockingMessages,omitempty"`
+	Throttled map[string]int64    `json:"throttled,omitempty"` // messages per second, by group
+	Paused    map[string][]string `json:"paused,omitempty"`    // client ids and hosts, by group
 }
 
 // blockingLine is the JSON form of a blocking message. The fields from ID on are missing if the user may not read the message.
@@ -42,9 +43,10 @@ const maxBlockingRead = 200
 
 // readDelays collects the delays in the results of some brokers, and reads the blocking messages.
 func readDelays(ctx context.Context, a *admin.Conn, checks map[string]*protocol.GroupCheck) groupDelays {
-	d := groupDelays{Throttled: map[string]int64{}}
+	d := groupDelays{Throttled: map[string]int64{}, Paused: map[string][]string{}}
 	for _, broker := range admin.SortedKeys(checks) {
 		maps.Copy(d.Throttled, checks[broker].Throttled)
+		maps.Copy(d.Paused, checks[broker].Paused)
 		for _, f := range checks[broker].Faults {
 			var masters []admin.Broker
 			if len(f.Blocking) > 0 && len(d.Blocking) < maxBlockingRead {
@@ -70,6 +72,7 @@ func (d *groupDelays) print(out io.Writer) error {
 	for _, group := range admin.SortedKeys(d.Throttled) {
 		fmt.Fprintf(&text, "Group %s is held back by its quota of %s per second, see 'goddard quota list'.\n", group, render.Counted(d.Throttled[group], "message"))
 	}
+	printPaused(&text, d.Paused)
 	if len(d.Blocking) > 0 {
 		rows := render.Table{Head: []string{"GROUP", "TOPIC", "QUEUE", "OFFSET", "BLOCKING MESSAGE", "ORDERED WITHIN", "KEYS", "STORED", "DELIVERIES", "WAITING BEHIND IT"}}
 		for _, b := range d.Blocking {

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,7 @@ type groupDescription struct {
 	Group         string            `json:"group"`
 	Brokers       []groupAtBroker   `json:"brokers"`
 	Model         string            `json:"model,omitempty"`
+	DeliversToAll bool              `json:"deliversToAll,omitempty"`
 	Members       []memberLine      `json:"members"`
 	Subscriptions map[string]string `json:"subscriptions"`
 	Progress      []progressLine    `json:"progress"`
@@ -89,7 +91,8 @@ type memberLine struct {
 	Addr     string `json:"addr"`
 	Language string `json:"language"`
 	Version  string `json:"version"`
-	Fault    string `json:"fault,omitempty"` // why the member did not report its queues
+	Fault    string `json:"fault,omitempty"`    // why the member did not report its queues
+	PausedBy string `json:"pausedBy,omitempty"` // the client id or host with which the member was paused
 }
 
 // progressLine is the progress of the group in one queue.
@@ -122,11 +125,12 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		c := configs[broker]
+		d.DeliversToAll = d.DeliversToAll || c.DeliversToAll()
 		d.Brokers = append(d.Brokers, groupAtBroker{broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums, c.Attributes[protocol.AttrOrderBy]})
 	}
 	members, membersErr := groupadmin.ReadMembers(ctx, a, f.Target, group)
 	if members != nil {
-		d.addMembers(members)
+		d.addMembers(members, configs.PausedMembers())
 	}
 	progress, progressErr := groupadmin.Progress(ctx, a, f.Target, group)
 	d.addProgress(progress)
@@ -138,6 +142,9 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	d.Lanes = laneLines(checks)
 	if d.Lag > 0 {
 		d.groupDelays = readDelays(ctx, a, checks)
+	}
+	if paused := configs.PausedMembers(); len(paused) > 0 {
+		d.Paused = map[string][]string{group: paused}
 	}
 	return d, errors.Join(configErr, membersErr, progressErr, retriesErr)
 }
@@ -185,11 +192,12 @@ func (d *groupDescription) addRetries(ctx context.Context, a *admin.Conn, t admi
 	return err
 }
 
-func (d *groupDescription) addMembers(m *groupadmin.Members) {
+func (d *groupDescription) addMembers(m *groupadmin.Members, paused []string) {
 	d.Model = string(m.Model)
 	for _, id := range slices.Sorted(maps.Keys(m.Clients)) {
 		c := m.Clients[id]
-		d.Members = append(d.Members, memberLine{id, c.ClientAddr, c.Language, protocol.VersionName(c.Version), ""})
+		d.Members = append(d.Members, memberLine{id, c.ClientAddr, c.Language, protocol.VersionName(c.Version), "",
+			groupadmin.PausedBy(paused, id, c.ClientAddr)})
 	}
 	for topic, s := range m.Subscriptions {
 		d.Subscriptions[topic] = s.SubString
@@ -221,7 +229,11 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 	}
 	members := render.Table{Head: []string{"MEMBER", "ADDRESS", "LANGUAGE", "VERSION", "STATE"}}
 	for _, m := range d.Members {
-		members.Add(m.Client, m.Addr, m.Language, m.Version, cmp.Or(m.Fault, "ok"))
+		state := cmp.Or(m.Fault, "ok")
+		if m.PausedBy != "" {
+			state = strings.TrimSuffix("paused, "+m.Fault, ", ")
+		}
+		members.Add(m.Client, m.Addr, m.Language, m.Version, state)
 	}
 	subscriptions := render.Table{Head: []string{"TOPIC", "FILTER"}}
 	for _, topic := range slices.Sorted(maps.Keys(d.Subscriptions)) {
@@ -241,7 +253,9 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 	}
 	addInFlight(&progress, inFlight)
 	size := render.Counted(int64(len(d.Members)), "member")
-	if d.Model != "" {
+	if d.DeliversToAll {
+		size += ", each gets every message"
+	} else if d.Model != "" {
 		size += ", " + d.Model
 	}
 	lag := render.Counted(d.Lag, "message") + " behind"

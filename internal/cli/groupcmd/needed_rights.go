@@ -13,6 +13,7 @@ import (
 // What commands need under access control.
 const (
 	CheckRights  = "the role viewer, or Get on the group (on Group:* to check all groups)"
+	PauseRights  = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group"
 	OffsetRights = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group and the topic; a dead letter also needs Sub on the topic"
 )
 

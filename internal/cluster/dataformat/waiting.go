@@ -9,7 +9,7 @@ var features = []struct {
 	name   string
 }{
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
-	{V6, "consumer lanes, and broadcasting at the server"},
+	{V6, "consumer lanes, broadcasting at the server, and paused members"},
 }
 
 // Waiting returns the features that need a higher format than finished.

@@ -113,7 +113,9 @@ const maxDoublings = 9
 // fail has the message delivered again later. An ordered message keeps its place. Any other is sent back as a pull consumer does it, so
 // it has the same delays, and keeps the reason.
 func (d *delivery) fail(ctx context.Context, reason string) error {
-	if d.handle.Ordered() && !d.last {
+	// A message that is sent back would reach all members of a group with deliver.to=all.
+	ofMember := protocol.MemberOfReviveQueue(d.handle.ReviveQueue) > 0
+	if (d.handle.Ordered() || ofMember) && !d.last {
 		return d.hide(ctx, time.Second<<min(d.attempt-1, maxDoublings), false)
 	}
 	if err := d.hide(ctx, ackTime, false); err != nil { // proves that the group has this message

@@ -32,9 +32,12 @@ const (
 	heartbeatPause = 10 * time.Second
 )
 
-// member is the part of this server in one group.
+// member is the part of this server in one group, for one program or for all programs without a name.
 type member struct {
 	Subscription
+	key      string
+	program  Program   // of the first receive
+	since    time.Time // of the first receive
 	s        *Service
 	filter   *protocol.SubscriptionData
 	idle     *time.Timer
@@ -44,6 +47,7 @@ type member struct {
 	mu        vsync.Mutex // guards the following fields
 	closed    bool
 	pullUntil time.Time
+	servedAt  time.Time                  // of the last round of a program that was not paused
 	announced map[admin.Broker]time.Time // when each broker was last told about the member that pops
 }
 
@@ -57,6 +61,7 @@ type source struct {
 type batch struct {
 	messages     []Message
 	limit, bytes int
+	addr         string // Program.Addr
 
 	memory *budget.Reservation
 	until  time.Time // end of the wait
@@ -69,21 +74,25 @@ func (b *batch) full() bool    { return len(b.messages) >= b.limit || b.bytes >=
 
 // Receive waits for the first message, and then returns up to limit of those that are there. While brokers fail, it tries again until
 // the wait is over. The messages are added to memory, which the caller releases.
-func (s *Service) Receive(ctx context.Context, sub Subscription, limit int, wait time.Duration, memory *budget.Reservation) ([]Message, error) {
+func (s *Service) Receive(
+	ctx context.Context, sub Subscription, from Program, limit int, wait time.Duration, memory *budget.Reservation,
+) ([]Message, error) {
 	until := time.Now().Add(wait)
 	brokers, err := s.admin.MastersOfTopic(ctx, admin.Target{}, sub.Topic)
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.use(sub)
+	m, err := s.use(sub, from)
 	if err != nil {
 		return nil, err
 	}
 	defer s.release(m)
-	for b := (&batch{limit: limit, memory: memory, until: until}); ; {
+	for b := (&batch{limit: limit, addr: from.Addr, memory: memory, until: until}); ; {
 		left := max(time.Until(until), 0)
 		err := m.round(ctx, brokers, b, min(left, roundTime))
 		switch {
+		case errors.Is(err, errNeedsName):
+			return s.Receive(ctx, sub, from.namedByAddress(), limit, left, memory)
 		case len(b.messages) > 0 || b.short || ctx.Err() != nil:
 			return b.messages, nil
 		case left == 0 || isRefusal(err):
@@ -111,9 +120,17 @@ func hasCode(err error, codes ...int32) bool {
 // round adds messages to b. If there are none, it waits until there may be some. No pop waits at a broker: it could take a message that
 // belongs to a pull consumer that has joined meanwhile, or whose request has been answered from another broker.
 func (m *member) round(ctx context.Context, brokers []admin.Broker, b *batch, wait time.Duration) error {
-	sources, err := m.sources(ctx, brokers)
+	sources, err := m.sources(ctx, brokers, b.addr)
 	if len(sources) == 0 {
 		return err
+	}
+	if m.program.Name == "" && slices.ContainsFunc(sources, func(s source) bool { return s.DeliversToAll }) {
+		return errNeedsName
+	}
+	if m.isPaused(sources) {
+		m.stayListed(ctx, sources)
+		sleep.For(ctx, wait)
+		return nil
 	}
 	p, pops, err := m.join(ctx, sources)
 	if err != nil {
@@ -128,7 +145,7 @@ func (m *member) round(ctx context.Context, brokers []admin.Broker, b *batch, wa
 	case err != nil || wait == 0:
 		return err
 	case pops && len(sources) > 0:
-		m.await(ctx, sources, wait)
+		m.await(ctx, sources, b.addr, wait)
 	default:
 		sleep.For(ctx, wait)
 	}
@@ -136,9 +153,10 @@ func (m *member) round(ctx context.Context, brokers []admin.Broker, b *batch, wa
 }
 
 // sources returns the brokers that have responded, and the error of the others.
-func (m *member) sources(ctx context.Context, brokers []admin.Broker) (list []source, err error) {
+func (m *member) sources(ctx context.Context, brokers []admin.Broker, addr string) (list []source, err error) {
 	modes, err := admin.Each("receive from topic "+m.Topic, brokers, func(b admin.Broker) (*protocol.ConsumeMode, error) {
-		resp, err := m.s.admin.Ask(ctx, b.Addr, request(protocol.GetConsumeMode, &protocol.ConsumeModeHeader{Group: m.Group, Topic: m.Topic}))
+		h := &protocol.ConsumeModeHeader{Group: m.Group, Topic: m.Topic, ClientAddr: addr, MemberFields: m.fields()}
+		resp, err := m.s.admin.Ask(ctx, b.Addr, request(protocol.GetConsumeMode, h))
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return &protocol.ConsumeMode{}, nil
 		}
@@ -168,6 +186,9 @@ func (m *member) join(ctx context.Context, sources []source) (p *puller, pops bo
 	}
 	pulled := false
 	for _, s := range sources {
+		if s.DeliversToAll { // such a group refuses pulls
+			m.pullUntil = time.Time{}
+		}
 		pulled = pulled || len(s.PullMembers) > 0
 		if !s.Poppable || slices.ContainsFunc(s.PullMembers, func(id string) bool { return !strings.Contains(id, "@"+pullerInstance) }) {
 			m.pullUntil = time.Now().Add(pullGrace)
@@ -201,6 +222,16 @@ func (m *member) announceLocked(ctx context.Context, sources []source) {
 	}
 }
 
+// stayListed keeps a paused member that pops in the list of its group, so that operators see it.
+func (m *member) stayListed(ctx context.Context, sources []source) {
+	pulled := slices.ContainsFunc(sources, func(s source) bool { return len(s.PullMembers) > 0 })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed && !pulled && m.puller.Load() == nil {
+		m.announceLocked(ctx, sources)
+	}
+}
+
 // withdrawLocked undoes announceLocked, because pull consumers leave queues to each listed member. If that fails, the entry expires.
 func (m *member) withdrawLocked() {
 	_, _ = admin.Change("leave group "+m.Group, slices.Collect(maps.Keys(m.announced)), func(b admin.Broker) error {
@@ -210,7 +241,10 @@ func (m *member) withdrawLocked() {
 }
 
 func (m *member) relay(ctx context.Context, b admin.Broker, c protocol.RelayedConsumer) error {
-	c.ClientID = "http@" + m.s.id + "@" + m.Group
+	c.ClientID = m.clientID()
+	if m.program.Name != "" {
+		c.Addr = m.program.Addr
+	}
 	body := javajson.Marshal(&protocol.RelayedConsumers{Consumers: []protocol.RelayedConsumer{c}}, javajson.Standard)
 	_, err := m.s.admin.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.RelayConsumers, Body: body})
 	return err

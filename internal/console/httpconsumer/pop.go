@@ -48,6 +48,7 @@ func (m *member) pop(call context.Context, from *source, b *batch, retriesOnly b
 		ConsumerGroup: m.Group, Topic: m.Topic, QueueID: protocol.AnyQueue, MaxMessages: int32(min(b.limit-len(b.messages), protocol.MaxPopMessages)),
 		InvisibleTime: ackTime.Milliseconds(), InitMode: protocol.PopFromMin, ExpType: protocol.ExpressionTag, Exp: m.filter.SubString,
 		Order: from.Orderly, RetriesOnly: retriesOnly, MaxBytes: int32(memory.Limit()),
+		ClientAddr: b.addr, MemberFields: m.fields(),
 	}))
 	resp, err := admin.SuccessOf(answer, err)
 	if err != nil {
@@ -112,7 +113,7 @@ func (m *member) deliveryOf(from *source, head protocol.PopResponse, stored *mes
 func (d *delivery) message(stored *messageadmin.Stored, body []byte) Message {
 	properties := map[string]string{}
 	message.EachProperty(stored.Properties, func(name, value []byte) bool {
-		if !message.IsReserved(string(name)) && string(name) != message.PropOriginGroup {
+		if !message.IsReserved(string(name)) && string(name) != message.PropOriginGroup && string(name) != message.PropOriginMember {
 			properties[string(name)] = string(value)
 		}
 		return true
@@ -124,7 +125,7 @@ func (d *delivery) message(stored *messageadmin.Stored, body []byte) Message {
 }
 
 // await blocks until a source may have messages, or for a time.
-func (m *member) await(ctx context.Context, sources []source, wait time.Duration) {
+func (m *member) await(ctx context.Context, sources []source, addr string, wait time.Duration) {
 	ctx, found := context.WithTimeout(ctx, wait)
 	defer found()
 	var waiting sync.WaitGroup
@@ -132,6 +133,7 @@ func (m *member) await(ctx context.Context, sources []source, wait time.Duration
 		waiting.Go(func() {
 			resp, err := admin.SuccessOf(m.s.admin.CallUntilDone(ctx, from.Addr, request(protocol.Notification, &protocol.NotificationHeader{
 				ConsumerGroup: m.Group, Topic: m.Topic, QueueID: protocol.AnyQueue, PollTime: wait.Milliseconds(), Order: from.Orderly,
+				ClientAddr: addr, MemberFields: m.fields(),
 			})))
 			var answer protocol.NotificationResponse
 			if err == nil && header.Decode(resp.Fields, &answer) == nil && answer.HasMessage {

@@ -148,8 +148,8 @@ func (p *puller) unacknowledged() int {
 func (s *Service) answerPulled(group, receipt string, failed bool, reason string) bool {
 	var h *handled
 	s.mu.Lock()
-	if m := s.members[group]; m != nil {
-		if p := m.puller.Load(); p != nil {
+	for _, m := range s.members {
+		if p := m.puller.Load(); p != nil && m.Group == group && h == nil {
 			h = p.remove(receipt)
 		}
 	}

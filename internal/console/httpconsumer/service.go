@@ -30,6 +30,12 @@ const (
 // Subscription is what a group receives.
 type Subscription struct{ Group, Topic, Tag string }
 
+// Program identifies the sender of a receive. Both fields may be empty.
+type Program struct {
+	Name string // the client id that the program has chosen
+	Addr string // ip:port
+}
+
 // Message is a received message.
 type Message struct {
 	Receipt, ID, Topic, Tag string
@@ -63,7 +69,7 @@ type Service struct {
 
 	mu      sync.Mutex // guards the following fields
 	closed  bool
-	members map[string]*member // by group
+	members map[string]*member // by member.key
 }
 
 // New returns a Service. servers has the options with which a consumer reaches the cluster of a.
@@ -71,15 +77,16 @@ func New(a *admin.Conn, servers client.Option) *Service {
 	return &Service{admin: a, servers: servers, id: rand.Text()[:12], members: map[string]*member{}}
 }
 
-// use returns the member for a subscription. The caller must call release.
-func (s *Service) use(sub Subscription) (*member, error) {
+// use returns the member for a subscription and a program. The caller must call release.
+func (s *Service) use(sub Subscription, from Program) (*member, error) {
 	filter, err := protocol.ParseTagExpression(sub.Topic, sub.Tag)
-	if err = errors.Join(err, protocol.CheckGroup(sub.Group)); err != nil {
+	if err = errors.Join(err, protocol.CheckGroup(sub.Group), checkName(from.Name)); err != nil {
 		return nil, admin.Invalid("%v", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := s.members[sub.Group]
+	key := memberKey(sub.Group, from.Name)
+	m := s.members[key]
 	switch {
 	case s.closed:
 		return nil, client.ErrClosed
@@ -90,7 +97,8 @@ func (s *Service) use(sub Subscription) (*member, error) {
 	case m == nil:
 		m = &member{Subscription: sub, s: s, filter: filter, announced: map[admin.Broker]time.Time{}}
 		m.idle = time.AfterFunc(idleTime, func() { s.expire(m) })
-		s.members[sub.Group] = m
+		m.key, m.program, m.since = key, from, time.Now()
+		s.members[key] = m
 	}
 	m.requests++
 	return m, nil
@@ -107,9 +115,9 @@ func (s *Service) release(m *member) {
 // expire removes a member that has no requests any more.
 func (s *Service) expire(m *member) {
 	s.mu.Lock()
-	idle := m.requests == 0 && s.members[m.Group] == m
+	idle := m.requests == 0 && s.members[m.key] == m
 	if idle {
-		delete(s.members, m.Group)
+		delete(s.members, m.key)
 	}
 	s.mu.Unlock()
 	if idle {

@@ -76,7 +76,7 @@ func (r *rig) send(queue int32, bodies string) {
 
 func (r *rig) receive(s *Service, wait time.Duration) []Message {
 	r.Helper()
-	got, err := s.Receive(r.Context(), Subscription{Group: "G", Topic: "T"}, 1, wait, new(metered.FromContext(r.Context()).Reservation()))
+	got, err := s.Receive(r.Context(), Subscription{Group: "G", Topic: "T"}, Program{}, 1, wait, new(metered.FromContext(r.Context()).Reservation()))
 	r.must(err)
 	return got
 }

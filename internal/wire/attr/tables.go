@@ -46,6 +46,10 @@ var Group = Table{
 	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter},
 	protocol.AttrLanePercent:  {Own: true, Format: laneFormat, Check: checkLanePercent},
 	protocol.AttrLaneFallback: {Own: true, Format: laneFormat, Check: checkLaneFallback},
+
+	protocol.AttrPausedMembers: {Own: true, Format: membersFormat, Check: protocol.CheckPausedMembers},
+	protocol.AttrDeliverTo:     {Own: true, Format: membersFormat, Check: checkDeliverTo},
+	protocol.AttrMemberExpiry:  {Own: true, Format: membersFormat, Check: checkMemberExpiry, needs: "deliver.to=all"},
 }
 
 func checkLocalTime(text string) error {

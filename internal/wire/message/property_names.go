@@ -31,6 +31,7 @@ const (
 	PropInstanceID        = "INSTANCE_ID"                    // P: namespace
 	PropPopCK             = "POP_CK"                         // B: handle of a popped message
 	PropOriginGroup       = "ORIGIN_GROUP"                   // B: the group that has not acknowledged a popped message
+	PropOriginMember      = "ORIGIN_MEMBER"                  // B: which member that was, in a group with deliver.to=all; Goddard only
 	PropPopCKOffset       = "POP_CK_OFFSET"                  // B
 	PropFirstPopTime      = "1ST_POP_TIME"                   // B
 	PropInnerNum          = "INNER_NUM"                      // B: messages in an inner batch

@@ -228,6 +228,7 @@ var requestNames = map[int32]string{
 	PreviewSkip:                          "PREVIEW_SKIP",
 	RenewHeldMessages:                    "RENEW_HELD_MESSAGES",
 	GetConsumeMode:                       "GET_CONSUME_MODE",
+	PauseMember:                          "PAUSE_MEMBER",
 	PreviewLiteMove:                      "PREVIEW_LITE_MOVE",
 	ListLiteTopics:                       "LIST_LITE_TOPICS",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",

@@ -206,6 +206,7 @@ const (
 	PreviewSkip                          int32 = 900804 // sent from admin to broker (Goddard only)
 	RenewHeldMessages                    int32 = 900805 // sent from proxy to broker (Goddard only)
 	GetConsumeMode                       int32 = 900806 // sent from console to broker (Goddard only)
+	PauseMember                          int32 = 900810 // sent from admin to broker (Goddard only)
 	GetResends                           int32 = 900113 // sent from admin to broker (Goddard only)
 	AddResends                           int32 = 900114 // sent from admin to broker (Goddard only)
 	GetTopicDefinition                   int32 = 900115 // sent from admin to broker (Goddard only)

@@ -21,6 +21,8 @@ type GroupCheck struct {
 	Throttled map[string]int64 `json:"throttled,omitempty"`
 	// Lanes has the consumer lanes of the requested group, or the group itself if it is a lane.
 	Lanes []LaneStatus `json:"lanes,omitempty"`
+	// Paused has the entries of AttrPausedMembers, by group. A pause is no fault while another member consumes.
+	Paused map[string][]string `json:"paused,omitempty"`
 }
 
 // Values of GroupFault.Kind, which are also label values of the metric.
@@ -33,10 +35,12 @@ const (
 	FaultNotOrderly           = "not_orderly"
 	FaultBlockingMessage      = "blocking_message"
 	FaultBlockedLane          = "blocked_lane"
+	FaultAllMembersPaused     = "all_members_paused"
 )
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
+	FaultAllMembersPaused,
 	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
 	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
 }

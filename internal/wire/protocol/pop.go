@@ -37,6 +37,7 @@ type PopHeader struct {
 	RetriesOnly bool `header:"retriesOnly,omitempty"`
 	// MaxBytes, if positive, limits the size of the stored messages in the response, also of the first: see PopResponse.NeedBytes. Goddard only.
 	MaxBytes int32 `header:"maxBytes,omitempty"`
+	MemberFields
 }
 
 // PopResponse is the header of the response to POP_MESSAGE and PEEK_MESSAGE. The body holds the stored messages.
@@ -123,7 +124,9 @@ type NotificationHeader struct {
 	// LiteClient is the id of a client for whose lite topics to wait. Topic is their parent then. Goddard only.
 	LiteClient string `header:"liteClientId,omitempty"`
 	// Start makes a group without offsets start in the queues, as a pop with PopFromMax does. Goddard only.
-	Start bool `header:"startGroup,omitempty"`
+	Start      bool   `header:"startGroup,omitempty"`
+	ClientAddr string `header:"clientAddr,omitempty"` // see PopHeader
+	MemberFields
 }
 
 // NotificationResponse is the header of the response.

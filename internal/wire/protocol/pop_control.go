@@ -48,8 +48,10 @@ type RenewHeldBody struct {
 // ConsumeModeHeader is the header of GET_CONSUME_MODE (900806, Goddard only), which returns how a further member has to read a topic.
 // Like a pop, the request creates the group if groups are created by use.
 type ConsumeModeHeader struct {
-	Group string `header:"consumerGroup,required"`
-	Topic string `header:"topic,required"`
+	Group      string `header:"consumerGroup,required"`
+	Topic      string `header:"topic,required"`
+	ClientAddr string `header:"clientAddr,omitempty"` // see PopHeader
+	MemberFields
 }
 
 // ConsumeMode is the response to GET_CONSUME_MODE.
@@ -59,4 +61,7 @@ type ConsumeMode struct {
 	Orderly     bool     `json:"orderly"`
 	Retries     int32    `json:"retries"`
 	PullMembers []string `json:"pullMembers,omitempty"` // client ids of the members that divide the queues among themselves
+
+	MemberPaused  bool `json:"memberPaused,omitempty"`  // the group has paused the member that the request names
+	DeliversToAll bool `json:"deliversToAll,omitempty"` // see AttrDeliverTo
 }

@@ -74,7 +74,12 @@ type ReceiptHandle struct {
 var ErrReceiptHandle = errors.New("receipt handle is invalid")
 
 // Ordered reports whether the message comes from an ordered pop.
-func (h ReceiptHandle) Ordered() bool { return h.ReviveQueue == OrderedReviveQueue }
+func (h ReceiptHandle) Ordered() bool {
+	if member := MemberOfReviveQueue(h.ReviveQueue); member > 0 {
+		return h.ReviveQueue == MemberReviveQueue(member, true)
+	}
+	return h.ReviveQueue == OrderedReviveQueue
+}
 
 // VisibleAt returns the time at which the handle expires, ms.
 func (h ReceiptHandle) VisibleAt() int64 { return h.PopTime + h.InvisibleTime }

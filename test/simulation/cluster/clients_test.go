@@ -232,11 +232,11 @@ func (w *world) deliverPopped(ctx context.Context, c *client.SimpleConsumer, g *
 }
 
 // pull adds a member to a group that pulls.
-func (w *world) pull(g *group, handle handler) {
+func (w *world) pull(g *group, handle handler, more ...client.Option) {
 	g.pulls, g.members = true, g.members+1
 	w.client(func(ctx context.Context) {
 		options := []client.ConsumerOption{
-			w.clientOptions(), client.Dialer(w.dialAsMemberOf(g)), client.StartAt(client.Beginning()), client.Concurrency(2),
+			w.clientOptions(), client.Options(more...), client.Dialer(w.dialAsMemberOf(g)), client.StartAt(client.Beginning()), client.Concurrency(2),
 			client.Subscribe(g.topic.name, client.Tags(cmp.Or(g.topic.tag, "*")), func(_ context.Context, r *client.Received) error {
 				d := delivery{queue: r.Queue.String(), offset: r.Offset, attempt: r.Attempt}
 				if _, ok := w.deliver(g, handle, r.Body, d); !ok {
@@ -260,9 +260,9 @@ func (w *world) pull(g *group, handle handler) {
 const invisibleTime = 3 * time.Second
 
 // pop adds a member to a group that pops. It makes a pause from time to time.
-func (w *world) pop(g *group, handle handler, pause time.Duration) {
+func (w *world) pop(g *group, handle handler, pause time.Duration, more ...client.Option) {
 	w.client(func(ctx context.Context) {
-		options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(client.Beginning())}
+		options := []client.SimpleConsumerOption{w.clientOptions(), client.Options(more...), client.StartAt(client.Beginning())}
 		if g.ordered {
 			options = append(options, client.FIFO())
 		}

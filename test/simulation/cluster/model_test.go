@@ -64,8 +64,9 @@ type group struct {
 	topic       *topic
 	ordered     bool
 	pulls       bool
-	members     int  // that pull
-	startsAtEnd bool // of a queue in which it has no offset
+	members     int       // that pull
+	startsAtEnd bool      // of a queue in which it has no offset
+	pausedAt    time.Time // since when one of its members is paused, or zero
 	receipts    map[*message]*receipt
 	handled     map[*message]time.Time         // when last. A reset removes the entries
 	newest      map[string]map[string]*message // that was handled, by key and queue

@@ -125,7 +125,7 @@ func (all *httpEndpoints) consume(ctx context.Context, rng *rand.Rand, g *group,
 	}
 	asked, memory := time.Now(), metered.FromContext(ctx).Reservation()
 	defer memory.Release()
-	batch, _ := e.Receive(ctx, httpconsumer.Subscription{Group: g.name, Topic: g.topic.name}, 32, 2*time.Second, &memory)
+	batch, _ := e.Receive(ctx, httpconsumer.Subscription{Group: g.name, Topic: g.topic.name}, httpconsumer.Program{}, 32, 2*time.Second, &memory)
 	if len(batch) == 0 || e.process.Dead() { // a server that was killed sends no response
 		return
 	}

@@ -60,10 +60,11 @@ type world struct {
 	restored  bool          // the cluster is from a backup, which determines its groups
 	keyDir    string        // on the real disk, with the files of the cluster key; "" if the cluster has none
 	applications
-	families []*laneFamily
-	outages  groupOutages
-	operator *virtual.Process
-	session  atomic.Pointer[admin.Conn]
+	returning *returningMember // of the feature broadcast
+	families  []*laneFamily
+	outages   groupOutages
+	operator  *virtual.Process
+	session   atomic.Pointer[admin.Conn]
 
 	// Order of the locks: moving, faulting, mu.
 	moving   vsync.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broadcast
+
+// The task of the master: it removes expired members, and sets the offsets of each group from those of its members.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// sweepInterval is the time between two looks at the members.
+const sweepInterval = time.Second
+
+// Run looks after the members of all groups until ctx ends. Only the master calls it.
+func (s *Service) Run(ctx context.Context) error {
+	var fault faultlog.Fault
+	for ctx.Err() == nil {
+		s.mu.Lock()
+		groups := slices.Collect(maps.Keys(s.rosters))
+		s.mu.Unlock()
+		var err error
+		for _, group := range groups {
+			err = errors.Join(err, s.sweep(group))
+		}
+		if err != nil {
+			fault.Failed(s.d.Logger, slog.LevelWarn, "cannot remove members of a broadcasting group, retrying", "err", err)
+		} else {
+			fault.Resolved(s.d.Logger, "members of broadcasting groups are removed again")
+		}
+		wait := sweepInterval
+		if len(groups) == 0 {
+			wait = time.Hour
+		}
+		background.Wait(ctx, wait, s.wake)
+	}
+	return nil
+}
+
+// sweep brings one group up to date.
+func (s *Service) sweep(group string) error {
+	g := s.d.Groups.Get(group)
+	present, departed := s.Members(group)
+	switch {
+	case g.DeliversToAll():
+		if !s.switching(group) {
+			s.follow(group, present)
+		}
+		s.expire(group, g.MemberExpiry())
+	case g != nil && len(present)+len(departed) > 0:
+		// The attribute was removed. From now on the members share the messages, beginning with the oldest message that
+		// one of them lacks.
+		s.follow(group, slices.Concat(present, departed))
+		s.GroupRemoved(group)
+	default:
+		s.GroupRemoved(group)
+	}
+	return s.removeLeaving(group)
+}
+
+// switching reports whether a group got deliver.to=all so recently that its members may still need its offsets.
+func (s *Service) switching(group string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rosters[group]
+	return r != nil && s.d.Now()-r.switchedAt < switchTime
+}
+
+// follow sets the offsets of a group to the lowest offsets of some members. In a topic that none of them reads, the
+// group gets no offsets, so it has no lag there.
+func (s *Service) follow(group string, members []string) {
+	lowest := map[string]map[int32]int64{} // by topic and queue
+	for _, name := range members {
+		for _, topic := range s.d.Offsets.TopicsOf(name) {
+			if lowest[topic] == nil {
+				lowest[topic] = map[int32]int64{}
+			}
+			for id, offset := range s.d.Offsets.Offsets(topic, name) {
+				if known, ok := lowest[topic][id]; !ok || offset < known {
+					lowest[topic][id] = offset
+				}
+			}
+		}
+	}
+	for _, topic := range s.d.Offsets.TopicsOf(group) {
+		switch {
+		case lowest[topic] != nil || topic == protocol.RetryTopic(group): // package pop reads the second for the group
+		case protocol.IsRetryTopic(topic): // the deletion of the group finds its retry topics by these offsets
+			lowest[topic] = map[int32]int64{}
+			for id := range s.d.Offsets.Offsets(topic, group) {
+				_, lowest[topic][id] = s.d.Store.QueueRange(topic, id)
+			}
+		default:
+			s.d.Offsets.Remove(topic, group)
+		}
+	}
+	for topic, offsets := range lowest {
+		for id, offset := range offsets {
+			// A reset from before the group had members would otherwise stay pending, and hide the new offset.
+			s.d.Offsets.TakeReset([]byte(topic), []byte(group), id)
+			if committed, ok := s.d.Offsets.Query(topic, group, id); !ok || committed != offset {
+				s.d.Offsets.CommitBytes([]byte(topic), []byte(group), id, offset)
+			}
+		}
+	}
+}
+
+// expire dismisses the members that have been departed for a time.
+func (s *Service) expire(group string, after time.Duration) {
+	now := s.d.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rosters[group]
+	if r == nil {
+		return
+	}
+	for _, m := range r.byClient {
+		if !m.connected && now-m.presentUntil >= after.Milliseconds() {
+			s.d.Logger.Info("a member of a broadcasting group has expired", "group", group, "client", m.Client)
+			r.dismiss(m)
+		}
+	}
+}
+
+// removeLeaving deletes the dismissed members of a group with their progress, and forgets a group without members.
+func (s *Service) removeLeaving(group string) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.mu.Lock()
+	r := s.rosterLocked(group)
+	var names []string
+	for _, m := range r.leaving {
+		names = append(names, m.name)
+	}
+	s.mu.Unlock()
+	if len(names) > 0 {
+		// The offsets of the group may be all that is left of these members.
+		if err := s.d.SaveOffsets(); err != nil {
+			return err
+		}
+		if err := s.d.Subgroups.Remove(names...); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.leaving = r.leaving[len(names):]
+	if s.d.Now()-r.switchedAt >= switchTime+2*sweepInterval.Milliseconds() && len(r.byClient)+len(r.leaving) == 0 {
+		delete(s.rosters, group)
+	}
+	return nil
+}
+
+// Slowest returns the internal name of the present member that is furthest behind in a queue. It returns the name of
+// the group if no such member reads the queue.
+func (s *Service) Slowest(group, topic string, queueID int32) string {
+	present, _ := s.Members(group)
+	slowest := group
+	var lowest int64
+	for _, name := range present {
+		offset, ok := s.d.Offsets.Query(topic, name, queueID)
+		if ok && (slowest == group || offset < lowest) {
+			slowest = name
+			lowest = offset
+		}
+	}
+	return slowest
+}
+
+// Reset sets the next offsets of all members of a group in a topic, also of those that have departed. The caller saves
+// the offset table. Reset returns a *protocol.Error if the group has no members, because it would have no effect.
+func (s *Service) Reset(group, topic string, offsets map[int32]int64) error {
+	present, departed := s.Members(group)
+	members := slices.DeleteFunc(slices.Concat(present, departed), func(name string) bool {
+		return len(s.d.Offsets.Offsets(topic, name)) == 0
+	})
+	if len(members) == 0 {
+		return protocol.Errorf(protocol.InvalidParameter,
+			"group %s has deliver.to=all and no member that reads topic %s, and a new member starts at the newest "+
+				"message: start the members, and then reset the offsets", group, topic)
+	}
+	for _, name := range members {
+		for id, offset := range offsets {
+			s.d.Offsets.Reset(topic, name, id, offset)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broadcast
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// MaxMembers is the number of members that one group can have at a broker.
+const MaxMembers = 1000
+
+// presentFor is how long a member counts as present after its last request has ended, in milliseconds. It matters only
+// for clients that are not known from their heartbeats.
+const presentFor = 10_000
+
+// stored is the part of a member that is replicated, in subgroup.Subgroup.Data.
+type stored struct {
+	Client string `json:"client"`
+	Since  int64  `json:"since"` // the first receive of Client, in Unix milliseconds
+	// AdoptsBefore is the time at which the member began, as long as another member of its host has made no request
+	// since then. The client takes over that member if it departs. Otherwise AdoptsBefore is 0.
+	AdoptsBefore int64 `json:"adoptsBefore,omitempty"`
+}
+
+// member is the state of one member at the master. All times are Unix milliseconds.
+type member struct {
+	stored
+	name string // see protocol.MemberGroup
+	host string
+
+	askedAt      int64 // when the last request began
+	presentUntil int64
+	connected    bool // the client was in group.Members when the broker last looked
+
+	unsaved bool      // the table of subgroups may lack the member or its client
+	adopted bool      // the member has a new client, and has not been moved back to Since yet
+	gaveUp  []*member // the members that the client had before, which are removed once this one is saved
+}
+
+// maxLabelHost is the number of bytes of a host name in the label of a member.
+const maxLabelHost = 64
+
+// label returns the name of the member in the property ORIGIN_MEMBER. It stays the same when the client changes.
+func (m *member) label() string {
+	printable := func(r rune) rune {
+		if r <= ' ' || r > '~' {
+			return '_'
+		}
+		return r
+	}
+	_, number := protocol.SplitMemberGroup(m.name)
+	return strings.Map(printable, m.host[:min(len(m.host), maxLabelHost)]) + "#" + strconv.Itoa(int(number))
+}
+
+// observe records whether the client of the member is connected. A client that has closed its connection has departed
+// at once, even if a long poll of it is still waiting.
+func (m *member) observe(connected bool, now int64) {
+	if connected {
+		m.presentUntil = max(m.presentUntil, now)
+	} else if m.connected {
+		m.presentUntil = now
+	}
+	m.connected = connected
+}
+
+func (m *member) present(now int64) bool { return m.connected || now < m.presentUntil }
+
+// roster holds the members of one group. It does no I/O.
+type roster struct {
+	group    string
+	byClient map[string]*member
+	// leaving holds the members that have no client any more, and still have to be removed from the table.
+	leaving []*member
+	// switchedAt is when the group got deliver.to=all at this master, in Unix milliseconds, or 0.
+	switchedAt int64
+}
+
+// moment is a time in Unix milliseconds that is known only roughly, because it comes from another machine.
+type moment struct{ earliest, latest int64 }
+
+// admit returns the member of a client that asks for messages. first is the time of the client's first receive. observe
+// brings member.connected up to date.
+func (r *roster) admit(client string, first moment, now int64, observe func(*member)) (*member, error) {
+	own := r.byClient[client]
+	if own != nil && own.AdoptsBefore == 0 {
+		return own, nil
+	}
+	arrival := stored{Client: client, Since: first.earliest, AdoptsBefore: first.latest}
+	if own != nil {
+		arrival = own.stored
+	}
+	departed, undecided := r.predecessor(client, arrival.AdoptsBefore, now, observe)
+	if departed != nil {
+		r.adopt(departed, arrival)
+		return departed, nil
+	}
+	if !undecided {
+		arrival.AdoptsBefore = 0
+	}
+	if own == nil {
+		if err := r.makeRoom(now, observe); err != nil {
+			return nil, err
+		}
+		own = &member{name: r.newName(), host: protocol.HostOfClient(client)}
+		r.byClient[client] = own
+	}
+	own.unsaved = own.unsaved || own.stored != arrival
+	own.stored = arrival
+	return own, nil
+}
+
+// adopt gives a departed member to a client. If that member was itself waiting for a predecessor, it goes on waiting.
+func (r *roster) adopt(m *member, by stored) {
+	if own := r.byClient[by.Client]; own != nil {
+		m.gaveUp = append(append(m.gaveUp, own), own.gaveUp...)
+	}
+	delete(r.byClient, m.Client)
+	m.Client = by.Client
+	m.Since = by.Since
+	m.connected = false
+	m.unsaved = true
+	m.adopted = true
+	r.byClient[by.Client] = m
+}
+
+// predecessor returns a departed member of a client's host that has made no request after a time, or nil. undecided
+// reports whether a member that still seems present may turn out to be one.
+func (r *roster) predecessor(client string, before, now int64, observe func(*member)) (found *member, undecided bool) {
+	host := protocol.HostOfClient(client)
+	for _, m := range r.byClient {
+		if m.host != host || m.Client == client || m.askedAt > before {
+			continue
+		}
+		observe(m)
+		if m.present(now) {
+			undecided = true
+		} else if found == nil || m.precedes(found) {
+			found = m
+		}
+	}
+	return found, undecided
+}
+
+// precedes reports whether m should be adopted rather than another member. A member that waits for a predecessor lacks
+// the backlog of that predecessor, so it comes last. Otherwise the member that asked last comes first.
+func (m *member) precedes(other *member) bool {
+	if waits := m.AdoptsBefore != 0; waits != (other.AdoptsBefore != 0) {
+		return !waits
+	}
+	return cmp.Or(cmp.Compare(m.askedAt, other.askedAt), cmp.Compare(m.Client, other.Client)) > 0
+}
+
+// makeRoom gives up the member that departed first, if the group has MaxMembers.
+func (r *roster) makeRoom(now int64, observe func(*member)) error {
+	if len(r.byClient) < MaxMembers {
+		return nil
+	}
+	var oldest *member
+	for _, m := range r.byClient {
+		observe(m)
+		if !m.present(now) && (oldest == nil || m.presentUntil < oldest.presentUntil) {
+			oldest = m
+		}
+	}
+	if oldest == nil {
+		return protocol.Errorf(protocol.NoPermission,
+			"group %s has %d members, which is the limit with deliver.to=all: put further members into another group",
+			r.group, MaxMembers)
+	}
+	r.dismiss(oldest)
+	return nil
+}
+
+// dismiss takes a member from its client, and marks it for removal.
+func (r *roster) dismiss(m *member) {
+	delete(r.byClient, m.Client)
+	r.leaving = append(append(r.leaving, m), m.gaveUp...)
+}
+
+// newName returns an unused internal name. The number is random, so that the receipt handles and retries of a removed
+// member do not fit a later one.
+func (r *roster) newName() string {
+	for {
+		name := protocol.MemberGroup(r.group, 1+rand.Int32N(protocol.MaxMemberNumber))
+		used := false
+		for _, m := range r.byClient {
+			used = used || m.name == name
+		}
+		if !used {
+			return name
+		}
+	}
+}

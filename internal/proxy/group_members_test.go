@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package proxy_test
+
+import (
+	"testing"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func (r *rig) pause(member string, resume bool) {
+	r.t.Helper()
+	r.askAll(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: member, Resume: resume}, nil)
+}
+
+func TestPausedConsumerGetsNothing(t *testing.T) {
+	for name, push := range map[string]bool{"simple": false, "push": true} {
+		virtual.Run(t, name, func(t *testing.T) {
+			r := start(t, options{brokers: 2})
+			r.topic("T", 1, "")
+			r.group("G", func(*protocol.SubscriptionGroupConfig) {})
+			sick, healthy := r.connect(), r.connect()
+			req := receiveOf("T", time.Hour)
+			req.AutoRenew = push
+			sick.begin("T")
+			r.sendAt(r.brokers[0], "before")
+			has := sick.take(1, req)
+
+			r.pause(sick.id, false)
+			r.sendAt(r.brokers[0], "during")
+			for range 20 { // for longer than the endpoint caches the settings of the group
+				expect(t, pb.Code_MESSAGE_NOT_FOUND, sick.receive(req))
+			}
+			expect(t, pb.Code_OK, sick.ack("T", handleOf(has[0])))
+			healthy.take(1, req)
+
+			r.pause(sick.id, true)
+			r.sendAt(r.brokers[0], "after")
+			sick.take(1, req)
+		})
+	}
+}
+
+func TestPausedLiteConsumerGetsNothing(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := liteRig(t, options{brokers: 1, broker: withLMQs})
+		c, _ := r.liteConsumer()
+		expect(t, pb.Code_OK, c.sync(add, nil, "chat"))
+		r.pause(c.id, false)
+		c.send(inLite("chat", "a"))
+		c.consume()
+		r.pause(c.id, true)
+		c.consume("a")
+	})
+}
+
+func TestEachMemberGetsEveryMessage(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, options{brokers: 2})
+		r.topic("T", 1, "")
+		r.group("G", func(g *protocol.SubscriptionGroupConfig) { g.Attributes["+deliver.to"] = "all" })
+		r.sendAt(r.brokers[1], "old")
+		time.Sleep(time.Second)
+		simple, push := r.connect(), r.connect()
+		simple.begin("T")
+		atOneBroker := receiveOf("T", time.Hour)
+		atOneBroker.AutoRenew = true
+		expect(t, pb.Code_MESSAGE_NOT_FOUND, push.receive(atOneBroker))
+		r.sendAt(r.brokers[0], "a")
+		r.sendAt(r.brokers[1], "b") // this broker has not heard of the second member yet
+		time.Sleep(time.Second)
+		simple.consume("a", "b")
+		push.consume("a", "b")
+	})
+}

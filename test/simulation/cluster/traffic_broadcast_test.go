@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Rules: in a group with deliver.to=all, each member gets every message that is sent after its first receive. A host
+// that returns continues where it was. Members that have departed cause no lag.
+var _ = register(feature{
+	name: "broadcast", share: 0.06, only: membersFaults, configure: serveGRPC, start: startBroadcast, check: checkBroadcast,
+})
+
+const (
+	broadcastGroup = "caches"
+	returningHost  = "127.77.2.1"
+)
+
+// returningMember is what the clients on returningHost have done. The model's lock guards it.
+type returningMember struct {
+	// known has, by broker group, the first receive of the first client that got a message there. From that time on, the
+	// broker group has promised all messages to the host.
+	known   map[string]time.Time
+	handled map[*message]bool
+}
+
+func startBroadcast(w *world, _ *rand.Rand) {
+	t := w.createTopic(topic{name: "broadcast", queues: 2})
+	toAll := func(c *protocol.SubscriptionGroupConfig) {
+		c.Attributes["+"+protocol.AttrDeliverTo] = protocol.DeliverToAll
+	}
+
+	// For the model, each of two steady members is a group of its own. They begin before the first message and fault.
+	w.pop(w.createGroup(broadcastGroup, t, toAll), failSome(7), pace)
+	w.receiveGRPC(t.addGroup(broadcastGroup), failSome(5))
+	w.headStart = max(w.headStart, 4*time.Second)
+	begin := time.Now().Add(3 * time.Second)
+	w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+		sleep.For(ctx, time.Until(begin))
+		return w.plain(t)(ctx, p, rng)
+	})
+
+	r := &returningMember{known: map[string]time.Time{}, handled: map[*message]bool{}}
+	w.returning = r
+	w.client(func(ctx context.Context) {
+		for rng := w.random("returning member"); sleep.For(ctx, upTo(rng, 5*time.Second)); {
+			end := time.Now().Add(3*time.Second + upTo(rng, 10*time.Second))
+			began := time.Now()
+			w.visit(ctx, t, returningHost, func() bool { return passed(end) && !w.finishing.Load() }, func(m *message, broker string) {
+				r.handled[m] = true
+				if r.known[broker].IsZero() {
+					r.known[broker] = began
+				}
+			})
+		}
+	})
+	w.client(func(ctx context.Context) { // members that never return
+		for rng, i := w.random("visitors"), 1; sleep.For(ctx, upTo(rng, 10*time.Second)) && !w.finishing.Load(); i++ {
+			began := time.Now()
+			w.visit(ctx, t, fmt.Sprint("127.77.3.", i), func() bool { return time.Since(began) > 4*time.Second }, func(m *message, _ string) {
+				if !m.acked.IsZero() && m.acked.Before(began.Add(-time.Millisecond)) && m.requests == 1 {
+					w.failf("a member that began at %s got %s", clock(began), m)
+				}
+			})
+		}
+	})
+}
+
+// visit runs a new client of the broadcasting group on a host, until leave reports true. handle is called with the lock of
+// the model.
+func (w *world) visit(ctx context.Context, t *topic, host string, leave func() bool, handle func(m *message, broker string)) {
+	c, err := client.NewSimpleConsumer(broadcastGroup, t.name, w.clientOptions(), client.ClientIP(host))
+	w.must(err)
+	defer func() { _ = c.Close() }()
+	for ; ctx.Err() == nil && !leave(); sleep.For(ctx, pace/2) {
+		call, cancel := context.WithTimeout(ctx, 2*time.Second)
+		batch, _ := c.Receive(call, 32, invisibleTime)
+		cancel()
+		for _, r := range batch {
+			if m := w.model.seen(nil, t, r.Body); m != nil {
+				w.model.locked(func() { handle(m, r.Queue.Broker) })
+			}
+			_ = c.Ack(ctx, r) // after a failure, the message is delivered again
+		}
+	}
+}
+
+func checkBroadcast(w *world) {
+	t := w.model.topics["broadcast"]
+	w.eventually("the returning host has all messages", func() error {
+		var missing []string
+		w.model.each(func(m *message) {
+			if m.topic != t || !m.owed() || w.returning.handled[m] {
+				return
+			}
+			if known := w.returning.known[m.queue.Broker]; !known.IsZero() && m.sent.After(known) {
+				missing = append(missing, m.String())
+			}
+		})
+		return listed(missing)
+	})
+	w.model.locked(func() {
+		if len(w.returning.handled) == 0 {
+			w.failf("the returning host got no message")
+		}
+	})
+	w.awaitLag(t, nil)
+	groups, err := groupadmin.Groups(w.ctx, w.admin(), everywhere)
+	w.must(err)
+	for name := range groups {
+		if strings.HasPrefix(name, broadcastGroup) && name != broadcastGroup {
+			w.failf("the list of groups has the member %s", name)
+		}
+	}
+}
