@@ -314,7 +314,7 @@ func (i *indexer) syncEntries(pause func(time.Duration)) error {
 
 func (i *indexer) syncEntriesLocked(pause func(time.Duration)) error {
 	i.synced.Store(i.pos.Load())
-	return i.x.Sync(pause)
+	return i.x.SyncEntries(pause)
 }
 
 // checkpoint writes and syncs the index. Most of the time records can be added meanwhile; otherwise appenders would soon have to wait. For pause,

@@ -317,7 +317,7 @@ func (f *diskFile) Allocate(off, n int64) error {
 
 func (f *diskFile) Datasync() error { return f.Sync() }
 
-func (f *diskFile) DatasyncInParts(pause func(time.Duration)) error {
+func (f *diskFile) DatasyncInParts(_, _ int64, pause func(time.Duration)) error {
 	if pause == nil {
 		return f.Sync()
 	}

@@ -404,7 +404,7 @@ func (f *Files) Datasync(off int64) error {
 
 // DatasyncInParts is like Datasync, but delays other syncs on the same disk less.
 func (f *Files) DatasyncInParts(off int64) error {
-	return f.with(off, func(h *handle, _ int64) error { return h.file.DatasyncInParts(nil) })
+	return f.with(off, func(h *handle, _ int64) error { return h.file.DatasyncInParts(0, f.FileSize(), nil) })
 }
 
 // Evict removes [from, to) from the page cache, if possible. It skips files that cannot be opened.

@@ -60,7 +60,10 @@ type File interface {
 	// DatasyncInParts is like Datasync, but writes a small part of the file at a time. This takes longer, but a sync of
 	// another file on the same disk does not have to wait for the whole file. If pause is not nil, it is called after
 	// each part with the time that the part took.
-	DatasyncInParts(pause func(took time.Duration)) error
+	//
+	// Each part costs a system call, even if it has no changes. So only [off, off+n) is divided into parts. The rest
+	// of the file is synced too, in one last step.
+	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)
 }

@@ -108,16 +108,15 @@ func (f *osFile) Datasync() error {
 // syncPart is the size of the parts in which DatasyncInParts writes a file.
 const syncPart = 256 << 10
 
-func (f *osFile) DatasyncInParts(pause func(time.Duration)) error {
-	return f.datasyncInParts(unix.SyncFileRange, pause)
+// syncRangeFunc is the type of unix.SyncFileRange.
+type syncRangeFunc func(fd int, off, n int64, flags int) error
+
+func (f *osFile) DatasyncInParts(off, n int64, pause func(time.Duration)) error {
+	return f.datasyncInParts(unix.SyncFileRange, off, off+n, pause)
 }
 
-func (f *osFile) datasyncInParts(syncRange func(fd int, off, n int64, flags int) error, pause func(time.Duration)) error {
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	for off := int64(0); off < size; off += syncPart {
+func (f *osFile) datasyncInParts(syncRange syncRangeFunc, from, to int64, pause func(time.Duration)) error {
+	for off := from - from%syncPart; off < to; off += syncPart {
 		began := time.Now()
 		err := retry(func() error {
 			return syncRange(f.fd, off, syncPart, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -36,14 +37,34 @@ func TestDatasyncWithoutSyncFileRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for errno, want := range map[error]error{unix.ENOSYS: nil, unix.EPERM: nil, unix.EIO: unix.EIO} {
-		if err := file.(*osFile).datasyncInParts(func(int, int64, int64, int) error { return errno }, nil); !errors.Is(err, want) {
+		if err := file.(*osFile).datasyncInParts(func(int, int64, int64, int) error { return errno }, 0, 1, nil); !errors.Is(err, want) {
 			t.Errorf("%v: %v, want %v", errno, err, want)
 		}
 	}
 	// The failure of fdatasync shows that it is called.
 	f := *file.(*osFile)
-	err = f.datasyncInParts(func(int, int64, int64, int) error { f.fd = -1; return unix.ENOSYS }, nil)
+	err = f.datasyncInParts(func(int, int64, int64, int) error { f.fd = -1; return unix.ENOSYS }, 0, 1, nil)
 	if !errors.Is(err, unix.EBADF) {
 		t.Errorf("the file is not synced after ENOSYS: %v", err)
+	}
+}
+
+func TestOnlyTheGivenRangeIsSyncedInParts(t *testing.T) {
+	t.Parallel()
+	file, err := CreateFile(OS, filepath.Join(t.TempDir(), "f"), 100*syncPart, os.O_EXCL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	var parts []int64
+	record := func(_ int, off, _ int64, _ int) error {
+		parts = append(parts, off/syncPart)
+		return nil
+	}
+	if err := file.(*osFile).datasyncInParts(record, 8*syncPart-1, 9*syncPart+1, nil); err != nil {
+		t.Fatal(err)
+	}
+	if want := []int64{7, 8, 9}; !slices.Equal(parts, want) {
+		t.Errorf("the parts %v were synced, want %v", parts, want)
 	}
 }

@@ -30,11 +30,11 @@ func (f *osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-func (f *osFile) DataEnd() (int64, error)                   { return f.Size() }
-func (f *osFile) Datasync() error                           { return f.Sync() }
-func (f *osFile) DatasyncInParts(func(time.Duration)) error { return f.Sync() }
-func (f *osFile) Evict(off, n int64)                        {}
-func (f *osFile) Allocate(off, n int64) error               { return nil }
+func (f *osFile) DataEnd() (int64, error)                                 { return f.Size() }
+func (f *osFile) Datasync() error                                         { return f.Sync() }
+func (f *osFile) DatasyncInParts(_, _ int64, _ func(time.Duration)) error { return f.Sync() }
+func (f *osFile) Evict(off, n int64)                                      {}
+func (f *osFile) Allocate(off, n int64) error                             { return nil }
 
 func (f *osFile) Zero(off, n int64) error {
 	if n <= 0 {

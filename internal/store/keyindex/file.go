@@ -40,6 +40,7 @@ type file struct {
 	dirty     []uint64  // one bit per page that differs from the disk
 	entries   []byte    // entries from number from on, which are not written yet
 	from      int32
+	syncFrom  int32 // is the number of the first entry that was written after the last sync began
 }
 
 func (f *file) entryAt(n int32) int64 {
@@ -51,6 +52,7 @@ func (f *file) startWriting(newTable bool) {
 	n := (int(f.slots) + pageSlots - 1) / pageSlots
 	f.slotPages, f.dirty = make([][]int32, n), make([]uint64, (n+63)/64)
 	f.newTable, f.durable, f.from = newTable, f.head.Count, f.head.Count
+	f.syncFrom = f.from
 }
 
 // stopWriting releases the memory of a full file, which must have been written completely.
@@ -126,6 +128,7 @@ func (f *file) readSlotPage(page []int32, i int32) error {
 // resetSlots changes all slots that refer to entries lost in a crash. They then refer to the newest durable entry. This
 // must be done before the first entry is added, because new entries reuse those numbers.
 func (f *file) resetSlots() error {
+	lost := lostEntries{file: f, before: make(map[int32][]int32)}
 	b := make([]byte, writePages*pageSlots*SlotSize)
 	for first := int32(0); first < f.slots; first += writePages * pageSlots {
 		part := b[:min(f.slots-first, writePages*pageSlots)*SlotSize]
@@ -137,7 +140,7 @@ func (f *file) resetSlots() error {
 			if v < f.durable {
 				continue
 			}
-			before, err := f.durableEntry(v)
+			before, err := lost.durableEntry(v)
 			if err != nil {
 				return err
 			}
@@ -151,21 +154,6 @@ func (f *file) resetSlots() error {
 		}
 	}
 	return nil
-}
-
-// durableEntry follows the links from an entry to the first durable one.
-func (f *file) durableEntry(n int32) (int32, error) {
-	for n >= f.durable {
-		e, err := f.entry(n)
-		if err != nil {
-			return 0, err
-		}
-		if e.Before >= n {
-			return 0, nil
-		}
-		n = e.Before
-	}
-	return max(n, 0), nil
 }
 
 // slot returns the number of the newest entry of a slot.
@@ -265,7 +253,7 @@ func (f *file) writeHeader(h Header) error {
 }
 
 func (f *file) sync() error {
-	if err := f.f.DatasyncInParts(nil); err != nil {
+	if err := f.f.DatasyncInParts(0, f.size, nil); err != nil {
 		return fmt.Errorf("sync index %s: %w", f.path, err)
 	}
 	return nil

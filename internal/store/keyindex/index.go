@@ -488,10 +488,20 @@ func (x *Index) writeTables(f *file) error {
 }
 
 // Sync syncs what was written to the files. Records may be added meanwhile. For pause, see vfs.File.DatasyncInParts.
-func (x *Index) Sync(pause func(took time.Duration)) error {
-	f, err := x.openCurrent() // the others were synced when they became full
+func (x *Index) Sync(pause func(took time.Duration)) error { return x.sync(true, pause) }
+
+// SyncEntries is like Sync, but needs far fewer system calls. Use it if only entries were written since the last sync.
+// Other changes become durable too, but are not written in parts.
+func (x *Index) SyncEntries(pause func(took time.Duration)) error { return x.sync(false, pause) }
+
+// sync syncs the current file. The other files were synced when they became full.
+func (x *Index) sync(withSlots bool, pause func(took time.Duration)) error {
+	f, from, to, err := x.beginSync()
+	if withSlots {
+		from = 0
+	}
 	if f != nil {
-		err = errors.Join(f.DatasyncInParts(pause), f.Close())
+		err = errors.Join(f.DatasyncInParts(from, to-from, pause), f.Close())
 	}
 	if err == nil {
 		err = x.syncNames()
@@ -506,14 +516,19 @@ func (x *Index) Sync(pause func(took time.Duration)) error {
 	return nil
 }
 
-// openCurrent opens the current file once more, so that it stays open if it becomes full and expires. It returns nil if there is none.
-func (x *Index) openCurrent() (vfs.File, error) {
-	x.mu.RLock()
-	defer x.mu.RUnlock()
+// beginSync opens the current file once more, so that it stays open if it becomes full and expires. The file is nil if
+// the index has none. The bytes [from, to) of the file hold the entries that were written since the last call.
+func (x *Index) beginSync() (opened vfs.File, from, to int64, err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	if len(x.files) == 0 {
-		return nil, nil
+		return nil, 0, 0, nil
 	}
-	return x.cfg.FS.Open(x.files[len(x.files)-1].path, os.O_RDWR)
+	f := x.files[len(x.files)-1]
+	from, to = f.entryAt(f.syncFrom), f.entryAt(f.from)
+	f.syncFrom = f.from
+	opened, err = x.cfg.FS.Open(f.path, os.O_RDWR)
+	return opened, from, to, err
 }
 
 // syncNames syncs the names of created and removed files.

@@ -36,9 +36,9 @@ func (u unsyncedFS) Open(name string, flag int) (vfs.File, error) {
 
 type unsyncedFile struct{ vfs.File }
 
-func (*unsyncedFile) Sync() error                               { return nil }
-func (*unsyncedFile) Datasync() error                           { return nil }
-func (*unsyncedFile) DatasyncInParts(func(time.Duration)) error { return nil }
+func (*unsyncedFile) Sync() error                                             { return nil }
+func (*unsyncedFile) Datasync() error                                         { return nil }
+func (*unsyncedFile) DatasyncInParts(_, _ int64, _ func(time.Duration)) error { return nil }
 
 type unsyncedSender struct {
 	unsyncedFile
