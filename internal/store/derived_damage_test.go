@@ -231,6 +231,7 @@ func flipInDerivedFiles(t *testing.T, flips uint64) {
 				case 2:
 					s = v.open(t, disk)
 					what = flipBelow(t, disk, tt.dir, rng) + " in a running store"
+					dropCachedBlocks(s)
 				default:
 					s = v.open(t, disk)
 					what = flipBelow(t, disk, tt.dir, rng) + " and scrubbing"
@@ -280,6 +281,7 @@ func TestScrubbingAddsChecksumsToQueues(t *testing.T) {
 	s = v.open(t, c.disk.AfterKill())
 	c.disk = s.deps.FS.(*faultfs.Disk)
 	c.flip(t, file, tagsCode, 0)
+	dropCachedBlocks(s)
 	v.check(t, s, "a flip that only the new checksum shows")
 	if repairs := s.Info().Repairs; repairs != 1 {
 		t.Errorf("%d repairs", repairs)

@@ -135,11 +135,13 @@
 //	segment.Handles.mu > segment.Files.mu
 //	Repairer.restoring > segment.Handles.mu
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
+//	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
 // # Decisions
 //
 // Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts), because one large sync would keep the
-// disk busy and delay the next sync of the log.
+// disk busy and delay the next sync of the log. Each part costs a system call, so the frequent syncs of the key index
+// cover only its new entries (keyindex.Index.SyncEntries).
 //
 // A separate goroutine syncs the key index (indexer.checkpoint), so that indexing can continue during the sync. If
 // indexing stopped, the index could fall so far behind the log that senders would have to wait for it.

@@ -310,18 +310,16 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	log := x.local.log
 	had := len(x.dst)
 	var err error
-	inMemory := log.InTail(u.PhysicalOffset)
-	if inMemory {
+	if b, inMemory := log.ReadTail(x.dst, u.PhysicalOffset, int(u.Size)); inMemory {
 		x.ahead = readAhead{}
-		x.dst, err = log.Read(x.dst, u.PhysicalOffset, int(u.Size))
+		x.dst = b
+		err = checkRecord(x.dst[had:], u, false)
 	} else {
 		x.fromFile = true
 		x.dst, err = x.readCold(u, units)
-	}
-	if err == nil && inMemory {
-		err = checkRecord(x.dst[had:], u, false)
-	} else if err == nil {
-		err = checkFromFile(log, x.dst[had:], u)
+		if err == nil {
+			err = checkFromFile(log, x.dst[had:], u)
+		}
 	}
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]

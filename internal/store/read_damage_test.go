@@ -116,8 +116,20 @@ func without(lost ...int64) (want []int64) {
 	return want
 }
 
+// dropCachedBlocks makes a store read its queues from their files again, so that it meets the damage that a test has
+// made there. s may be nil.
+func dropCachedBlocks(s *Store) {
+	if s == nil {
+		return
+	}
+	for _, set := range s.sets {
+		set.DropCache()
+	}
+}
+
 func (c *cold) flip(t *testing.T, path string, at int64, bit int) {
 	t.Helper()
+	defer dropCachedBlocks(c.Store)
 	f, err := c.disk.Open(filepath.Join(c.cfg.Root, path), os.O_RDWR)
 	if err != nil {
 		t.Fatal(err)

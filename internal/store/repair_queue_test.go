@@ -65,6 +65,7 @@ func (m *mixed) shutDown(t *testing.T) {
 
 func (m *mixed) write(t *testing.T, path string, at int64, b []byte) {
 	t.Helper()
+	defer dropCachedBlocks(m.Store)
 	f, err := m.disk.Open("/store/"+path, os.O_RDWR)
 	if err != nil {
 		t.Fatal(err)

@@ -107,14 +107,23 @@ func (f File) readInBlock(p []byte, off int64) (n int, err error) {
 	}
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	*buffer = slices.Grow((*buffer)[:0], int(sum.Length))[:sum.Length]
-	if _, err := f.Data.ReadAt(*buffer, block.Start); err != nil {
+	if *buffer, err = f.ReadCovered(*buffer, block, sum); err != nil {
 		return 0, err
 	}
-	if !sum.Matches(*buffer) {
-		return 0, ErrMismatch
-	}
 	return copy(p, (*buffer)[off-block.Start:]), nil
+}
+
+// ReadCovered reads and verifies the bytes of a block that its checksum sum covers. The result reuses the memory of
+// buffer, and is empty after an error.
+func (f File) ReadCovered(buffer []byte, block Block, sum Sum) ([]byte, error) {
+	buffer = slices.Grow(buffer[:0], int(sum.Length))[:sum.Length]
+	if _, err := f.Data.ReadAt(buffer, block.Start); err != nil {
+		return buffer[:0], err
+	}
+	if !sum.Matches(buffer) {
+		return buffer[:0], ErrMismatch
+	}
+	return buffer, nil
 }
 
 // Verify reads a block up to the offset end, and adds the checksum for bytes that have none. It returns the number of

@@ -17,6 +17,7 @@
 //
 // # Locks
 //
-// The lock order is: frame.mu, Table.mu. Only Table.Cut locks several frames, in ascending order. A page is read under the
-// lock of its frame alone, so a reader that waits for the disk rarely delays the writer at the end of the log.
+// The lock order is: Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames, in ascending order. A page
+// is read under the lock of its frame alone, so a reader that waits for the disk rarely delays the writer at the end of
+// the log.
 package checksums

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"maps"
 	"math"
-	"math/bits"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -20,8 +19,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// frames is the number of pages that stay in memory. It is also the number of bits in Table.unsaved.
-const frames = 64
+// frames is the number of pages that stay in memory. They take up to 4 MiB, and cover 88 MiB of the log. Each page has
+// checksums for all queues, so consumers that are less than this distance apart read it from its file only once.
+const frames = 1024
 
 // Table holds the checksums of one log. Its methods may be called concurrently.
 type Table struct {
@@ -31,13 +31,15 @@ type Table struct {
 
 	// frames holds the pages that were used last. Page n can only be in frame n%frames.
 	frames [frames]frame
-	// unsaved has bit i set if the page in frame i has changes that its file lacks. The bit changes only while the
-	// frame is locked.
-	unsaved atomic.Uint64
 	// emptyFrom is the number of a page. This page and all later pages are empty, so they need not be read.
 	emptyFrom atomic.Int64
 
+	// saving is held during Save. Otherwise Save could return while another call still writes the pages.
+	saving vsync.Mutex
+	batch  []*frame // holds the frames that Save is writing
+
 	mu       vsync.Mutex
+	unsaved  []*frame       // lists the frames that were changed since the last Save began
 	unsynced map[int64]bool // holds the starts of the files that were written since the last Sync
 	created  bool           // is true if a file was created since the last Sync
 	failure  error          // is the last error that has made checksums unknown since the last Save
@@ -45,10 +47,12 @@ type Table struct {
 
 // frame holds one page in memory. Its mutex is held while the page is used, read or written.
 type frame struct {
-	mu     vsync.Mutex
-	loaded bool
-	number int64
-	page   page
+	mu      vsync.Mutex
+	loaded  bool
+	changed bool // is true if the page has changes that its file lacks
+	listed  bool // is true if the frame is in Table.unsaved or Table.batch
+	number  int64
+	page    *page // is nil until the frame is first used
 }
 
 // Open opens the table in dir, which need not exist. Each of its files covers about logFileBytes of the log.
@@ -92,16 +96,17 @@ func (t *Table) Set(offset int64, sum uint32) {
 		return
 	}
 	f.page.set(slot, sum)
-	if t.unsaved.Load()&bitOf(number) == 0 {
-		t.unsaved.Or(bitOf(number))
+	f.changed = true
+	if !f.listed {
+		f.listed = true
+		t.mu.Lock()
+		t.unsaved = append(t.unsaved, f)
+		t.mu.Unlock()
 	}
 	for from := t.emptyFrom.Load(); from <= number; from = t.emptyFrom.Load() {
 		t.emptyFrom.CompareAndSwap(from, number+1)
 	}
 }
-
-// bitOf returns the bit in Table.unsaved for the frame of a page.
-func bitOf(number int64) uint64 { return 1 << (number % frames) }
 
 // Get returns the checksum of the record at a physical offset, or 0 if it is unknown. It may read from the disk.
 func (t *Table) Get(offset int64) uint32 {
@@ -125,11 +130,14 @@ func (t *Table) loadLocked(f *frame, number int64) error {
 	}
 	t.saveLocked(f)
 	f.number = number
+	if f.page == nil {
+		f.page = new(page)
+	}
 	var err error
 	if number >= t.emptyFrom.Load() {
 		clear(f.page[:])
 	} else {
-		_, err = t.read(number, &f.page)
+		_, err = t.read(number, f.page)
 	}
 	f.loaded = err == nil
 	return err
@@ -156,9 +164,14 @@ func (t *Table) read(number int64, p *page) (damaged bool, err error) {
 // Save writes the new checksums to the files, without a sync. Checksums that it cannot write become unknown when their
 // page leaves the memory.
 func (t *Table) Save() error {
-	for unsaved := t.unsaved.Load(); unsaved != 0; unsaved &= unsaved - 1 {
-		f := &t.frames[bits.TrailingZeros64(unsaved)]
+	t.saving.Lock()
+	defer t.saving.Unlock()
+	t.mu.Lock()
+	t.batch, t.unsaved = t.unsaved, t.batch[:0]
+	t.mu.Unlock()
+	for _, f := range t.batch {
 		f.mu.Lock()
+		f.listed = false
 		t.saveLocked(f)
 		f.mu.Unlock()
 	}
@@ -171,13 +184,13 @@ func (t *Table) Save() error {
 
 // saveLocked writes the page of a frame, if the page has changed.
 func (t *Table) saveLocked(f *frame) {
-	if !f.loaded || t.unsaved.Load()&bitOf(f.number) == 0 {
+	if !f.changed {
 		return
 	}
-	if err := t.write(f.number, &f.page); err != nil {
+	if err := t.write(f.number, f.page); err != nil {
 		t.failed(err)
 	}
-	t.unsaved.And(^bitOf(f.number))
+	f.changed = false
 }
 
 // failed keeps an error for the next Save.
@@ -253,7 +266,7 @@ func (t *Table) checkPage(number int64) (damaged bool, err error) {
 	}
 	inMemory := f.loaded && f.number == number
 	if inMemory && (damaged || !bytes.Equal(p.slots(), f.page.slots())) {
-		return damaged, t.write(number, &f.page)
+		return damaged, t.write(number, f.page)
 	}
 	if damaged {
 		return true, t.write(number, p)
@@ -272,8 +285,8 @@ func (t *Table) Cut(offset int64) error {
 			t.saveLocked(f)
 		}
 		f.loaded = false
+		f.changed = false
 	}
-	t.unsaved.Store(0)
 	if err := t.cutFilesLocked(number, slot); err != nil {
 		return fmt.Errorf("cut the checksums of the commit log at %d: %w", offset, err)
 	}
@@ -321,7 +334,7 @@ func (t *Table) forgetBelow(number int64) {
 		f.mu.Lock()
 		if f.loaded && f.number < number {
 			f.loaded = false
-			t.unsaved.And(^bitOf(f.number))
+			f.changed = false
 		}
 		f.mu.Unlock()
 	}

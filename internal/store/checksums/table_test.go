@@ -113,3 +113,20 @@ func TestDamagedPageIsUnknown(t *testing.T) {
 		check(t, open(t, disk), pageSpan, logEnd)
 	}
 }
+
+func TestPagesThatLeaveTheMemoryAreSaved(t *testing.T) {
+	t.Parallel()
+	disk := faultfs.NewDisk()
+	table := open(t, disk)
+	offsets := []int64{0, frames * pageSpan, recordSize, 2 * frames * pageSpan} // All use the same frame.
+	for _, offset := range offsets {
+		table.Set(offset, sumOf(offset))
+	}
+	must(t, table.Save())
+	reopened := open(t, disk)
+	for _, offset := range offsets {
+		if got := reopened.Get(offset); got != sumOf(offset) {
+			t.Errorf("the record at %d has the checksum %d, want %d", offset, got, sumOf(offset))
+		}
+	}
+}

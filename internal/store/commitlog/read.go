@@ -31,14 +31,26 @@ func (l *Log) TailStart() int64 {
 	return l.written.Load()
 }
 
+// readable reports whether readers may see the bytes [off, off+size) of the log.
+func (l *Log) readable(off int64, size int) bool {
+	return off >= l.first.Load() && size >= 0 && off <= l.confirmed.Load()-int64(size)
+}
+
+// ReadTail is like Read, but reads only from memory, so the caller need not verify checksums. If the bytes are not
+// readable or not in memory, ok is false and dst is unchanged.
+func (l *Log) ReadTail(dst []byte, off int64, size int) (_ []byte, ok bool) {
+	ok = l.readable(off, size) && l.tail.view(off, size, func(b []byte) { dst = append(dst, b[:size]...) })
+	return dst, ok
+}
+
 // Read appends the bytes [off, off+size) of the log to dst. They must be in one file. It returns segment.ErrGone if the file
 // was removed. After an error, dst is unchanged.
 func (l *Log) Read(dst []byte, off int64, size int) ([]byte, error) {
-	if off < l.first.Load() || size < 0 || off > l.confirmed.Load()-int64(size) {
-		return dst, ErrNoRecord
+	if b, ok := l.ReadTail(dst, off, size); ok {
+		return b, nil
 	}
-	if l.tail.view(off, size, func(b []byte) { dst = append(dst, b[:size]...) }) {
-		return dst, nil
+	if !l.readable(off, size) {
+		return dst, ErrNoRecord
 	}
 	n := len(dst)
 	dst = slices.Grow(dst, size)[:n+size]

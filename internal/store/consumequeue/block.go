@@ -135,6 +135,7 @@ const maxRebuiltBlocks = 64
 func (q *Queue) Replace(b *Block) (changed []int64, stored bool, err error) {
 	q.set.writing.Lock()
 	defer q.set.writing.Unlock()
+	defer q.set.DropCache()
 	size := q.set.unitSize
 	content := bytes.Clone(b.raw)
 	for i, u := range b.Units {

@@ -102,7 +102,11 @@ func (q *Queue) readOrRepair(dst []byte, n int64, count int) ([]byte, error) {
 
 // readVerified reads saved units of one block. The error wraps ErrDamaged if the block needs a repair.
 func (q *Queue) readVerified(dst []byte, n int64, count int) ([]byte, error) {
-	b, err := q.readFile(dst, n, count, true)
+	b, cached := q.readCached(dst, n, count)
+	var err error
+	if !cached {
+		b, err = q.readFile(dst, n, count, true)
+	}
 	if err == nil && q.set.repair != nil && !q.set.layout.allValid(b[len(dst):]) {
 		err = blocksum.ErrMismatch // Invalid units are damaged even if they have no checksum.
 	}

@@ -12,7 +12,8 @@
 // are added again from the log.
 //
 // Saved units are verified when they are read. A block of 256 units has one checksum, which is kept outside the queue's
-// files (checksums.go). The user of this package rebuilds a damaged block from the log (block.go).
+// files (checksums.go). The user of this package rebuilds a damaged block from the log (block.go). Recently
+// verified blocks stay in memory (block_cache.go).
 //
 // A Set holds the resources that the queues of one store share.
 //

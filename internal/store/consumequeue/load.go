@@ -157,6 +157,7 @@ func (q *Queue) scanEnd(starts []int64, good func(Unit) bool) (int64, error) {
 
 // truncateFiles sets the end of the queue. If more is true, it removes everything after the end.
 func (q *Queue) truncateFiles(end int64, more bool) error {
+	defer q.set.DropCache()
 	var physical, base, next int64
 	q.checked().Cut(end * q.set.unitSize)
 	if note, ok := q.noteAt(end); ok {

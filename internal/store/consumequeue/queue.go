@@ -225,7 +225,13 @@ func (q *Queue) putLocked(u Unit) {
 	}
 	q.units = q.set.layout.Append(q.units, u)
 	q.set.unsaved.Add(q.set.unitSize)
-	q.recountLocked()
+	if q.counted == 0 {
+		q.recountLocked()
+		return
+	}
+	// This has the same result as recountLocked, whose divisions would cost more than the rest of Put.
+	q.counted++
+	q.set.units.Add(1)
 }
 
 // Fill adds fillers in place of lost messages, up to but not including offset n. A batch queue needs no fillers, because its

@@ -184,6 +184,7 @@ func (q *Queue) Remove() {
 	}
 	q.mu.Unlock()
 	q.files.Close()
+	q.set.DropCache()
 	if q.ext != nil {
 		q.ext.files.Close()
 	}

@@ -31,6 +31,7 @@ type Set struct {
 	pack     *pack.Pack // nil: each queue has files in dir
 	unsaved  atomic.Int64
 	buffers  bufferPool
+	cache    blockCache
 
 	queues, units atomic.Int64 // see Queues and Units
 

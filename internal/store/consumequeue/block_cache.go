@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package consumequeue
+
+import (
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
+)
+
+// cachedBlocks is the number of blocks that a Set keeps in memory. They take up to 1.4 MB for simple queues.
+const cachedBlocks = 256
+
+// blockCache holds verified blocks of queues that have their own files. A pull needs only a few units, but the checksum
+// covers a whole block. With the cache, a consumer with lag has each block read and verified once, not for each pull.
+//
+// Units that have no checksum are not cached. Packed queues use the cache of their pack instead.
+type blockCache struct {
+	// version increases after saved units of any queue were replaced or removed, which is rare. A cached block is valid
+	// only for the version at which its read began.
+	version atomic.Int64
+	slots   [cachedBlocks]cachedBlock
+}
+
+// cachedBlock is one slot of a blockCache.
+type cachedBlock struct {
+	mu      vsync.Mutex // is held while the fields below are used, and while the block is read from its file
+	queue   *Queue
+	start   int64 // is the position of the block in the files of the queue
+	version int64
+	data    []byte // holds the bytes that the checksum covered; the block may have grown since
+}
+
+// DropCache makes the queues of the set read their blocks from the files again. It must be called after saved units
+// were replaced or removed.
+func (s *Set) DropCache() { s.cache.version.Add(1) }
+
+// slot returns the place for a block of a queue. The queues of one topic, which consumers often read at the same
+// offsets, get different places.
+func (c *blockCache) slot(name Name, block int64) *cachedBlock {
+	hash := uint64(name.ID) + 61*uint64(block)
+	var topic uint64
+	for i := range len(name.Topic) {
+		topic = 31*topic + uint64(name.Topic[i])
+	}
+	return &c.slots[(hash+67*topic)%cachedBlocks]
+}
+
+// readCached appends count saved units of one block to dst, from number n on. If ok is false, the caller must read the
+// file itself. That is the case for units without a checksum, for damaged blocks, and while the slot is in use.
+func (q *Queue) readCached(dst []byte, n int64, count int) (_ []byte, ok bool) {
+	if q.Packed() {
+		return dst, false
+	}
+	cache := &q.set.cache
+	files := q.checked()
+	block := files.At(n * q.set.unitSize)
+	from := n*q.set.unitSize - block.Start
+	to := from + int64(count)*q.set.unitSize
+
+	slot := cache.slot(q.name, block.Number)
+	if !slot.mu.TryLock() { // Another reader may be waiting for the disk.
+		return dst, false
+	}
+	defer slot.mu.Unlock()
+	version := cache.version.Load()
+	if slot.queue != q || slot.start != block.Start || slot.version != version || int64(len(slot.data)) < to {
+		sum := files.Get(block.Number)
+		if sum.Length < to {
+			return dst, false
+		}
+		slot.queue = q
+		slot.start = block.Start
+		slot.version = version
+		var err error
+		if slot.data, err = files.ReadCovered(slot.data, block, sum); err != nil {
+			return dst, false
+		}
+	}
+	return append(dst, slot.data[from:to]...), true
+}
