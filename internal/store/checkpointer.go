@@ -110,8 +110,11 @@ func (c *checkpointer) work() time.Duration {
 	defer c.mu.Unlock()
 	c.checksums.report(c.checksums.Save())
 	err := c.saveLocked(c.progress.takeLarge())
-	due := c.dueLocked()
-	if err == nil && !due && c.sets.unsavedBytes() >= 2*maxUnsavedBytes {
+	muchUnsaved := c.sets.unsavedBytes() >= 2*maxUnsavedBytes
+	// Once packed queues are saved, one more sync turns that into a checkpoint. Without it, recovery would have to
+	// remove the saved units from each queue, and add them again.
+	due := c.dueLocked() || (muchUnsaved && c.sets[consumequeue.Simple].Packed())
+	if err == nil && !due && muchUnsaved {
 		err = c.saveLocked(c.progress.takeUnsaved())
 	}
 	if err == nil && due {

@@ -8,8 +8,12 @@ package store
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 )
 
 // fillLightQueues stores a message in each of n light message queues, and closes the store.
@@ -53,5 +57,37 @@ func TestMemoryOfIdleQueues(t *testing.T) {
 		t.Errorf("an idle queue takes %d bytes", each)
 	} else {
 		t.Log(each, "bytes")
+	}
+}
+
+// If unsaved units take so much memory that all packed queues are saved, a checkpoint must follow. Otherwise the next
+// start after a crash would remove all these units and add them again.
+func TestSavingAllPackedQueuesMakesCheckpoint(t *testing.T) {
+	t.Parallel()
+	const queuesPerMessage = 100
+	const unitsPerQueue = 20 // This is less than minSaveBytes, so no queue is saved on its own.
+	cfg := lit(small(t.TempDir()))
+	cfg.QueueIndex = QueuePacked
+	cfg.LogFileBytes = 64 << 20
+	cfg.Index.Enable = false
+	cfg.Flush = AsyncFlush
+	cfg.Flushing.QueueThorough = time.Hour
+	s := open(t, cfg)
+
+	func() {
+		s.checkpoints.mu.Lock() // The background goroutine must not save queues while they are filled.
+		defer s.checkpoints.mu.Unlock()
+		// The messages' own queue is large, and is saved first. So the light message queues alone must reach the limit.
+		for n := 0; n*queuesPerMessage*unitsPerQueue*consumequeue.UnitSize < 2*maxUnsavedBytes; n++ {
+			names := make([]string, queuesPerMessage)
+			for i := range names {
+				names[i] = fmt.Sprintf("%s%d-%d", lmqPrefix, n, i)
+			}
+			put(t, s, slices.Repeat([]*Message{light("m", strings.Join(names, ","))}, unitsPerQueue)...)
+		}
+	}()
+	s.checkpoints.work()
+	if !s.checkpoints.covers(s.LogEnd()) {
+		t.Errorf("the checkpoint is at %d, but the log ends at %d", s.checkpoints.end.Load(), s.LogEnd())
 	}
 }
