@@ -60,7 +60,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 				b.Files[pop.FileName] = content
 			}
 		},
-		Arrived: func(a store.Arrival) { s.Arrived(a.Topic, a.QueueID) },
+		Wake:    func(a store.Arrival) { s.Arrived(a.Topic, a.QueueID) },
 		Rebuild: func() error { return s.Restore(nil) }, // each group continues at its first unacknowledged message
 		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})

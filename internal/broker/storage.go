@@ -297,8 +297,8 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		delay:  b.delay.Offset,
 	}
 	b.state.Add(state.Table{
-		Name:    "held pulls",
-		Arrived: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
+		Name: "held pulls",
+		Wake: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
 	}, state.Table{
 		Name:    "filters of groups",
 		Files:   []string{"consumerFilter.json"},

@@ -5,6 +5,7 @@ package store
 
 import (
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -53,6 +54,7 @@ type dispatcher struct {
 	dispatched  *dispatched
 	checkpoints *checkpointer
 	index       *indexer // nil if the key index is disabled
+	superseded  []bool   // is the memory for the result of findSuperseded
 }
 
 // dispatch adds a group of records that have just become readable to their queues, and reports the new messages to the
@@ -100,6 +102,7 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	if d.index != nil {
 		d.index.dispatched(end, end-begin)
 	}
+	superseded := d.findSuperseded(entries)
 	for i := range entries {
 		e := &entries[i]
 		if !e.Queued {
@@ -115,11 +118,31 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 			TagsCode:       e.TagsCode,
 			StoreTimestamp: e.StoreTimestamp,
 			Record:         e.Record,
+			Superseded:     superseded[i],
 		})
 		if e.LMQs != nil && lmqs {
 			d.reportLMQArrivals(e)
 		}
 	}
+}
+
+// findSuperseded returns the value of Arrival.Superseded for each entry. It may miss some superseded entries, for
+// example if two tags alternate in a queue. That only causes needless wake-ups.
+func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
+	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
+	var following [32]*commitlog.Entry // holds the next entry for each remainder of the queue ID
+	for i := len(entries) - 1; i >= 0; i-- {
+		e := &entries[i]
+		if !e.Queued {
+			d.superseded[i] = false
+			continue
+		}
+		slot := uint(e.Counter.Owner.(*queue).name().QueueID) % uint(len(following))
+		next := following[slot]
+		d.superseded[i] = next != nil && next.Counter == e.Counter && next.TagsCode == e.TagsCode
+		following[slot] = e
+	}
+	return d.superseded
 }
 
 // putLocked adds a new record to its queue. The caller holds dispatched.mu.

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -230,6 +231,40 @@ func TestArrivals(t *testing.T) {
 			t.Errorf("arrived %v, want %v", got, want)
 		}
 	})
+}
+
+// The last message of each queue and tag must never be superseded, or its consumers would not be woken.
+func TestSupersededArrivals(t *testing.T) {
+	t.Parallel()
+	var superseded []bool
+	s := open(t, small("/store"), on(faultfs.NewDisk()), func(d *Deps) {
+		owner(d).OnArrival = func(a Arrival) { superseded = append(superseded, a.Superseded) }
+	})
+	rows := []struct {
+		topic   string
+		queueID int32
+		tags    string
+		want    bool
+	}{
+		{"T", 0, "A", true},
+		{"T", 1, "A", true},
+		{"T", 0, "A", false}, // The next message of the queue has another tag.
+		{"T", 1, "A", false},
+		{"T", 0, "B", false}, // The next message with this queue ID and tag is in another topic.
+		{"U", 0, "B", false},
+	}
+	var messages []Message
+	var want []bool
+	for _, row := range rows {
+		messages = append(messages, *msg(row.topic, row.queueID, "m", message.PropTags, row.tags))
+		want = append(want, row.want)
+	}
+	result := newOutcome()
+	s.AppendTogether(messages, result)
+	s.Commit()
+	if a := result.wait(t); a.Status != OK || !slices.Equal(superseded, want) {
+		t.Errorf("status %v, superseded %v, want %v", a.Status, superseded, want)
+	}
 }
 
 func pauseBriefly() { runtime.Gosched() }

@@ -86,6 +86,10 @@ type Arrival struct {
 	TagsCode       int64
 	StoreTimestamp int64  // is in milliseconds
 	Record         []byte // is valid only during the call, and is nil for a light message queue
+
+	// Superseded is true if a later message of the same queue, with the same tags code, has become readable together
+	// with this message. Its Arrival follows at once. So a receiver that only wakes consumers can ignore this Arrival.
+	Superseded bool
 }
 
 // Status is the outcome of an append (RocketMQ: PutMessageStatus).

@@ -190,8 +190,8 @@ func (s *Service) unlocked(n name) {
 	}
 }
 
-// Arrived wakes the requests that wait for the topic. The broker calls it for each message that has become
-// readable. It does not block.
+// Arrived wakes the requests that wait for the topic. The broker calls it after one or more messages have become
+// readable in a queue. It does not block.
 func (s *Service) Arrived(topic string, queueID int32) {
 	s.ready.arrived(topic, queueID)
 	s.polls.wake(topic, "")

@@ -68,6 +68,9 @@ func (s ForStore) Arrived(a store.Arrival) {
 		if t.Arrived != nil {
 			t.Arrived(a)
 		}
+		if !a.Superseded && t.Wake != nil {
+			t.Wake(a)
+		}
 	}
 }
 

@@ -85,6 +85,9 @@ type Table struct {
 	notRun func() error
 	// Arrived is called at every broker for each message that became readable. It must not block.
 	Arrived func(a store.Arrival)
+	// Wake is like Arrived, for a table that only needs to know that a queue has new messages. If several messages with
+	// the same tags become readable together in one queue, Wake may be called only for the last of them.
+	Wake func(a store.Arrival)
 
 	// Which log positions it needs, and what it still has to deliver.
 

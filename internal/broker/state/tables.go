@@ -34,7 +34,7 @@ func (s *State) builtIn() []Table {
 		Name: "topics", SavedAtOnce: true, Journaled: true,
 		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
-		Arrived: func(a store.Arrival) {
+		Wake: func(a store.Arrival) {
 			if s.follows() && !d.Topics.Exists(a.Topic) {
 				s.CheckMaster()
 			}

@@ -35,7 +35,7 @@ func (s *State) delayTable() Table {
 			s.progress.settled.Store(true)
 			return delay.Run(ctx, s.store)
 		},
-		Arrived: func(a store.Arrival) {
+		Wake: func(a store.Arrival) {
 			if a.Topic == protocol.TopicSchedule && !s.follows() {
 				delay.Arrived(a.QueueID)
 			}
@@ -97,7 +97,7 @@ func (s *State) timerTable() Table {
 	return Table{
 		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: timers.Close,
 		Waiting: timers.Waiting, Move: timers.Move,
-		Arrived: func(a store.Arrival) {
+		Wake: func(a store.Arrival) {
 			if a.Topic == protocol.TopicWheelTimer && !s.follows() {
 				timers.Arrived()
 			}
