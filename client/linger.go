@@ -58,10 +58,17 @@ type lingeringCall struct {
 
 // keep appends a copy of m and returns its index.
 func (l *lingering) keep(m *Message) int {
+	if cap(l.bodies)-len(l.bodies) < len(m.Body) {
+		// Begin a larger buffer without copying. The earlier messages keep their bodies in the old buffer.
+		l.bodies = make([]byte, 0, max(min(2*cap(l.bodies), maxPooledBytes), len(m.Body)))
+	}
 	i, from := len(l.copies), len(l.bodies)
-	l.copies, l.bodies = append(l.copies, *m), append(l.bodies, m.Body...)
+	l.copies = append(l.copies, *m)
+	l.bodies = append(l.bodies, m.Body...)
 	own := &l.copies[i]
-	own.Body, own.Keys, own.Properties = l.bodies[from:], slices.Clone(m.Keys), maps.Clone(m.Properties)
+	own.Body = l.bodies[from:]
+	own.Keys = slices.Clone(m.Keys)
+	own.Properties = maps.Clone(m.Properties)
 	return i
 }
 

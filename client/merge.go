@@ -8,13 +8,15 @@ package client
 //
 //  1. The producer sends single messages until the broker offers to accept merged requests. An offer is valid for one
 //     connection, because the next connection may lead to another release.
-//  2. From then on, the first attempt of a send goes into an outbox, and the merger's goroutine is started.
-//  3. That goroutine takes all sends that are in the outbox at that moment, and writes them in their order. It never
-//     waits for further sends or for a response. A send that is alone in its outbox becomes a normal request.
+//  2. From then on, the first attempt of a send goes into its topic's outbox, and the merger's goroutine is started.
+//  3. That goroutine takes all sends that are in the outbox at that moment, and writes those for each broker in
+//     their order. It never waits for further sends or for a response. A single send becomes a normal request.
 //  4. Each send gets its own result. If that is a failure, the send continues alone, like any failed first attempt.
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -27,18 +29,17 @@ type merger struct {
 	offered atomic.Bool // whether any broker has made an offer
 
 	mu       sync.Mutex
-	outboxes map[outboxKey]*outbox
-	ready    []*outbox // the outboxes that have sends
-	running  bool      // whether a goroutine executes merger.run
+	outboxes map[string]*outbox // by topic
+	ready    []*outbox          // the outboxes that have sends
+	running  bool               // whether a goroutine executes merger.run
 }
 
-type outboxKey struct{ topic, broker string }
-
-// outbox holds the sends for one topic at one broker group.
+// outbox holds the sends for one topic. A topic gets its outbox with the first offer of one of its brokers. From then
+// on, the sends to all of its brokers pass through the outbox, so that no send overtakes another.
 type outbox struct {
 	// These fields are guarded by merger.mu.
-	offeredOn uint64 // the id of the connection on which the broker has made its offer, or 0
-	waiting   []*asyncSend
+	offers  map[string]uint64 // for each broker group, the id of the connection on which it has made its offer
+	waiting []*asyncSend
 
 	// These fields are used only by the merger's goroutine.
 	writing []*asyncSend
@@ -50,43 +51,39 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
 		return
 	}
-	key := outboxKey{topic, q.Broker}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.outboxes == nil {
-		m.outboxes = map[outboxKey]*outbox{}
+		m.outboxes = map[string]*outbox{}
 		m.offered.Store(true)
 	}
-	if m.outboxes[key] == nil {
-		m.outboxes[key] = new(outbox)
+	box := m.outboxes[topic]
+	if box == nil {
+		box = &outbox{offers: map[string]uint64{}}
+		m.outboxes[topic] = box
 	}
-	m.outboxes[key].offeredOn = conn.ID()
+	box.offers[q.Broker] = conn.ID()
 }
 
-// withdrawOffer stops the merging for an outbox until the broker makes its next offer.
-func (m *merger) withdrawOffer(box *outbox) {
+// withdrawOffer stops the merging of an outbox's sends to a broker group, until that group makes its next offer.
+func (m *merger) withdrawOffer(box *outbox, broker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	box.offeredOn = 0
+	delete(box.offers, broker)
 }
 
-// add puts a send into its outbox. It returns false if the broker has made no offer on the send's connection. It does
-// not block.
+// add puts a send into the outbox of its topic. It returns false if the topic has no outbox. It does not block.
 func (m *merger) add(a *asyncSend) bool {
 	if !m.offered.Load() {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	box := m.outboxes[outboxKey{a.out.topic, a.queue.Broker}]
+	box := m.outboxes[a.out.topic]
 	if box == nil {
 		return false
 	}
-	// Without an offer, a send must still queue behind the sends that are waiting, so that it does not overtake them.
-	if box.offeredOn != a.trip.conn.ID() {
-		if len(box.waiting) == 0 && !a.alone {
-			return false
-		}
+	if box.offers[a.queue.Broker] != a.trip.conn.ID() {
 		a.alone = true
 	}
 	if len(box.waiting) == 0 {
@@ -136,6 +133,8 @@ func (m *merger) takeReady(boxes []*outbox) []*outbox {
 
 // write adds the sends in b.writing to the buffers of their connections. It appends these connections to conns.
 func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
+	b.shares.gather(b.writing)
+	slices.SortStableFunc(b.writing, func(x, y *asyncSend) int { return strings.Compare(x.queue.Broker, y.queue.Broker) })
 	for rest := b.writing; len(rest) > 0; {
 		if conn := rest[0].trip.conn; len(conns) == 0 || conns[len(conns)-1] != conn {
 			conns = append(conns, conn)
@@ -144,7 +143,6 @@ func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
 		if n == 1 {
 			rest[0].write()
 		} else {
-			b.shares.gather(rest[:n])
 			writeMerged(b, rest[:n])
 		}
 		rest = rest[n:]
@@ -161,48 +159,14 @@ func mergeable(sends []*asyncSend) int {
 		m := a.message()
 		size += m.Size()
 		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
+		sameWay := a.trip.conn == first.trip.conn && a.queue.Broker == first.queue.Broker
 		// A message with NoWait must not wait for the response to a message that waits for the disk.
-		similar := a.trip.conn == first.trip.conn && a.noWait == first.noWait
+		similar := sameWay && a.noWait == first.noWait
 		if !fits || !similar || a.alone || !m.Mergeable() {
 			return max(n, 1)
 		}
 	}
 	return len(sends)
-}
-
-// queueShares lets the messages of a request stay at one queue, and keeps the load of the queues even. Brokers and
-// consumers handle a run of messages in one queue at a lower cost than the same messages in several queues.
-//
-// The round robin has given each message a queue. The value for a queue id is the number of messages that the round
-// robin has given to that queue, minus the number of messages that were really sent there.
-type queueShares map[int]int
-
-// gather moves all sends that need no particular queue to one queue. Among the queues that the round robin has given
-// to these sends, it chooses the queue that is furthest behind its share.
-func (s *queueShares) gather(sends []*asyncSend) {
-	if *s == nil {
-		*s = queueShares{}
-	}
-	owed := *s
-	var chosen, most, count int
-	for _, a := range sends {
-		if a.selected != (Queue{}) {
-			continue
-		}
-		id := a.queue.ID
-		owed[id]++
-		if count == 0 || owed[id] > most {
-			chosen = id
-			most = owed[id]
-		}
-		count++
-	}
-	owed[chosen] -= count
-	for _, a := range sends {
-		if a.selected == (Queue{}) {
-			a.queue.ID = chosen
-		}
-	}
 }
 
 // mergeSendsFrom is the number of concurrent calls of Send from which their messages are merged. With fewer calls, the

@@ -260,10 +260,13 @@ func TestMergedMessagesKeepTheirDeadlines(t *testing.T) {
 		s := newScripted(t, "a", "b")
 		p := mergingProducer(t, s, TryTimeout(time.Second), FaultTolerance(nil))
 		s.all(protocol.SendMessages, after(2*time.Second, resultsByBody(nil)))
-		got := sendBurst(t, p, append(numberedMessages(8), &Message{Topic: "T", ShardingKey: "k", Body: []byte("k")})...)
-		for i, o := range got {
+		messages := numberedMessages(12)
+		for i, m := range messages[:8] {
+			m.ShardingKey = fmt.Sprint(i) // one key for each queue
+		}
+		for i, o := range sendBurst(t, p, messages...) {
 			want := time.Second
-			if i == 8 {
+			if i < 8 {
 				want = 2 * time.Second
 			}
 			if o.err != nil || o.took.Round(time.Second) != want {
@@ -276,8 +279,8 @@ func TestMergedMessagesKeepTheirDeadlines(t *testing.T) {
 func TestBurstsStayAtOneQueueAndLoadStaysEven(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newScripted(t, "a", "b")
-		p := mergingProducer(t, s)
 		for _, sizes := range [][]int{{16}, {40, 2, 3, 1}, {2}, {7}} {
+			p := mergingProducer(t, s)
 			total := map[Queue]int{}
 			for round := range 100 {
 				burst := map[Queue]int{}
@@ -285,12 +288,12 @@ func TestBurstsStayAtOneQueueAndLoadStaysEven(t *testing.T) {
 					burst[o.Queue]++
 					total[o.Queue]++
 				}
-				if len(burst) > len(s.brokers) {
+				if len(burst) > 1 {
 					t.Fatalf("a burst went to %v", burst)
 				}
 			}
 			counts := slices.Sorted(maps.Values(total))
-			if len(counts) != 8 || counts[7]-counts[0] > 40 {
+			if len(counts) != 8 || counts[7]-counts[0] > 2*slices.Max(sizes) {
 				t.Errorf("bursts of %v: messages by queue: %v", sizes, counts)
 			}
 		}
@@ -378,6 +381,23 @@ func TestNoMergingWithoutAnOffer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBurstInClusterWithEarlierRelease(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newScripted(t, "new", "old")
+		s.brokers["new"].on(protocol.SendMessageV2, storedWithOffer)
+		s.all(protocol.SendMessages, resultsByBody(nil))
+		p := connectedProducer(t, s)
+		sendBurst(t, p, numberedMessages(8)...)
+		byBroker := map[string]int{}
+		for _, o := range sendBurst(t, p, numberedMessages(8)...) {
+			byBroker[fmt.Sprint(o.Queue.Broker, " merged: ", o.OffsetID == "merged")]++
+		}
+		if got := fmt.Sprint(byBroker); got != "map[new merged: true:4 old merged: false:4]" {
+			t.Error(got)
+		}
+	})
 }
 
 func TestConcurrentSendsAreMerged(t *testing.T) {

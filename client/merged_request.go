@@ -92,7 +92,8 @@ func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	}
 }
 
-// fail ends the attempt of message i with an error, unless it has ended already. The broker may still store the message.
+// fail ends the attempt of message i with an error, unless it has ended already. The broker may still store the
+// message.
 func (r *mergedRequest) fail(i int, cause error) {
 	if a := r.sends[i].Swap(nil); a != nil {
 		a.answered(nil, fmt.Errorf("%s: %w", r.addr, cause))
@@ -107,7 +108,7 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 		r.passResults(resp)
 	case err == nil && resp.Code == multisend.Declined:
 		// For example, the connection leads to a listener, and the new master behind it runs an earlier release.
-		r.p.merger.withdrawOffer(r.box)
+		r.p.merger.withdrawOffer(r.box, string(r.header.BrokerName))
 		r.each(func(_ int, a *asyncSend) { a.decline() })
 	default:
 		r.each(func(_ int, a *asyncSend) { a.answered(resp, err) })

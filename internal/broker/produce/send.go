@@ -69,8 +69,8 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	return h.appendPrepared(s, p, w)
 }
 
-// appendPrepared appends the message that Sender.build has put into s. Its arguments p and w, and its results, are those
-// of Sender.Start.
+// appendPrepared appends the message that Sender.build has put into s. Its arguments p and w, and its results, are
+// those of Sender.Start.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
@@ -112,7 +112,8 @@ func (h *Sender) prepare(s *sending) error {
 	return h.build(s, t)
 }
 
-// build checks a message for the topic t, which Sender.check has returned, and builds the message to store in s.message.
+// build checks a message for the topic t, which Sender.check has returned, and builds the message to store in
+// s.message.
 func (h *Sender) build(s *sending, t *topic.Config) error {
 	s.topic = t
 	s.queueID = s.req.QueueID

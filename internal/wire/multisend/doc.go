@@ -8,8 +8,9 @@
 //
 //   - A merged request is one SEND_MESSAGES. Unlike the messages of a batch, each of its messages has its own queue,
 //     system flags, born time and result. The broker stores the same record as for a SEND_MESSAGE_V2.
-//   - An offer tells a client that a broker accepts merged requests. The client sets [FlagAsk] in a single send, and the
-//     broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, so they make no offer.
+//   - An offer tells a client that a broker accepts merged requests. The client sets [FlagAsk] in a single send, and
+//     the broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, so they make no
+//     offer.
 //   - To decline means to answer with the code [Declined], for the whole request or for one message. The broker has
 //     then stored nothing for these messages, and the client sends each of them in a request of its own.
 //
