@@ -119,8 +119,8 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 				"id", first.ID, "err", p, "stack", string(debug.Stack()))
 		}
 		handled(err)
-		ended := time.Now()
-		s.rates.addCall(ended, len(batch), err, ended.Sub(began))
+		took := time.Since(began)
+		s.rates.addCall(began.Add(took), len(batch), err, took)
 		// Do not record the result of a canceled handler in the message trace. Such a result does not show whether the
 		// message was processed.
 		if ctx.Err() == nil {

@@ -23,6 +23,8 @@ import (
 // all. A new message of another queue would then have to wait for a slow handler, because handlers cannot be
 // interrupted.
 //
+// Workers are woken one at a time, see pool.wakeLocked. So a pull wakes only as many workers as its handlers keep busy.
+//
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
 	size int
@@ -37,6 +39,9 @@ type pool struct {
 	running int    // number of worker goroutines
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
+
+	sleeping int  // number of workers that wait for the condition ready
+	waking   bool // whether a worker has been signaled, and has not looked for a task yet
 
 	// idleQueues and idleTopics count the queues and topics that no worker is serving now. The pool keeps free workers
 	// in reserve for them, so that their next message does not wait behind slow handlers. See pool.reserved.
@@ -173,7 +178,7 @@ func (p *pool) expect(topics, queues int) (done func()) {
 		defer p.mu.Unlock()
 		p.idleTopics += sign * topics
 		p.idleQueues += sign * queues
-		p.ready.Broadcast()
+		p.wakeLocked()
 	}
 	add(1)
 	return func() { add(-1) }
@@ -216,9 +221,20 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 	p.setActiveLocked(l, true)
 	l.tasks = append(l.tasks, tasks...)
 	p.listLocked(l)
-	for range tasks {
-		p.ready.Signal()
+	p.wakeLocked()
+}
+
+// wakeLocked wakes one worker if a worker may take a task now, unless a woken worker is already on its way. Call it
+// after each change that may let a worker take a task.
+//
+// A worker that has taken a task calls wakeLocked before it runs the handler. So while tasks wait and workers are free,
+// another worker is always on its way, and a handler that blocks delays no other message.
+func (p *pool) wakeLocked() {
+	if p.waking || p.sleeping == 0 || p.nextLocked() < 0 {
+		return
 	}
+	p.waking = true
+	p.ready.Signal()
 }
 
 // putBack returns tasks to the front of their queue and pauses the queue for d. While the queue is paused, no
@@ -243,7 +259,7 @@ func (p *pool) resume(l *taskQueue) {
 	defer p.mu.Unlock()
 	l.paused = false
 	p.listLocked(l)
-	p.ready.Signal()
+	p.wakeLocked()
 }
 
 // listLocked updates p.waiting, the list of the queues that are waiting for a worker. It adds the queue l if a worker
@@ -273,9 +289,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 	l.tasks = nil
 	p.listLocked(l)
 	p.setActiveLocked(l, false)
-	// A free worker may have been kept in reserve for the closed queue. Wake the workers, because that worker may now
-	// serve another queue.
-	p.ready.Broadcast()
+	// A free worker may have been kept in reserve for the closed queue. That worker may now serve another queue.
+	p.wakeLocked()
 }
 
 // next blocks until there are tasks for the calling worker, and returns them with their queue. It returns nil tasks if
@@ -289,18 +304,17 @@ func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	if done != nil {
 		p.addWorkersLocked(done, -1)
 		p.listLocked(done)
-		if done.serial && len(p.waiting) > 1 {
-			// The finished queue allows only one worker at a time, so its next task can start only now. Several queues
-			// are now waiting for a worker, but this worker can serve only one of them. Wake a second worker, which
-			// could otherwise sleep although a task is ready.
-			p.ready.Signal()
-		}
 	}
 	for !p.closed {
 		if i := p.nextLocked(); i >= 0 {
-			return p.beginLocked(i)
+			l, tasks := p.beginLocked(i)
+			p.wakeLocked()
+			return l, tasks
 		}
+		p.sleeping++
 		p.ready.Wait()
+		p.sleeping--
+		p.waking = false
 	}
 	return nil, nil
 }

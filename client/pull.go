@@ -5,6 +5,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -135,14 +136,11 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 		s.cfg.logger.Error("pulled messages are damaged and skipped", "topic", r.queue.Topic,
 			"broker", r.queue.Broker, "queue", r.queue.ID, "offset", r.offset, "next", a.next, "err", err)
 	}
-	a.messages = make([]*Received, 0, len(messages))
-	for _, m := range messages {
-		// If the offset lies within a batch that is stored as one record, the broker returns the whole batch. Skip
-		// the messages before the offset.
-		if m.Offset >= r.offset && wants(r.subscription, m) {
-			a.messages = append(a.messages, m)
-		}
-	}
+	// If the offset lies within a batch that is stored as one record, the broker returns the whole batch. Skip the
+	// messages before the offset.
+	a.messages = slices.DeleteFunc(messages, func(m *Received) bool {
+		return m.Offset < r.offset || !wants(r.subscription, m)
+	})
 	return a, nil
 }
 
