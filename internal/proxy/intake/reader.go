@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
@@ -128,6 +129,9 @@ func (r *Reader) unmarshal(ctx context.Context, encoded []byte, req proto.Messag
 			return err
 		}
 		r.free(int(r.size()) + cap(encoded) - len(encoded))
+	}
+	if send, ok := req.(*pb.SendMessageRequest); ok && decodeUsualSend(encoded, send) {
+		return nil
 	}
 	var c census
 	if err := c.count(encoded, req.ProtoReflect().Descriptor(), 0); err != nil {
