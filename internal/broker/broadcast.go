@@ -57,8 +57,8 @@ func (b *Broker) hasProgress(name string) bool {
 // position.
 func errSharedOffsets(group string) error {
 	return protocol.Errorf(protocol.InvalidParameter,
-		"group %.255s has deliver.to=all, so each member has its own offsets: move all of them with 'goddard offset reset'",
-		group)
+		"group %.255s has deliver.to=all, so each member has its own offsets: "+
+			"move all of them with 'goddard offset reset'", group)
 }
 
 // memberMetrics returns the numbers of paused members, and of the members of groups with deliver.to=all.

@@ -16,7 +16,8 @@ import (
 )
 
 func deliverToAll(c *protocol.SubscriptionGroupConfig) {
-	c.Attributes = map[string]string{"+" + protocol.AttrDeliverTo: protocol.DeliverToAll, "+" + protocol.AttrMemberExpiry: "5m"}
+	c.Attributes = map[string]string{"+" + protocol.AttrDeliverTo: protocol.DeliverToAll,
+		"+" + protocol.AttrMemberExpiry: "5m"}
 }
 
 // as returns the consumer with a client id.
@@ -73,12 +74,15 @@ func TestBroadcastRetriesAndDeadLetters(t *testing.T) {
 
 		p.readable(protocol.DeadLetterTopic(p.groupName), 0, 1)
 		dead := p.first(protocol.DeadLetterTopic(p.groupName), 0)
-		if member, _ := message.FindProperty(dead.Properties, message.PropOriginMember); !strings.HasPrefix(string(member), "a#") {
+		member, _ := message.FindProperty(dead.Properties, message.PropOriginMember)
+		if !strings.HasPrefix(string(member), "a#") {
 			t.Errorf("the dead letter has the properties %q", dead.Properties)
 		}
 		p.hasLag(0)
-		for _, code := range []int32{protocol.GetAllSubscriptionGroupConfig, protocol.GetAllTopicConfig, protocol.QueryTopicConsumeByWho} {
-			if body := string(p.success(code, ext{"topic": p.topicName}).Body); strings.Contains(body, p.groupName+"#") {
+		for _, code := range []int32{protocol.GetAllSubscriptionGroupConfig, protocol.GetAllTopicConfig,
+			protocol.QueryTopicConsumeByWho} {
+			body := string(p.success(code, ext{"topic": p.topicName}).Body)
+			if strings.Contains(body, p.groupName+"#") {
 				t.Errorf("%s names a member: %s", protocol.CodeName(code), body)
 			}
 		}
@@ -154,7 +158,8 @@ func TestBroadcastSwitchAndReset(t *testing.T) {
 		a.ack(a.gets("backlog")...)
 		b.ack(b.gets("backlog")...)
 
-		p.success(protocol.InvokeBrokerToResetOffset, ext{"group": p.groupName, "topic": p.topicName, "timestamp": 0, "isForce": true})
+		p.success(protocol.InvokeBrokerToResetOffset,
+			ext{"group": p.groupName, "topic": p.topicName, "timestamp": 0, "isForce": true})
 		a.ack(a.gets("shared backlog")...)
 		b.ack(b.gets("shared")...)
 
@@ -168,7 +173,8 @@ func TestBroadcastSwitchAndReset(t *testing.T) {
 func TestBroadcastRefusals(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		p := start(t).popper(deliverToAll)
-		p.refuses(protocol.InvokeBrokerToResetOffset, ext{"group": p.groupName, "topic": p.topicName, "timestamp": 0, "isForce": true},
+		p.refuses(protocol.InvokeBrokerToResetOffset,
+			ext{"group": p.groupName, "topic": p.topicName, "timestamp": 0, "isForce": true},
 			protocol.InvalidParameter)
 		if a := p.try(nil); a.Code != protocol.ConsumerNotOnline {
 			t.Errorf("pop of an unknown client: %d %s", a.Code, a.Remark)
@@ -181,14 +187,18 @@ func TestBroadcastRefusals(t *testing.T) {
 			t.Errorf("pop under the internal name: %d %s", a.Code, a.Remark)
 		}
 		m.Handle.ReviveQueue = 0
-		p.refuses(protocol.AckMessage, p.handleExt(m.Handle, ext{"consumerGroup": internal}), protocol.SubscriptionGroupNotExist)
-		p.refuses(protocol.SkipMessages, ext{"group": p.groupName, "topic": p.topicName, "queueId": 0, "offset": 0, "count": 1},
+		p.refuses(protocol.AckMessage, p.handleExt(m.Handle, ext{"consumerGroup": internal}),
+			protocol.SubscriptionGroupNotExist)
+		p.refuses(protocol.SkipMessages, ext{"group": p.groupName, "topic": p.topicName, "queueId": 0, "offset": 0,
+			"count": 1},
 			protocol.InvalidParameter)
 
-		for model, want := range map[protocol.MessageModel]int32{protocol.Clustering: protocol.NoPermission, protocol.Broadcasting: protocol.Success} {
+		for model, want := range map[protocol.MessageModel]int32{protocol.Clustering: protocol.NoPermission,
+			protocol.Broadcasting: protocol.Success} {
 			conn := p.dial(nil)
 			p.join(conn, "classic@"+string(model), p.groupName, model, subscription(t, p.topicName, "*", 1))
-			if got := p.callOn(conn, protocol.PullMessage, pullExt(p.topicName, p.groupName, 0, nil), nil); got.Code != want {
+			got := p.callOn(conn, protocol.PullMessage, pullExt(p.topicName, p.groupName, 0, nil), nil)
+			if got.Code != want {
 				t.Errorf("pull in mode %s: %d %s", model, got.Code, got.Remark)
 			}
 		}
@@ -203,10 +213,12 @@ func TestBroadcastKnowsClassicClientsByTheirConnections(t *testing.T) {
 		p.sends("m")
 		time.Sleep(time.Second)
 		assigned := p.callOn(conn, protocol.QueryAssignment, nil, &protocol.QueryAssignmentBody{
-			Topic: p.topicName, ConsumerGroup: p.groupName, ClientID: "10.0.0.1@1", StrategyName: "AVG", MessageModel: protocol.Clustering,
+			Topic: p.topicName, ConsumerGroup: p.groupName, ClientID: "10.0.0.1@1", StrategyName: "AVG",
+			MessageModel: protocol.Clustering,
 		})
 		got := p.callOn(conn, protocol.PopMessage, ext{
-			"consumerGroup": p.groupName, "topic": p.topicName, "queueId": -1, "maxMsgNums": 1, "invisibleTime": 1000, "pollTime": 0, "initMode": 1,
+			"consumerGroup": p.groupName, "topic": p.topicName, "queueId": -1, "maxMsgNums": 1, "invisibleTime": 1000,
+			"pollTime": 0, "initMode": 1,
 		}, nil)
 		if !strings.Contains(string(assigned.Body), `"mode":"POP"`) || got.Code != protocol.Success {
 			t.Errorf("assignment %s, pop: %d %s", assigned.Body, got.Code, got.Remark)

@@ -51,7 +51,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		// A broker group that lacks the consumer group gets it with the settings of this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
-	settings := edit(req.Group, metadata.GroupConfig, pause, func(c *group.Config) []byte { return metadata.GroupSettings(c) })
+	settings := edit(req.Group, metadata.GroupConfig, pause,
+		func(c *group.Config) []byte { return metadata.GroupSettings(c) })
 	change := h.sharing.define(metadata.Groups, req.Group, settings, func() error { return h.groups.Pause(&req) })
 	decide := change.decide
 	change.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
@@ -97,5 +98,6 @@ func keepingPauses(c *group.Config) func([]byte) ([]byte, error) {
 		}
 		return c.WithPausedList(before.Attributes[protocol.AttrPausedMembers]), nil
 	}
-	return edit(c.GroupName, metadata.GroupConfig, replace, func(c *group.Config) []byte { return metadata.GroupSettings(c) })
+	return edit(c.GroupName, metadata.GroupConfig, replace,
+		func(c *group.Config) []byte { return metadata.GroupSettings(c) })
 }

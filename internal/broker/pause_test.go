@@ -63,23 +63,28 @@ func TestPausedMemberThatPulls(t *testing.T) {
 
 		r.pause(g, "10.0.0.1", false)
 		r.until("the other member is notified", func() bool { return len(notified) > before })
-		if got := string(r.success(protocol.GetConsumerListByGroup, ext{"consumerGroup": g}).Body); got != `{"consumerIdList":["10.0.0.2@1"]}` {
-			t.Errorf("members: %s", got)
+		list := string(r.success(protocol.GetConsumerListByGroup, ext{"consumerGroup": g}).Body)
+		if list != `{"consumerIdList":["10.0.0.2@1"]}` {
+			t.Errorf("members: %s", list)
 		}
 		queue := []protocol.MessageQueue{{Topic: topic, BrokerName: "broker-a"}}
 		for id, served := range map[string]bool{"10.0.0.1@1": false, "10.0.0.2@1": true} {
-			locked := r.callOn(sick, protocol.LockBatchMQ, nil, &protocol.LockBatchBody{ConsumerGroup: g, ClientID: id, MQSet: queue})
+			locked := r.callOn(sick, protocol.LockBatchMQ, nil,
+				&protocol.LockBatchBody{ConsumerGroup: g, ClientID: id, MQSet: queue})
 			assigned := r.callOn(sick, protocol.QueryAssignment, nil, &protocol.QueryAssignmentBody{
 				Topic: topic, ConsumerGroup: g, ClientID: id, StrategyName: "AVG", MessageModel: protocol.Clustering,
 			})
-			if strings.Contains(string(locked.Body), topic) != served || strings.Contains(string(assigned.Body), topic) != served {
+			if strings.Contains(string(locked.Body), topic) != served ||
+				strings.Contains(string(assigned.Body), topic) != served {
 				t.Errorf("%s locks %s and is assigned %s", id, locked.Body, assigned.Body)
 			}
 		}
-		if got := r.callOn(healthy, protocol.PullMessage, pullExt(topic, g, 0, nil), nil); got.Code != protocol.Success {
+		got := r.callOn(healthy, protocol.PullMessage, pullExt(topic, g, 0, nil), nil)
+		if got.Code != protocol.Success {
 			t.Errorf("pull of the other member: %d %s", got.Code, got.Remark)
 		}
-		r.callOn(sick, protocol.UpdateConsumerOffset, ext{"consumerGroup": g, "topic": topic, "queueId": 0, "commitOffset": 1}, nil)
+		r.callOn(sick, protocol.UpdateConsumerOffset,
+			ext{"consumerGroup": g, "topic": topic, "queueId": 0, "commitOffset": 1}, nil)
 		if at, _ := r.offsets.Query(topic, g, 0); at != 1 {
 			t.Errorf("the commit of the paused member gives the offset %d", at)
 		}
@@ -145,7 +150,8 @@ func TestPausesDoNotUndoEachOther(t *testing.T) {
 	if got := r.groups.Get(g).PausedMembers(); !slices.Equal(got, want) {
 		t.Errorf("paused: %q", got)
 	}
-	r.call(protocol.PauseMember, ext{"group": "none", "member": "m"}).is(protocol.SubscriptionGroupNotExist, "group none does not exist")
+	r.call(protocol.PauseMember, ext{"group": "none", "member": "m"}).is(protocol.SubscriptionGroupNotExist,
+		"group none does not exist")
 }
 
 func TestAllMembersPausedIsAFault(t *testing.T) {
@@ -160,7 +166,8 @@ func TestAllMembersPausedIsAFault(t *testing.T) {
 		r.checker.Check(time.Now())
 		var check protocol.GroupCheck
 		r.success(protocol.CheckConsumerGroups, ext{"group": g}).decode(&check)
-		if len(check.Paused[g]) != i+1 || len(check.Faults) != i || i > 0 && check.Faults[0].Kind != protocol.FaultAllMembersPaused {
+		if len(check.Paused[g]) != i+1 || len(check.Faults) != i ||
+			(i > 0 && check.Faults[0].Kind != protocol.FaultAllMembersPaused) {
 			t.Errorf("after the pause of %s: %+v", member, check)
 		}
 	}
@@ -171,7 +178,8 @@ func TestLaneWithOnlyPausedMembersFallsBack(t *testing.T) {
 		f := start(t).family(false)
 		f.base.gets("")
 		f.define(map[string]string{"+lane.fallback": "10s"})
-		f.join(f.dial(nil), "canary@1", f.lane.groupName, protocol.Clustering, subscription(t, f.base.topicName, "*", 1))
+		f.join(f.dial(nil), "canary@1", f.lane.groupName, protocol.Clustering,
+			subscription(t, f.base.topicName, "*", 1))
 		member := f.lane.as("canary@1")
 		member.gets("")
 		f.pause(f.lane.groupName, "canary", false)

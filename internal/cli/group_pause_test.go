@@ -24,7 +24,8 @@ func TestGroupPauseAndResume(t *testing.T) {
 			return nil
 		}
 		consumer, err := client.NewConsumer("workers", client.NameServers(c.NameServerText()), client.ClientIP(host),
-			client.Instance("1"), client.Subscribe("jobs", client.Filter{}, handler), client.StartAt(client.Beginning()))
+			client.Instance("1"), client.Subscribe("jobs", client.Filter{}, handler),
+			client.StartAt(client.Beginning()))
 		if err == nil {
 			err = consumer.Start(t.Context())
 		}
@@ -40,7 +41,8 @@ func TestGroupPauseAndResume(t *testing.T) {
 		}
 	}
 
-	prints("10.0.0.1 is paused in group workers at broker-a, broker-b\n  10.0.0.1@1\n", "group", "pause", "workers", "--member", "10.0.0.1")
+	prints("10.0.0.1 is paused in group workers at broker-a, broker-b\n  10.0.0.1@1\n", "group", "pause", "workers",
+		"--member", "10.0.0.1")
 	const messages = 8
 	must(t, c, strings.Repeat("m\n", messages), "produce", "jobs")
 	waitFor(t, "all messages", func() bool { return len(handled) >= messages })

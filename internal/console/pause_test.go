@@ -28,12 +28,15 @@ func TestPauseAndResumeAMember(t *testing.T) {
 	if _, err := c.Receive(ctx, 1, time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the member has a button", func() bool { return strings.Contains(r.page("/groups/billing"), ">Pause</button>") })
+	eventually(t, "the member has a button", func() bool {
+		return strings.Contains(r.page("/groups/billing"), ">Pause</button>")
+	})
 
 	var result pauseDone
 	r.must("POST", "/groups/billing/pause", map[string]any{"member": "10.0.0.1"}, &result)
 	page := r.page("/groups/billing")
-	if len(result.Clients) != 1 || !strings.Contains(page, ">Resume</button>") || strings.Contains(page, ">Pause</button>") {
+	if len(result.Clients) != 1 || !strings.Contains(page, ">Resume</button>") ||
+		strings.Contains(page, ">Pause</button>") {
 		t.Errorf("after the pause: %+v\n%s", result, page)
 	}
 	r.must("POST", "/groups/billing/resume", map[string]any{"member": "10.0.0.1"}, nil)

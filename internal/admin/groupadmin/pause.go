@@ -45,8 +45,8 @@ type PauseResult struct {
 }
 
 // PauseMember takes the members with a client id, host name or IP address out of a group. The pause also applies to
-// clients that connect later, so it is no error if none is connected. If the result is not nil, it is valid also with an
-// error.
+// clients that connect later, so it is no error if none is connected. If the result is not nil, it is valid also with
+// an error.
 func PauseMember(ctx context.Context, a *admin.Conn, t admin.Target, group, member string) (*PauseResult, error) {
 	return changePause(ctx, a, t, &protocol.PauseMemberHeader{Group: group, Member: member})
 }
@@ -56,7 +56,9 @@ func ResumeMember(ctx context.Context, a *admin.Conn, t admin.Target, group, mem
 	return changePause(ctx, a, t, &protocol.PauseMemberHeader{Group: group, Member: member, Resume: true})
 }
 
-func changePause(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.PauseMemberHeader) (*PauseResult, error) {
+func changePause(
+	ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.PauseMemberHeader,
+) (*PauseResult, error) {
 	if strings.TrimSpace(h.Member) == "" {
 		return nil, admin.Invalid("the member is empty: give a client id, a host name or an IP address")
 	}
@@ -77,7 +79,8 @@ func changePause(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol
 	// A broker group none of whose brokers runs must get the change too, when it starts again.
 	all := t.IsWhole() && len(a.Absent(t)) > 0
 	op := "change the paused members of group " + h.Group
-	done, _, err := a.ChangeAll(ctx, op, masters, all, &remoting.Command{Code: protocol.PauseMember, Header: header.Of(h)})
+	done, _, err := a.ChangeAll(ctx, op, masters, all,
+		&remoting.Command{Code: protocol.PauseMember, Header: header.Of(h)})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		err = fmt.Errorf("%w: only Goddard 1.1 and later can pause a member", err)
 	}

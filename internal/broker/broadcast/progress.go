@@ -33,7 +33,8 @@ func (s *Service) Run(ctx context.Context) error {
 			err = errors.Join(err, s.sweep(group))
 		}
 		if err != nil {
-			fault.Failed(s.d.Logger, slog.LevelWarn, "cannot remove members of a broadcasting group, retrying", "err", err)
+			fault.Failed(s.d.Logger, slog.LevelWarn, "cannot remove members of a broadcasting group, retrying",
+				"err", err)
 		} else {
 			fault.Resolved(s.d.Logger, "members of broadcasting groups are removed again")
 		}

@@ -43,8 +43,8 @@ func (s *script) ask(client string) (*member, error) {
 
 func TestWhoContinuesAMember(t *testing.T) {
 	t.Parallel()
-	// A step is a request of a client, or with - the end of its connection. want is the client that first had the member
-	// which the last request gets.
+	// A step is a request of a client, or with - the end of its connection. want is the client that first had the
+	// member which the last request gets.
 	for name, tt := range map[string]struct{ steps, want string }{
 		"a host returns":                         {"a@1 -a@1 a@2", "a@1"},
 		"another host":                           {"a@1 -a@1 b@1", "b@1"},

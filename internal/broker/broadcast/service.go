@@ -68,7 +68,8 @@ func (s *Service) Lead() error {
 		r := s.rosterLocked(g.Base)
 		m := &member{name: g.Name, presentUntil: now + presentFor}
 		if err := javajson.Unmarshal([]byte(g.Data), &m.stored); err != nil {
-			s.d.Logger.Error("a member of a broadcasting group is unreadable, and is removed", "group", g.Base, "err", err)
+			s.d.Logger.Error("a member of a broadcasting group is unreadable, and is removed",
+				"group", g.Base, "err", err)
 			r.leaving = append(r.leaving, m)
 			continue
 		}

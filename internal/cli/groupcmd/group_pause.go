@@ -45,7 +45,9 @@ func newGroupResume() *cobra.Command {
 }
 
 // pauseChange is groupadmin.PauseMember or groupadmin.ResumeMember.
-type pauseChange func(ctx context.Context, a *admin.Conn, t admin.Target, group, member string) (*groupadmin.PauseResult, error)
+type pauseChange func(
+	ctx context.Context, a *admin.Conn, t admin.Target, group, member string,
+) (*groupadmin.PauseResult, error)
 
 // pauseReport is the JSON form of the result of 'group pause' and 'group resume'.
 type pauseReport struct {

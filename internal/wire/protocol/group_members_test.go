@@ -62,7 +62,8 @@ func TestMemberNamesAndHandles(t *testing.T) {
 	t.Parallel()
 	for _, number := range []int32{1, protocol.MaxMemberNumber} {
 		name := protocol.MemberGroup("g", number)
-		if group, n := protocol.SplitMemberGroup(name); group != "g" || n != number || protocol.CheckGroup(name) == nil {
+		group, n := protocol.SplitMemberGroup(name)
+		if group != "g" || n != number || protocol.CheckGroup(name) == nil {
 			t.Errorf("%s is member %d of %s, and as a group: %v", name, n, group, protocol.CheckGroup(name))
 		}
 		for _, ordered := range []bool{false, true} {
@@ -72,7 +73,8 @@ func TestMemberNamesAndHandles(t *testing.T) {
 			}
 		}
 	}
-	if protocol.IsMemberGroup("g"+protocol.BroadcastSuffix) || protocol.MemberOfReviveQueue(protocol.OrderedReviveQueue) != 0 {
+	if protocol.IsMemberGroup("g"+protocol.BroadcastSuffix) ||
+		protocol.MemberOfReviveQueue(protocol.OrderedReviveQueue) != 0 {
 		t.Error("an ordinary name or handle counts as that of a member")
 	}
 }

@@ -56,7 +56,8 @@ func pauseMember(w *world, rng *rand.Rand) {
 	w.model.locked(func() { g.pausedAt = time.Now() })
 	w.sleep(3*time.Second + upTo(rng, 10*time.Second))
 	until := time.Now()
-	w.eventually("the other member of "+g.name+" consumes everything", func() error { return w.model.unconsumed(until) })
+	w.eventually("the other member of "+g.name+" consumes everything",
+		func() error { return w.model.unconsumed(until) })
 	w.model.locked(func() { g.pausedAt = time.Time{} })
 	w.doEverywhere("resume the member of "+g.name, func() error {
 		configs, err := groupadmin.Group(w.ctx, w.admin(), everywhere, g.name)

@@ -19,7 +19,8 @@ import (
 // Rules: in a group with deliver.to=all, each member gets every message that is sent after its first receive. A host
 // that returns continues where it was. Members that have departed cause no lag.
 var _ = register(feature{
-	name: "broadcast", share: 0.06, only: membersFaults, configure: serveGRPC, start: startBroadcast, check: checkBroadcast,
+	name: "broadcast", share: 0.06, only: membersFaults, configure: serveGRPC, start: startBroadcast,
+	check: checkBroadcast,
 })
 
 const (
@@ -29,8 +30,8 @@ const (
 
 // returningMember is what the clients on returningHost have done. The model's lock guards it.
 type returningMember struct {
-	// known has, by broker group, the first receive of the first client that got a message there. From that time on, the
-	// broker group has promised all messages to the host.
+	// known has, by broker group, the first receive of the first client that got a message there. From that time on,
+	// the broker group has promised all messages to the host.
 	known   map[string]time.Time
 	handled map[*message]bool
 }
@@ -57,7 +58,8 @@ func startBroadcast(w *world, _ *rand.Rand) {
 		for rng := w.random("returning member"); sleep.For(ctx, upTo(rng, 5*time.Second)); {
 			end := time.Now().Add(3*time.Second + upTo(rng, 10*time.Second))
 			began := time.Now()
-			w.visit(ctx, t, returningHost, func() bool { return passed(end) && !w.finishing.Load() }, func(m *message, broker string) {
+			leave := func() bool { return passed(end) && !w.finishing.Load() }
+			w.visit(ctx, t, returningHost, leave, func(m *message, broker string) {
 				r.handled[m] = true
 				if r.known[broker].IsZero() {
 					r.known[broker] = began
@@ -68,18 +70,21 @@ func startBroadcast(w *world, _ *rand.Rand) {
 	w.client(func(ctx context.Context) { // members that never return
 		for rng, i := w.random("visitors"), 1; sleep.For(ctx, upTo(rng, 10*time.Second)) && !w.finishing.Load(); i++ {
 			began := time.Now()
-			w.visit(ctx, t, fmt.Sprint("127.77.3.", i), func() bool { return time.Since(began) > 4*time.Second }, func(m *message, _ string) {
-				if !m.acked.IsZero() && m.acked.Before(began.Add(-time.Millisecond)) && m.requests == 1 {
-					w.failf("a member that began at %s got %s", clock(began), m)
-				}
-			})
+			w.visit(ctx, t, fmt.Sprint("127.77.3.", i), func() bool { return time.Since(began) > 4*time.Second },
+				func(m *message, _ string) {
+					if !m.acked.IsZero() && m.acked.Before(began.Add(-time.Millisecond)) && m.requests == 1 {
+						w.failf("a member that began at %s got %s", clock(began), m)
+					}
+				})
 		}
 	})
 }
 
-// visit runs a new client of the broadcasting group on a host, until leave reports true. handle is called with the lock of
-// the model.
-func (w *world) visit(ctx context.Context, t *topic, host string, leave func() bool, handle func(m *message, broker string)) {
+// visit runs a new client of the broadcasting group on a host, until leave reports true. handle is called with the lock
+// of the model.
+func (w *world) visit(
+	ctx context.Context, t *topic, host string, leave func() bool, handle func(m *message, broker string),
+) {
 	c, err := client.NewSimpleConsumer(broadcastGroup, t.name, w.clientOptions(), client.ClientIP(host))
 	w.must(err)
 	defer func() { _ = c.Close() }()
